@@ -13,10 +13,13 @@
 //! | everything before the upgrade | the time in which a peer must authenticate, and 16 KiB |
 //! | a message | [`SLACK`] more than an element of the stream may have now, so that the stream can say what is wrong |
 //! | text on its way between the tasks | [`ROOM`] in each direction |
+//! | answers to pings that a browser does not read | a few; then the node stops reading |
+//! | the time in which a browser gets nothing | [`KEEPALIVE`]; then it gets a ping |
 
 mod gauge;
 
 use std::convert::Infallible;
+use std::pin::pin;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
@@ -30,12 +33,13 @@ use hyper::upgrade::{OnUpgrade, Upgraded};
 use hyper::{Request, Response, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, DuplexStream, duplex, split};
-use tokio::time::{Instant, timeout, timeout_at};
+use tokio::sync::mpsc;
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tokio_tungstenite::WebSocketStream;
 use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
 use tokio_tungstenite::tungstenite::protocol::frame::coding::CloseCode;
 use tokio_tungstenite::tungstenite::protocol::{CloseFrame, Role, WebSocketConfig};
-use tokio_tungstenite::tungstenite::{Error, Message};
+use tokio_tungstenite::tungstenite::{Bytes, Error, Message};
 use xmpp_core::framer::{Frame, Framer, Limits};
 use xmpp_core::ns;
 use xmpp_core::scram::Channel;
@@ -56,6 +60,8 @@ const SLACK: usize = 4096;
 const ROOM: usize = 16 * 1024;
 /// How long a browser may take to close its side after we closed ours.
 const CLOSING: Duration = Duration::from_secs(3);
+/// Proxies close a connection that is silent for 30 or 60 s. The stream itself may be silent for much longer.
+const KEEPALIVE: Duration = Duration::from_secs(25);
 
 /// Serves a connection of a browser until it is over.
 pub(crate) async fn serve<S>(
@@ -114,10 +120,17 @@ pub(crate) async fn serve<S>(
         unauthenticated,
         authenticate_by,
     );
-    tokio::join!(
-        stream,
-        Box::pin(translate(socket, far, || now.store(most, Ordering::Relaxed)))
-    );
+    let mut translation = Box::pin(translate(socket, far, || {
+        now.store(most, Ordering::Relaxed)
+    }));
+    let mut stream = pin!(stream);
+    tokio::select! {
+        () = &mut translation => stream.await,
+        // A browser that reads nothing must not keep its connection after its stream is over.
+        () = &mut stream => {
+            let _ = timeout(CLOSING, translation).await;
+        }
+    }
 }
 
 /// A request for the stream.
@@ -275,21 +288,24 @@ async fn translate(
     let (mut reader, mut writer) = split(stream);
     // What is wrong with a message that no stream can answer (RFC 6455, 7.4.1).
     let fault = OnceLock::new();
+    let (pinged, mut pings) = mpsc::channel(1);
     let incoming = async {
         while let Some(message) = source.next().await {
             let message = match message {
                 Ok(message) => message,
                 Err(error) => {
-                    if is_too_long(&error) {
-                        let _ = fault.set(CloseCode::Size);
-                    }
+                    let _ = fault.set(close_code(&error));
                     break;
                 }
             };
             let text = match &message {
                 Message::Text(text) => to_stream(text),
-                // The library answers pings.
-                Message::Ping(_) | Message::Pong(_) | Message::Frame(_) => continue,
+                // The library answers pings, and would keep any number of answers. So wait until they are written.
+                Message::Ping(_) => {
+                    let _ = pinged.send(()).await;
+                    continue;
+                }
+                Message::Pong(_) | Message::Frame(_) => continue,
                 Message::Binary(_) => {
                     let _ = fault.set(CloseCode::Unsupported);
                     break;
@@ -324,9 +340,14 @@ async fn translate(
                     if sink.flush().await.is_err() {
                         break None;
                     }
-                    match reader.read_buf(framer.buffer()).await {
-                        Ok(0) | Err(_) => break Some(*fault.get().unwrap_or(&CloseCode::Normal)),
-                        Ok(_) => {}
+                    tokio::select! {
+                        read = reader.read_buf(framer.buffer()) => if matches!(read, Ok(0) | Err(_)) {
+                            break Some(*fault.get().unwrap_or(&CloseCode::Normal));
+                        },
+                        Some(()) = pings.recv() => {}
+                        () = sleep(KEEPALIVE) => if sink.feed(Message::Ping(Bytes::new())).await.is_err() {
+                            break None;
+                        },
                     }
                 }
                 // Only a defect of ours leads here.
@@ -353,11 +374,12 @@ async fn translate(
     }
 }
 
-fn is_too_long(error: &Error) -> bool {
+fn close_code(error: &Error) -> CloseCode {
     match error {
-        Error::Capacity(_) => true,
-        Error::Io(error) => error.get_ref().is_some_and(|error| error.is::<TooLong>()),
-        _ => false,
+        Error::Capacity(_) => CloseCode::Size,
+        Error::Io(error) if error.get_ref().is_some_and(|it| it.is::<TooLong>()) => CloseCode::Size,
+        Error::Utf8(_) => CloseCode::Invalid,
+        _ => CloseCode::Protocol,
     }
 }
 
