@@ -81,6 +81,7 @@ pub use ledger::Ledger;
 pub use level::{Level, Newer};
 pub use rooms::RoomService;
 use rooms::Rooms;
+pub use rooms::cost::ROOM_LIMITS;
 pub use rooms::ranks::{Affiliation, Role};
 pub use rooms::room::{Counted, Counts, Occupant, Room};
 pub use rooms::settings::RoomSettings;

@@ -21,6 +21,7 @@
 //! | `registration` | users become members, and reserve their nicks |
 //! | `owners` | rooms are configured and destroyed |
 //! | `discovery` | what a room, and the domain of the rooms, say of themselves |
+//! | `cost` | the limits, and how many stanzas a command causes |
 //!
 //! # One stanza for all
 //! A stanza to a room is one command in the log, whatever the number of occupants. Each queue gets a reference to the
@@ -37,6 +38,7 @@
 //! most [`AFFILIATION_BYTES`], and a history as `history` says. Rooms count for the quarter of
 //! [`Limits::state_bytes`](super::Limits::state_bytes) that contacts and presences have.
 
+pub(super) mod cost;
 mod departures;
 mod discovery;
 pub(super) mod history;
@@ -52,7 +54,7 @@ pub(super) mod settings;
 mod telling;
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -99,12 +101,17 @@ pub(super) struct Rooms {
     pub(super) map: BTreeMap<String, Arc<Room>>,
     /// The nick of each real address in each room where it is. Follows from the rooms.
     places: BTreeMap<Jid, BTreeMap<String, String>>,
+    /// Each bare address with each room in which it has an affiliation. Follows from the rooms.
+    affiliated: BTreeSet<(String, String)>,
 }
 
 impl Rooms {
     pub(super) fn new(service: Option<RoomService>, map: BTreeMap<String, Arc<Room>>) -> Self {
         let mut places: BTreeMap<Jid, BTreeMap<String, String>> = BTreeMap::new();
+        let mut affiliated = BTreeSet::new();
         for (name, room) in &map {
+            let addresses = room.affiliations.keys();
+            affiliated.extend(addresses.map(|address| (address.clone(), name.clone())));
             for (nick, occupant) in room.occupants.iter() {
                 let of_address = places.entry(occupant.address.clone()).or_default();
                 of_address.insert(name.clone(), nick.clone());
@@ -114,6 +121,7 @@ impl Rooms {
             service,
             map,
             places,
+            affiliated,
         }
     }
 
@@ -334,16 +342,6 @@ impl Router {
         user.temporary.as_ref()?.room.as_deref()
     }
 
-    /// Forgets what a removed user was in all rooms. Otherwise the next user of this name would own rooms of the former.
-    pub(super) fn forget_affiliations(&mut self, address: &str) {
-        let known = |room: &Room| room.affiliations.contains_key(address);
-        let rooms = self.rooms.map.iter().filter(|(_, room)| known(room));
-        let names: Vec<String> = rooms.map(|(name, _)| name.clone()).collect();
-        for name in names {
-            self.change_room(&name, |room| room.affiliate(address, Affiliation::None));
-        }
-    }
-
     /// Whether something that a room keeps may be replaced.
     fn may_replace(&self, old: u64, new: u64) -> Result<(), StanzaCondition> {
         match new > old && self.is_full() {
@@ -365,6 +363,10 @@ impl Router {
     fn forget_room(&mut self, name: &str) {
         if let Some(room) = self.rooms.map.remove(name) {
             self.kept_bytes -= room.bytes();
+            for address in room.affiliations.keys() {
+                let key = (address.clone(), name.to_owned());
+                self.rooms.affiliated.remove(&key);
+            }
         }
     }
 }

@@ -3,7 +3,7 @@
 //! Those who leave together are not told of each other, and whoever has no space is told of nobody else. Otherwise the end of
 //! a thousand of them would cause a million stanzas at once.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
 use super::room::Occupant;
 use super::telling::Notice;
@@ -65,13 +65,18 @@ impl Router {
         domain: &str,
         context: &mut Context<'_>,
     ) {
-        let places = self.rooms.places.keys();
-        let there: Vec<Jid> = places
-            .filter(|place| place.domain() == domain)
-            .cloned()
-            .collect();
-        for address in there {
-            self.leave_rooms(&address, None, context);
+        let mut leaving: BTreeMap<String, Vec<Departure>> = BTreeMap::new();
+        let places = self.rooms.places.iter();
+        let own = places.filter(|(address, _)| address.domain() == domain);
+        for (room, nick) in own.flat_map(|(_, places)| places) {
+            leaving.entry(room.clone()).or_default().push(Departure {
+                nick: nick.clone(),
+                over: true,
+                ..Departure::default()
+            });
+        }
+        for (room, together) in leaving {
+            self.remove_occupants(&room, together, context);
         }
     }
 
@@ -120,7 +125,7 @@ impl Router {
         let from = format!("{address}/{nick}");
         let id = self.occupant_id(room, occupant.address.bare_str());
         let presence = match &departure.said {
-            Some(said) => said.passed_on(&from, None, &id, super::presence::is_ours),
+            Some(said) => said.passed_on(&from, None, &id, |child| self.is_forged(child)),
             None => {
                 let attributes = [("from", from.as_str()), ("type", "unavailable")];
                 Routed::made(Kind::Presence, &attributes, &id)

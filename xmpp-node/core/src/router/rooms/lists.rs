@@ -14,7 +14,7 @@ use crate::tag::Child;
 use crate::text::escape;
 
 /// The most changes in one request.
-const CHANGES: usize = 100;
+pub(super) const CHANGES: usize = 100;
 
 /// A change that somebody asks for.
 enum Change {
@@ -199,6 +199,28 @@ impl Router {
         self.tell_occupant(room, nick, why, context);
     }
 
+    /// Changes an affiliation without a word.
+    pub(super) fn affiliate(&mut self, room: &str, address: &str, new: Affiliation) {
+        let changed = self.change_room(room, |room| room.affiliate(address, new));
+        let key = (address.to_owned(), room.to_owned());
+        match changed.is_some() && new != Affiliation::None {
+            true => self.rooms.affiliated.insert(key),
+            false => self.rooms.affiliated.remove(&key),
+        };
+    }
+
+    /// Forgets what a removed user was in all rooms. Otherwise the next user of this name would own rooms of the former.
+    pub(in crate::router) fn forget_affiliations(&mut self, address: &str) {
+        // Every temporary user ends this way, so this must not look at all rooms.
+        let first = (address.to_owned(), String::new());
+        let own = self.rooms.affiliated.range(first..);
+        let own = own.take_while(|(other, _)| other == address);
+        let rooms: Vec<String> = own.map(|(_, room)| room.clone()).collect();
+        for room in rooms {
+            self.affiliate(&room, address, Affiliation::None);
+        }
+    }
+
     /// Gives an address another affiliation. Its occupants get the role that goes with it, or leave.
     pub(super) fn change_affiliation(
         &mut self,
@@ -209,7 +231,7 @@ impl Router {
         context: &mut Context<'_>,
     ) {
         let old = self.affiliation(name, address);
-        self.change_room(name, |room| room.affiliate(address, new));
+        self.affiliate(name, address, new);
         let Some(room) = self.rooms.map.get(name) else {
             return;
         };

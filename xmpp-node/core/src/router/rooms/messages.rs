@@ -7,7 +7,7 @@ use std::borrow::Cow;
 
 use super::history::Said;
 use super::presence::is_ours;
-use super::{Outcome, Visit};
+use super::{Outcome, Visit, bare_address};
 use crate::error::StanzaCondition;
 use crate::jid::Jid;
 use crate::ns;
@@ -115,6 +115,17 @@ impl Router {
         Ok(Outcome::Done)
     }
 
+    /// Whether an occupant speaks for the room by this child of a stanza.
+    pub(super) fn is_forged(&self, child: &Child<'_>) -> bool {
+        match child.namespace() {
+            Some(ns::DELAY) => {
+                let from = child.value("from").and_then(|from| bare_address(&from));
+                from.is_some_and(|from| self.rooms.serves(from.domain()))
+            }
+            _ => is_ours(child),
+        }
+    }
+
     /// A message as all occupants get it.
     fn said_by(&self, visit: &Visit<'_>, nick: &str, context: &Context<'_>) -> Routed {
         let room = self.rooms.address(visit.room);
@@ -127,12 +138,7 @@ impl Router {
             escape(&room),
             self.occupant_id(visit.room, visit.bare())
         );
-        // Nobody may speak for the room.
-        let forged = |child: &Child<'_>| match child.namespace() {
-            Some(ns::STANZA_ID) => child.value("by").as_deref() == Some(&room),
-            Some(ns::DELAY) => child.value("from").as_deref() == Some(&room),
-            _ => is_ours(child),
-        };
+        let forged = |child: &Child<'_>| self.is_forged(child);
         let from = format!("{room}/{nick}");
         visit.stanza.passed_on(&from, None, &insert, forged)
     }
@@ -172,7 +178,7 @@ impl Router {
             Some(_) => in_room.as_str(),
             None => target.address.as_str(),
         };
-        let forged = |child: &Child<'_>| message && is_ours(child);
+        let forged = |child: &Child<'_>| message && self.is_forged(child);
         let passed = visit.stanza.passed_on(&from, Some(to), &insert, forged);
         let session = match target.session {
             Some(session) => Some(session),

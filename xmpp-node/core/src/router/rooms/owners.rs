@@ -111,7 +111,7 @@ impl Router {
             let strangers = strangers(self).unwrap_or_default();
             self.remove_occupants(name, strangers, context);
         }
-        // While the room was locked, its creator was alone.
+        // The first configuration is no change.
         if locked == Some(false) && !codes.is_empty() {
             let codes: String = codes
                 .iter()

@@ -21,11 +21,12 @@ use crate::tag::Child;
 /// The highest number behind a nick.
 const SAME_NICKS: usize = 9;
 
-/// Whether only a room may write this child of a stanza.
+/// Whether only the server may write this child of a stanza. An id comes from the room, or from the account of the recipient
+/// (XEP-0359, 3).
 pub(super) fn is_ours(child: &Child<'_>) -> bool {
     matches!(
         child.namespace(),
-        Some(ns::MUC | ns::MUC_USER | ns::OCCUPANT_ID)
+        Some(ns::MUC | ns::MUC_USER | ns::OCCUPANT_ID | ns::STANZA_ID)
     )
 }
 
@@ -138,14 +139,14 @@ impl Router {
         if self.rooms.map.len() >= ROOMS {
             return Err(StanzaCondition::ResourceConstraint);
         }
-        let mut room = Room {
+        let room = Room {
             locked: true,
             created: context.stamp,
             ..Room::default()
         };
-        room.affiliations.insert(visit.bare(), Affiliation::Owner);
         self.kept_bytes += room.bytes();
         self.rooms.map.insert(visit.room.to_owned(), room.into());
+        self.affiliate(visit.room, visit.bare(), Affiliation::Owner);
         Ok(())
     }
 
@@ -260,8 +261,9 @@ impl Router {
         let identity = visitor.map_or("", |visitor| visitor.identity.as_str());
         // Nobody may say that it is somebody else, or somebody at all if its token does not. Jitsi's clients read the last
         // element of this name, whatever its namespace.
-        let ours =
-            |child: &Child<'_>| is_ours(child) || visitor.is_some() && child.name == "identity";
+        let ours = |child: &Child<'_>| {
+            self.is_forged(child) || visitor.is_some() && child.name == "identity"
+        };
         visit
             .stanza
             .passed_on(&from, None, &format!("{id}{identity}"), ours)

@@ -24,7 +24,7 @@ const ENTRY_OVERHEAD: u64 = 96;
 pub struct Room {
     /// What owners can change.
     pub settings: RoomSettings,
-    /// Whether its creator has not configured it yet. Nobody else may enter until then (XEP-0045, 10.1).
+    /// Whether its creator has not configured it yet. Only owners may enter until then (XEP-0045, 10.1).
     pub locked: bool,
     /// When it was created, in milliseconds since 1970.
     pub created: u64,
@@ -270,7 +270,8 @@ impl Room {
         if affiliation == Affiliation::Outcast {
             return Err(StanzaCondition::Forbidden);
         }
-        if self.locked {
+        // A program that starts again before it has configured its room must get back in.
+        if self.locked && affiliation < Affiliation::Owner {
             return Err(StanzaCondition::ItemNotFound);
         }
         if settings.members_only && affiliation < Affiliation::Member {

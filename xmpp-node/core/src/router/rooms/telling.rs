@@ -11,7 +11,7 @@ use ring::digest::{SHA256, digest};
 use super::room::Occupant;
 use crate::jid::Jid;
 use crate::ns;
-use crate::router::{Affiliation, Context, Role, Room, Router};
+use crate::router::{Affiliation, Context, Item, Role, Room, Router};
 use crate::stanza::{Kind, Routed};
 use crate::text::escape;
 
@@ -123,8 +123,11 @@ impl Router {
         match occupant.session {
             Some(session) => {
                 let place = (context.index, context.offset);
-                self.has_space_for_copy(session, stanza, place)
-                    && self.reply(session, stanza.clone(), context)
+                let item = Item::for_all(stanza.clone(), place, context.stamp);
+                let fits = self.has_space_for_copy(session, stanza, place)
+                    && self.requeue(session, item, context).is_ok();
+                self.ledger.replies += u64::from(fits);
+                fits
             }
             None => {
                 // The text is not shared: several occupants may have the queue of this bridge, and each needs its address.

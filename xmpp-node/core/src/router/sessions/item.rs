@@ -49,6 +49,20 @@ impl Item {
         }
     }
 
+    /// Like [`Self::new`] for what everybody in a room gets. It does not read the start tag again for each of them.
+    pub(crate) fn for_all(stanza: Routed, (index, offset): (u64, u32), stamp: u64) -> Self {
+        #[cfg(test)]
+        assert_eq!(stanza.to(), None);
+        Self {
+            stanza,
+            index,
+            offset,
+            stamp,
+            original: false,
+            shared: true,
+        }
+    }
+
     /// The text, if other queues may share it.
     pub(crate) fn shared_text(&self) -> Option<SharedText> {
         self.shared.then(|| SharedText {

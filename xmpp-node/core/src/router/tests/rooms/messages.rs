@@ -240,3 +240,31 @@ fn an_error_for_a_lost_message_comes_from_the_address_in_the_room() {
         ]
     );
 }
+
+#[test]
+fn no_forged_id_passes_in_any_spelling_or_kind_of_stanza() {
+    let mut place = Place::with_room(&["ann", "bob"]);
+    let loud = ROOM.to_uppercase();
+    let mut forged = format!(
+        "<delay xmlns='{}' from='{loud}' stamp='forged'/>",
+        ns::DELAY
+    );
+    for by in [ROOM, &loud, "ann@example.test"] {
+        forged += &format!(
+            "<stanza-id xmlns='{}' id='forged' by='{by}'/>",
+            ns::STANZA_ID
+        );
+    }
+    place.say(
+        "bob",
+        "message",
+        &format!("to='{ROOM}' type='groupchat'>{forged}"),
+    );
+    place.say("bob", "message", &format!("to='{ROOM}/ann'>{forged}"));
+    place.presence("bob", &format!("{ROOM}/bob"), &forged);
+    let got = place.harness.queue(session("ann"));
+    assert!(
+        got.len() == 3 && !got.concat().contains("forged"),
+        "{got:?}"
+    );
+}

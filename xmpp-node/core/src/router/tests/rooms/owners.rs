@@ -136,3 +136,13 @@ fn xep_0045_10_1_3_a_creator_who_cancels_gets_no_room() {
     assert_eq!(place.answer("ann", "set", ROOM, &cancel), "");
     assert_eq!(place.harness.router.rooms().count(), 1);
 }
+
+#[test]
+fn only_owners_enter_a_room_that_is_not_configured_yet() {
+    let mut place = Place::new();
+    place.enter("ann");
+    place.administrate("ann", "<item affiliation='owner' jid='bob@example.test'/>");
+    place.enter("bob");
+    place.enter("cat");
+    assert!(place.room().occupants.keys().eq(["ann", "bob"]));
+}
