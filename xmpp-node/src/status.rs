@@ -7,9 +7,9 @@ use std::sync::{Mutex, PoisonError};
 use xmpp_core::router::Router;
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::status::{
-    Attachment, BridgeState, BridgeStatus, ConnectionStatus, Leader, Ledger, MemberRole, NodeId,
-    NodeRole, NodeStatus, PeerStatus, QueueStatus, Readiness, RefusalStatus, ServiceStatus,
-    StrangerStatus, WebAppStatus,
+    Attachment, BridgeState, BridgeStatus, ConnectionStatus, Leader, Ledger, LimitUsage,
+    MemberRole, NodeId, NodeRole, NodeStatus, PeerStatus, QueueStatus, Readiness, RefusalStatus,
+    ServiceStatus, StrangerStatus, WebAppStatus,
 };
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_api::version::VERSION;
@@ -250,12 +250,27 @@ impl Node {
     /// What this node offers to web apps, and who is there.
     fn web_apps(&self, router: &Router) -> WebAppStatus {
         let clients = &self.settings.clients;
+        let temporary_users = router.temporary_users() as u64;
+        let mut limits = router.room_usage();
+        if clients.anonymous {
+            limits.push((
+                "anonymous_users",
+                temporary_users,
+                clients.anonymous_users.into(),
+            ));
+        }
+        let limits = limits.into_iter().map(|(name, used, most)| LimitUsage {
+            name: name.to_owned(),
+            used,
+            most,
+        });
         WebAppStatus {
+            limits: limits.collect(),
             websocket: clients.websocket_listen,
             anonymous: clients.anonymous,
             tokens: clients.token.is_some(),
             relays: self.settings.relays.status(),
-            temporary_users: router.temporary_users() as u64,
+            temporary_users,
             rooms: router.rooms().count() as u64,
             occupants: router
                 .rooms()

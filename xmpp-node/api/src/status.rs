@@ -20,7 +20,7 @@ use crate::time::Timestamp;
 
 pub use self::level::{BuildStatus, LevelStatus};
 pub use self::peer::{LinkCause, LinkFailure, MemberRole, PeerStatus};
-pub use self::web_apps::{RelayStatus, WebAppStatus};
+pub use self::web_apps::{LimitUsage, RelayStatus, WebAppStatus};
 
 /// The Raft identity of a node, drawn at random and kept on its volume. It is written as 16 hexadecimal digits, since
 /// many JSON readers round numbers of this size.

@@ -5,6 +5,7 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::info::Info;
 use prometheus_client::registry::Unit;
+use xmpp_core::router::ROOM_LIMITS;
 use xmpp_node_api::config::{Clients, Limits};
 use xmpp_node_api::version::{COMMIT, NUMBER};
 
@@ -28,7 +29,7 @@ impl Metrics {
         for (name, value) in limits.entries().chain(others(limits, clients)) {
             limit.get_or_create(&Named { name }).set(signed(value));
         }
-        for (name, value) in web::LIMITS {
+        for (name, value) in web::LIMITS.into_iter().chain(ROOM_LIMITS) {
             limit.get_or_create(&Named { name }).set(signed(value));
         }
         self.web.register(r);

@@ -28,6 +28,20 @@ pub struct WebAppStatus {
     /// Occupants of all rooms.
     #[serde(default)]
     pub occupants: u64,
+    /// The limits at which guests or newcomers to rooms are refused.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub limits: Vec<LimitUsage>,
+}
+
+/// How much of a limit is used.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LimitUsage {
+    /// `anonymous_users`, `rooms`, `room_occupants` (of the largest room) or `kept_bytes`.
+    pub name: String,
+    /// How much is used.
+    pub used: u64,
+    /// The limit.
+    pub most: u64,
 }
 
 /// A relay that clients are told of.

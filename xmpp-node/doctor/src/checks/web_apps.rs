@@ -1,6 +1,6 @@
-//! Checks what nodes offer to web apps: WebSocket, log-in without a password, and relays for calls.
+//! Checks what nodes offer to web apps: WebSocket, log-in without a password, chat rooms, and relays for calls.
 
-use xmpp_node_api::status::{NodeStatus, WebAppStatus};
+use xmpp_node_api::status::{LimitUsage, NodeStatus, WebAppStatus};
 
 use crate::code::Code;
 use crate::facts::{Facts, Relay};
@@ -17,6 +17,8 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
         .collect();
     let mut found: Vec<Finding> = differences(&nodes).collect();
     found.extend(too_early(&nodes));
+    let limits = nodes.iter().flat_map(|(_, offer)| &offer.limits);
+    found.extend(limits.filter_map(nearly_full));
     found.extend(facts.relays.iter().flat_map(relay));
     found
 }
@@ -78,6 +80,38 @@ fn too_early(nodes: &[(&NodeStatus, &WebAppStatus)]) -> Option<Finding> {
         finding
             .seen(format!("{}: the level is {level}", status.name))
             .mended_by("when all nodes run this release: xmpp cluster level raise"),
+    )
+}
+
+/// Finds a limit of rooms or guests of which four fifths are used.
+fn nearly_full(limit: &LimitUsage) -> Option<Finding> {
+    let LimitUsage { name, used, most } = limit;
+    if used.saturating_mul(5) < most.saturating_mul(4) {
+        return None;
+    }
+    let destroy = "end rooms that nobody needs: xmpp room list, then xmpp room destroy NAME";
+    let (what, fix) = match name.as_str() {
+        "anonymous_users" => (
+            "users without a password",
+            "raise `clients.anonymous_users` in the configuration of all nodes, and restart them one by one",
+        ),
+        "room_occupants" => (
+            "occupants of the largest room",
+            "spread the people over several rooms; xmpp room list shows the size of each",
+        ),
+        "kept_bytes" => ("bytes of rooms, contacts and presences", destroy),
+        other => (other, destroy),
+    };
+    let finding = Finding::new(
+        Code::ConferencesNearlyFull,
+        Severity::Warning,
+        format!("limit {name}"),
+        "a limit is near or reached, at which newcomers are refused",
+    );
+    Some(
+        finding
+            .seen(format!("{what}: {used} of {most}"))
+            .mended_by(fix),
     )
 }
 
