@@ -1,20 +1,22 @@
-//! Reads start tags attribute by attribute, and splits checked content into pieces.
+//! Reads start tags attribute by attribute. What elements contain is read by quick-xml, in [`content`].
 //!
 //! This code runs twice on each tag: when the bytes of a peer are checked, and later when a checked
 //! stanza is read. It knows names as written, but no namespaces.
 
 mod children;
+mod content;
 
 use std::borrow::Cow;
 use std::str;
 
-use memchr::{memchr, memchr3, memmem};
+use memchr::{memchr, memchr3};
 
 use crate::framer::FrameError;
 use crate::ns;
 use crate::text::{self, CLASS, PLAIN, is_space, qualified_name, unescape_attribute};
 
 pub(crate) use self::children::{Child, Children};
+pub(crate) use self::content::{Piece, Pieces, text_at};
 
 /// A name as written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -188,67 +190,6 @@ fn skip_space(bytes: &[u8], mut at: usize) -> usize {
     at
 }
 
-/// A piece of content.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Piece<'a> {
-    /// A start tag, or an empty element's tag.
-    Start(&'a str),
-    /// An end tag.
-    End,
-    /// Character data as written.
-    Text(&'a str),
-    /// The content of a CDATA section.
-    CData(&'a str),
-}
-
-/// Splits checked content into pieces. Stops at anything that cannot have passed the check.
-#[derive(Debug, Clone)]
-pub(crate) struct Pieces<'a> {
-    rest: &'a str,
-}
-
-impl<'a> Pieces<'a> {
-    /// `content` must begin with a tag or with text.
-    pub(crate) fn new(content: &'a str) -> Self {
-        Self { rest: content }
-    }
-
-    fn cut(&mut self, length: usize) -> &'a str {
-        let (piece, rest) = self.rest.split_at(length);
-        self.rest = rest;
-        piece
-    }
-}
-
-impl<'a> Iterator for Pieces<'a> {
-    type Item = Piece<'a>;
-
-    fn next(&mut self) -> Option<Piece<'a>> {
-        let bytes = self.rest.as_bytes();
-        match bytes {
-            [] => None,
-            [b'<', b'/', ..] => {
-                let end = memchr(b'>', bytes)? + 1;
-                self.cut(end);
-                Some(Piece::End)
-            }
-            [b'<', b'!', ..] => {
-                let end = memmem::find(bytes, b"]]>")? + 3;
-                let section = self.cut(end);
-                section.get(CDATA.len()..end - 3).map(Piece::CData)
-            }
-            [b'<', ..] => {
-                let end = end_of_tag(bytes)?;
-                Some(Piece::Start(self.cut(end)))
-            }
-            _ => {
-                let end = memchr(b'<', bytes).unwrap_or(bytes.len());
-                Some(Piece::Text(self.cut(end)))
-            }
-        }
-    }
-}
-
 /// The start tag of a checked element.
 pub(crate) fn first_tag(element: &str) -> &str {
     &element[..end_of_tag(element.as_bytes()).unwrap_or(0)]
@@ -361,21 +302,5 @@ mod tests {
         ] {
             assert!(read(tag).is_err(), "{tag}");
         }
-    }
-
-    #[test]
-    fn content_is_taken_apart_into_its_pieces() {
-        let pieces: Vec<_> = Pieces::new("a<b c='>'/><d><![CDATA[<e>]]></d>&amp;").collect();
-        assert_eq!(
-            pieces,
-            [
-                Piece::Text("a"),
-                Piece::Start("<b c='>'/>"),
-                Piece::Start("<d>"),
-                Piece::CData("<e>"),
-                Piece::End,
-                Piece::Text("&amp;"),
-            ]
-        );
     }
 }

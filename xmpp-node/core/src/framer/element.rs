@@ -1,20 +1,17 @@
 //! One complete child of the stream, and what it contains as quick-xml reads it.
-//!
-//! Streams, bridges and tools read elements here. Stanzas on their way through the router are read by [`crate::tag`], since all
-//! nodes must read them alike, whatever release of quick-xml they were built with.
 
 use std::borrow::Cow;
 
 use bytes::Bytes;
-use quick_xml::escape::{resolve_predefined_entity, unescape};
+use quick_xml::escape::unescape;
 use quick_xml::events::Event;
 use quick_xml::events::attributes::Attributes;
 use quick_xml::name::{Namespace, PrefixDeclaration, QName, ResolveResult};
-use quick_xml::{NsReader, Reader, XmlVersion};
+use quick_xml::{NsReader, XmlVersion};
 
 use crate::check::{Outline, Span};
 use crate::ns;
-use crate::tag::checked;
+use crate::tag::{checked, text_at};
 use crate::text::escape;
 
 /// A complete element that has been checked. It is namespace-well-formed XML 1.0 in UTF-8 and
@@ -84,33 +81,7 @@ impl Element {
     /// The text of a descendant. `path` names a child, then a child of that, and so on; at each
     /// step the first one with the name counts, whatever its namespace.
     pub fn text_at(&self, path: &[&str]) -> Option<Cow<'_, str>> {
-        let mut reader = Reader::from_str(checked(&self.bytes));
-        let config = reader.config_mut();
-        config.check_end_names = false;
-        config.expand_empty_elements = true;
-        // The start tag of the element itself.
-        reader.read_event().ok()?;
-        // Names of the path that are found, and elements that are open below the last of them.
-        let (mut found, mut depth) = (0_usize, 0_usize);
-        let mut text = Cow::Borrowed("");
-        loop {
-            let wanted = path.get(found).filter(|_| depth == 0);
-            let inside = depth == 0 && found == path.len();
-            match reader.read_event().ok()? {
-                Event::Start(tag) if wanted == Some(&tag.local_name().into_inner()) => found += 1,
-                Event::Start(_) => depth += 1,
-                Event::End(_) if depth > 0 => depth -= 1,
-                Event::End(_) => return inside.then_some(text),
-                Event::Text(part) if inside => text += part.xml10_content(),
-                Event::CData(part) if inside => text += part.xml10_content(),
-                Event::GeneralRef(name) if inside => match name.resolve_char_ref().ok()? {
-                    Some(c) => text.to_mut().push(c),
-                    None => text += resolve_predefined_entity(&name)?,
-                },
-                Event::Eof => return None,
-                _ => {}
-            }
-        }
+        text_at(checked(&self.bytes), path)
     }
 
     /// Number of child elements.

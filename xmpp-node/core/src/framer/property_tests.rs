@@ -6,7 +6,7 @@ use rxml::{Event, Parse, WithOptions};
 
 use super::tests::{HEADER, frames};
 use super::*;
-use crate::tag::checked;
+use crate::tag::{Children, checked};
 
 /// Whether rxml, a strict parser, accepts all of `bytes` as the beginning of a document.
 ///
@@ -92,7 +92,13 @@ fn compare_content(element: &Element) -> Result<(), TestCaseError> {
         .children()
         .map(|(name, namespace)| (name.to_owned(), namespace.into_owned()))
         .collect();
-    prop_assert_eq!(found, children);
+    prop_assert_eq!(&found, &children);
+    // The router reads them too.
+    let inside = element.content();
+    let routed = Children::new(element.start_tag(), checked(&inside));
+    let routed: Vec<_> = routed.map(|child| child.name).collect();
+    let names: Vec<_> = children.iter().map(|(name, _)| name.as_str()).collect();
+    prop_assert_eq!(routed, names);
     prop_assert_eq!(element.text(), content);
     Ok(())
 }

@@ -74,11 +74,7 @@ impl Routed {
 
     /// What becomes of this stanza, and of an earlier presence of the same sender, while both wait for a client.
     pub(crate) fn freshness(&self) -> Freshness {
-        let room = || {
-            let mut children = self.children();
-            self.has_child("x", ns::ROOM_USER)
-                .then(|| children.find(|child| child.is("x", ns::ROOM_USER)))?
-        };
+        let room = || self.child("x", ns::ROOM_USER);
         match (self.kind, self.stanza_type().as_deref()) {
             (Kind::Presence, None) => match room() {
                 Some(x) => match x.children().all(|item| item.is_plain("item")) {

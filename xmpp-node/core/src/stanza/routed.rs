@@ -9,7 +9,8 @@ use super::{Kind, put_attribute};
 use crate::error::{ErrorType, StanzaCondition};
 use crate::ns;
 use crate::tag::{
-    Children, Name, Piece, Pieces, TagReader, checked, declares_prefix, is_empty_tag, namespace_of,
+    Child, Children, Name, Piece, Pieces, TagReader, checked, declares_prefix, is_empty_tag,
+    namespace_of,
 };
 use crate::text::{escape, unescape_text};
 
@@ -121,9 +122,14 @@ impl Routed {
 
     /// Whether there is a child element with this name and this namespace.
     pub fn has_child(&self, name: &str, namespace: &str) -> bool {
+        self.child(name, namespace).is_some()
+    }
+
+    /// The first child element with this name and this namespace.
+    pub(super) fn child(&self, name: &str, namespace: &str) -> Option<Child<'_>> {
         // Most stanzas do not even contain the text, and need not be taken apart.
-        memmem::find(&self.bytes, namespace.as_bytes()).is_some()
-            && self.children().any(|child| child.is(name, namespace))
+        memmem::find(&self.bytes, namespace.as_bytes())?;
+        self.children().find(|child| child.is(name, namespace))
     }
 
     /// The stanza without the child elements of this name and namespace.

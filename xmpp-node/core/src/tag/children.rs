@@ -4,10 +4,9 @@ use std::borrow::Cow;
 use std::ops::Range;
 
 use super::{
-    Attribute, Name, Piece, Pieces, TagReader, declares_prefix, is_empty_tag, namespace_of,
+    Attribute, Name, Piece, Pieces, TagReader, declares_prefix, is_empty_tag, namespace_of, text_at,
 };
 use crate::ns;
-use crate::text::unescape_text;
 
 /// A child element of a checked element.
 #[derive(Debug, Clone)]
@@ -55,18 +54,7 @@ impl<'a> Child<'a> {
 
     /// The character data directly inside the child.
     pub(crate) fn text(&self) -> String {
-        let (mut text, mut depth) = (String::new(), 0_usize);
-        for piece in Pieces::new(self.content) {
-            match piece {
-                Piece::Start(tag) => depth += usize::from(!is_empty_tag(tag.as_bytes())),
-                // The last end tag is that of the child itself.
-                Piece::End => depth = depth.saturating_sub(1),
-                Piece::Text(raw) if depth == 0 => text.push_str(&unescape_text(raw)),
-                Piece::CData(raw) if depth == 0 => text.push_str(raw),
-                Piece::Text(_) | Piece::CData(_) => {}
-            }
-        }
-        text
+        text_at(self.whole, &[]).unwrap_or_default().into_owned()
     }
 
     /// The first element of this name inside the child.
