@@ -69,13 +69,22 @@ pub(super) fn reply<'a>(
     components: impl Iterator<Item = &'a str>,
     level: Level,
 ) -> Option<Routed> {
-    let serves = stanza.kind == Kind::Iq
-        && stanza.stanza_type().as_deref() == Some("get")
-        && stanza.to().as_deref() == Some(domain);
-    if !serves {
+    if stanza.kind != Kind::Iq || stanza.to().as_deref() != Some(domain) {
         return None;
     }
     let (name, namespace) = stanza.payload()?;
+    match (
+        stanza.stanza_type().as_deref()?,
+        name,
+        namespace.as_deref()?,
+    ) {
+        ("get", ..) => {}
+        // The stream features offer it, and older clients ask the domain for it (RFC 3921, 3).
+        ("set", "session", ns::SESSION) if level >= Level::DEVICES => {
+            return stanza.result_reply("");
+        }
+        _ => return None,
+    }
     let payload = match (name, namespace.as_deref()?) {
         ("ping", ns::PING) => String::new(),
         ("query", ns::DISCO_INFO) => match stanza.payload_attribute("node") {
