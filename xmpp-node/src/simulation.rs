@@ -9,8 +9,8 @@
 //! | `oracle` | the invariants of ARCHITECTURE.md, checked all the time |
 //! | `world` | the cluster, and how it comes to rest at the end |
 //! | `faults` | what goes wrong |
-//! | `slow` | a member that takes less than there is |
-//! | `phone` | a phone that sleeps, with the real stream of a client |
+//! | `slow` | a member that receives entries too slowly |
+//! | `phone` | phones that sleep, with sessions that were recorded from real apps |
 //!
 //! All nodes run in turn on one thread, a millisecond each, or longer where hours must pass. Each has a tokio runtime with a paused clock of its own, so
 //! that it can be killed at any moment like a process: whatever its log has not written yet is lost.

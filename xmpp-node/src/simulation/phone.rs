@@ -1,13 +1,25 @@
-//! A phone that sleeps for 20 minutes, and wakes up at another node.
+//! Phones that sleep for 20 minutes, and wake up at another node.
 //!
-//! `phone.txt` has what its client sends, line by line, and says how to read it. The nodes serve it by the code that serves
-//! every client; only TLS, TCP and the time are simulated.
+//! The files in `phone/` have what their apps send. The nodes serve them by the code that serves every client; only TLS, TCP and
+//! the time are simulated. The user of the phone is juliet, and romeo is her contact at a desk.
+//!
+//! | Line | Meaning |
+//! |---|---|
+//! | `connect` | the phone opens a new connection |
+//! | `> XML` | it sends this; `{id}` and `{h}` are those of its session (XEP-0198) |
+//! | `< TEXT` | it must get an element with this text, after any others |
+//! | `romeo XML` | romeo sends this |
+//! | `sleep` | its radio is off for 20 minutes: the connection stays open, and nobody reads or answers |
+//!
+//! Acknowledgements (`<a/>`) depend on timing. So they are not in the files, and the test answers each `<r/>`.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
+use std::fs;
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 use std::time::Duration;
 
+use base64::prelude::{BASE64_STANDARD, Engine as _};
 use futures::FutureExt as _;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, DuplexStream, duplex};
 use tokio::time::Instant;
@@ -23,55 +35,95 @@ use super::world::World;
 use crate::admin::Control as _;
 use crate::connection::{self, Identification};
 
-const SCRIPT: &str = include_str!("phone.txt");
+const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/src/simulation/phone");
+const PASSWORD: &str = "correct horse";
 /// Milliseconds in which everything that was sent must arrive.
 const PATIENCE: u64 = 30_000;
+/// The host whose node is killed while the phones sleep.
+const DIES: usize = 0;
+/// The other host at which phones fall asleep.
+const LIVES: usize = 1;
+/// The host at which they wake up.
+const OTHER: usize = 2;
 
 #[test]
-fn a_phone_that_slept_gets_everything_once_at_another_node() {
-    wake_up(false);
-}
-
-#[test]
-fn a_phone_that_slept_while_its_node_died_gets_everything_once() {
-    wake_up(true);
-}
-
-/// Plays the script. With `dies` the process of the phone's node is killed while it sleeps, and stays down.
-fn wake_up(dies: bool) {
+fn phones_that_slept_get_everything_once_also_if_their_node_died() {
     let mut world = World::of(7, Some(3), setup());
     let newest = |world: &World| {
         let mut nodes = world.hosts.iter().filter_map(|host| host.node());
         nodes.all(|node| node.streams.applied.router().level() == Level::NEWEST)
     };
     world.until("the level rises", PATIENCE, newest);
-    add_users(&mut world);
-    let mut clients = BTreeMap::new();
-    for line in SCRIPT.lines() {
-        if line.is_empty() || line.starts_with('#') {
-            continue;
-        }
-        play(line, &mut world, &mut clients);
-        if dies && line.ends_with("falls silent") {
-            world.hosts[0].kill();
+    let mut romeo = at_desk(&mut world, "romeo");
+    let mut phones = Vec::new();
+    for app in ["dino", "kaidan", "by-hand"] {
+        for host in [DIES, LIVES] {
+            let user = format!("{app}-{host}");
+            let mut desk = at_desk(&mut world, &user);
+            desk.send("<presence to='romeo@example.test' type='subscribe'/></stream:stream>");
+            romeo.wait_for(&mut world, "type='subscribe'");
+            romeo.send(&format!(
+                "<presence to='{user}@example.test' type='subscribed'/>"
+            ));
+            let script = script(app, &user);
+            let (evening, morning) = script.split_once("\nsleep\n").expect("it sleeps");
+            let mut phone = Client::new();
+            phone.play(evening, &mut world, host, &mut romeo);
+            phones.push((user, phone, morning.to_owned()));
         }
     }
-    let phone = clients.get_mut("juliet").expect("it is in the script");
-    let end = world.now + PATIENCE;
-    let mut got = Vec::new();
-    while world.now < end {
-        world.step(false);
-        got.extend(std::iter::from_fn(|| phone.next()));
+    let users: Vec<&str> = phones.iter().map(|(user, ..)| user.as_str()).collect();
+    night(&mut world, &mut romeo, &users);
+    for (user, mut phone, morning) in phones {
+        phone.play(&morning, &mut world, OTHER, &mut romeo);
+        phone.listen(&mut world, 5);
+        let said = ["Are you there?", "I waited", "Good night", "Good morning"];
+        assert_eq!(phone.bodies, said, "{user}");
+        assert_eq!(
+            phone.statuses.last().expect("a presence"),
+            "200 more",
+            "{user}"
+        );
+        // While the phone slept, presences gave way to newer ones.
+        let shown = phone.statuses.len();
+        assert!(shown <= 200, "{user}: {shown} of 400 presences");
     }
-    let is = |name: &'static str| move |element: &&Element| element.name() == name;
-    let said = got.iter().filter(is("message"));
-    let said: Vec<_> = said.filter_map(|one| one.text_at(&["body"])).collect();
-    assert_eq!(said, ["I waited", "Good night", "Good morning"]);
-    let shown: Vec<_> = got.iter().filter(is("presence")).collect();
-    let status = shown.last().and_then(|last| last.text_at(&["status"]));
-    assert_eq!(status.as_deref(), Some("200 more"));
-    // While the phone slept, most presences gave way to newer ones.
-    assert!(shown.len() <= 200, "{} of 400 presences", shown.len());
+}
+
+/// What romeo does in the 20 minutes.
+fn night(world: &mut World, romeo: &mut Client, users: &[&str]) {
+    let say = |romeo: &mut Client, content: &str| {
+        for user in users {
+            romeo.send(&format!(
+                "<message type='chat' to='{user}@example.test'>{content}</message>"
+            ));
+        }
+    };
+    let show = |romeo: &mut Client, world: &mut World, text: &str| {
+        for n in 1..=200 {
+            romeo.send(&format!("<presence><status>{n} {text}</status></presence>"));
+            world.step(false);
+            romeo.read();
+        }
+    };
+    romeo.listen(world, 120);
+    say(romeo, &format!("<composing xmlns='{}'/>", ns::CHAT_STATES));
+    say(romeo, "<body>I waited</body>");
+    world.hosts[DIES].kill();
+    show(romeo, world, "times");
+    romeo.listen(world, 530);
+    say(romeo, "<body>Good night</body>");
+    show(romeo, world, "more");
+    romeo.listen(world, 530);
+    say(romeo, "<body>Good morning</body>");
+}
+
+/// A file of `phone/`, with this user in place of juliet.
+fn script(name: &str, user: &str) -> String {
+    let plain = |user: &str| BASE64_STANDARD.encode(format!("\0{user}\0{PASSWORD}"));
+    let text = fs::read_to_string(format!("{FOLDER}/{name}.txt")).expect("it is there");
+    text.replace("juliet", user)
+        .replace(&plain("juliet"), &plain(user))
 }
 
 /// Timeouts of a phone, and all others so long that the nodes can run for 50 ms in turn.
@@ -90,6 +142,7 @@ fn setup() -> Setup {
         clients: Clients {
             plain: true,
             idle_timeout: Some(seconds(300)),
+            detach_timeout: Some(seconds(3600)),
             detach_timeout_max: Some(seconds(8 * 3600)),
             ..Clients::default()
         },
@@ -97,22 +150,24 @@ fn setup() -> Setup {
     }
 }
 
-fn add_users(world: &mut World) {
-    let node = Arc::clone(world.hosts[0].node().expect("it runs"));
-    world.hosts[0].run(async move {
-        for name in ["juliet", "romeo"] {
-            let put = Request::PutUser {
-                name: name.to_owned(),
-                password: Secret::new("correct horse".to_owned()),
-                replace: false,
-            };
-            node.call(put).await.expect("a new user");
-        }
+/// Adds a user, who logs in at a desk.
+fn at_desk(world: &mut World, user: &str) -> Client {
+    let node = Arc::clone(world.hosts[OTHER].node().expect("it runs"));
+    let applied = Arc::clone(&node);
+    let users = move || applied.streams.applied.router().users().count();
+    let before = users();
+    let put = Request::PutUser {
+        name: user.to_owned(),
+        password: Secret::new(PASSWORD.to_owned()),
+        replace: false,
+    };
+    world.hosts[OTHER].run(async move {
+        node.call(put).await.expect("a new user");
     });
-    world.until("all nodes know both users", PATIENCE, |world| {
-        let mut nodes = world.hosts.iter().filter_map(|host| host.node());
-        nodes.all(|node| node.streams.applied.router().users().count() == 2)
-    });
+    world.until("the node knows the user", PATIENCE, |_| users() > before);
+    let mut desk = Client::new();
+    desk.play(&script("desk", user), world, OTHER, &mut Client::new());
+    desk
 }
 
 /// A client, and what it knows of its session.
@@ -123,72 +178,10 @@ struct Client {
     id: String,
     /// Stanzas received since XEP-0198 was enabled.
     handled: Option<u32>,
-    /// Connections that nobody reads any more.
-    silent: Vec<DuplexStream>,
-}
-
-fn play(line: &str, world: &mut World, clients: &mut BTreeMap<String, Client>) {
-    if let Some(seconds) = line.strip_prefix("wait ") {
-        let end = world.now + 1000 * seconds.parse::<u64>().expect("a number");
-        while world.now < end {
-            world.step(false);
-            for client in clients.values_mut() {
-                client.read();
-            }
-        }
-        return;
-    }
-    let (times, line) = match line.strip_prefix("repeat ") {
-        Some(rest) => {
-            let (times, line) = rest.split_once(' ').expect("a number and a line");
-            (times.parse().expect("a number"), line)
-        }
-        None => (1, line),
-    };
-    let (name, act) = line.split_once(' ').expect("a name and an act");
-    if let Some(node) = act.strip_prefix("connects to ") {
-        let node: usize = node.parse().expect("a number");
-        let connection = connect(world, node - 1);
-        match clients.get_mut(name) {
-            Some(client) => client.connection = connection,
-            None => {
-                clients.insert(name.to_owned(), Client::new(connection));
-            }
-        }
-        return;
-    }
-    let client = clients.get_mut(name).expect("it is connected");
-    if act == "falls silent" {
-        let (none, _) = duplex(1);
-        client
-            .silent
-            .push(std::mem::replace(&mut client.connection, none));
-        client.framer.reset();
-        return;
-    }
-    let (sign, text) = act.split_once(' ').expect("a sign and a text");
-    match sign {
-        ">" => {
-            for n in 1..=times {
-                client.send(&text.replace("{n}", &n.to_string()));
-                world.step(false);
-            }
-        }
-        _ => {
-            let end = world.now + PATIENCE;
-            loop {
-                if let Some(element) = client.next() {
-                    let found = String::from_utf8_lossy(element.bytes()).into_owned();
-                    if found.contains(text) {
-                        return;
-                    }
-                    assert_eq!(sign, "~", "{line}: got {found}");
-                }
-                assert!(world.now < end, "{line}: it does not come");
-                world.step(false);
-            }
-        }
-    }
+    /// The bodies of all messages that came.
+    bodies: Vec<String>,
+    /// The texts of all presences that came.
+    statuses: Vec<String>,
 }
 
 /// Opens a connection that a node serves as it serves those of clients inside TLS.
@@ -217,14 +210,15 @@ fn connect(world: &World, host: usize) -> DuplexStream {
 }
 
 impl Client {
-    fn new(connection: DuplexStream) -> Self {
+    fn new() -> Self {
         Self {
-            connection,
+            connection: duplex(1).0,
             framer: Framer::new(Limits::default()),
             came: VecDeque::new(),
             id: String::new(),
             handled: None,
-            silent: Vec::new(),
+            bodies: Vec::new(),
+            statuses: Vec::new(),
         }
     }
 
@@ -235,9 +229,42 @@ impl Client {
         written.expect("there is room").expect("the node reads");
     }
 
-    fn next(&mut self) -> Option<Element> {
-        self.read();
-        self.came.pop_front()
+    fn play(&mut self, script: &str, world: &mut World, host: usize, romeo: &mut Self) {
+        for line in script.lines() {
+            match line.split_once(' ').unwrap_or((line, "")) {
+                ("connect", _) => {
+                    self.connection = connect(world, host);
+                    self.framer = Framer::new(Limits::default());
+                }
+                (">", xml) => self.send(xml),
+                ("<", text) => self.wait_for(world, text),
+                ("romeo", xml) => romeo.send(xml),
+                (other, _) => assert!(matches!(other, "" | "#"), "{line}"),
+            }
+            romeo.read();
+        }
+    }
+
+    fn wait_for(&mut self, world: &mut World, text: &str) {
+        let end = world.now + PATIENCE;
+        let has = |element: &Element| String::from_utf8_lossy(element.bytes()).contains(text);
+        loop {
+            self.read();
+            if let Some(at) = self.came.iter().position(has) {
+                self.came.drain(..=at);
+                return;
+            }
+            assert!(world.now < end, "{text} is not in {:?}", self.came);
+            world.step(false);
+        }
+    }
+
+    fn listen(&mut self, world: &mut World, seconds: u64) {
+        let end = world.now + 1000 * seconds;
+        while world.now < end {
+            world.step(false);
+            self.read();
+        }
     }
 
     /// Reads what has come, and does what a client does by itself.
@@ -276,6 +303,10 @@ impl Client {
             "iq" | "message" | "presence" => self.handled = self.handled.map(|count| count + 1),
             _ => {}
         }
+        self.bodies
+            .extend(element.text_at(&["body"]).map(String::from));
+        self.statuses
+            .extend(element.text_at(&["status"]).map(String::from));
         self.came.push_back(element);
     }
 }

@@ -1,4 +1,4 @@
-//! A member that takes less than there is, for a long time.
+//! A member that receives entries more slowly than they are written, for a long time.
 
 use super::Announce;
 use super::world::World;
