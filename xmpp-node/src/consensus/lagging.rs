@@ -1,7 +1,7 @@
 //! Bounds what the leader keeps of its log for a slow member.
 //!
-//! openraft purges no entry that is on its way to a member. The log is in memory, so a member that takes less than there
-//! is for a long time would make it grow without a limit. If a member lacks more than [`Lagging::is_too_long`] allows, the
+//! openraft purges no entry that is on its way to a member. The log is in memory, so a member that receives entries more slowly
+//! than they are written would make it grow without a limit. If a member lacks more than [`Lagging::is_too_long`] allows, the
 //! leader ends the stream of entries to it. openraft then purges the log, and sends the member a snapshot instead.
 //!
 //! A healthy member is never cut off, also while it catches up after a snapshot: in the time in which it takes a

@@ -33,7 +33,7 @@ pub enum Direction {
 pub enum LinkState {
     /// Both sides accepted each other's hello.
     Up {
-        /// Incarnation of the peer.
+        /// The run of the peer.
         run: u64,
     },
     /// The last connection is gone, or a connection was refused.

@@ -39,12 +39,12 @@ pub(crate) struct Fault {
     pub(crate) fix: String,
 }
 
-/// Why clients may refuse a certificate that a node can use. Whoever issued it is left out.
+/// Why clients may refuse a certificate that a node can use. Its issuers are not checked.
 ///
 /// # Errors
 /// The certificate cannot be read.
 pub(crate) fn doubts(own: &CertificateDer<'static>) -> Result<Vec<Fault>, String> {
-    let leaf = Link::read(own, "the certificate".to_owned())?;
+    let leaf = Placed::read(own, "the certificate".to_owned())?;
     let mut found = Findings::default();
     found.leaf(&leaf, None);
     found.signature(&leaf);
@@ -69,42 +69,45 @@ pub(super) fn judge(
             "with the bundle there are more than {MAX_CERTIFICATES} certificates, which are no chain"
         ));
     }
-    let leaf = Link::read(leaf, "the certificate".to_owned())?;
+    let leaf = Placed::read(leaf, "the certificate".to_owned())?;
     let more = (2..).zip(more);
-    let more = more.map(|(n, der)| Link::read(der, format!("certificate {n} of its file")));
+    let more = more.map(|(n, der)| Placed::read(der, format!("certificate {n} of its file")));
     let bundle = (1..).zip(bundle);
-    let bundle = bundle.map(|(n, der)| Link::read(der, format!("certificate {n} of the bundle")));
+    let bundle = bundle.map(|(n, der)| Placed::read(der, format!("certificate {n} of the bundle")));
     let issuers = more.chain(bundle).collect::<Result<Vec<_>, _>>()?;
     let mut found = Findings::default();
     found.leaf(&leaf, name);
     let path = found.walk(&leaf, &issuers);
     found.order(&leaf, &issuers, &path);
-    let chain: Vec<&Link<'_>> = std::iter::once(&leaf)
+    let chain: Vec<&Placed<'_>> = std::iter::once(&leaf)
         .chain(path.iter().map(|at| &issuers[*at]))
         .collect();
-    for link in &chain {
-        found.dates(link, now);
-        found.signature(link);
+    for placed in &chain {
+        found.dates(placed, now);
+        found.signature(placed);
     }
     if found.faults.is_empty() {
         found.last_word(&chain, now);
     }
     Ok(Verdict {
-        chain: chain.into_iter().map(|link| link.facts.clone()).collect(),
+        chain: chain
+            .into_iter()
+            .map(|placed| placed.facts.clone())
+            .collect(),
         faults: found.faults,
         warnings: found.warnings,
     })
 }
 
 /// A certificate, with its place in the files.
-struct Link<'a> {
+struct Placed<'a> {
     der: &'a CertificateDer<'static>,
     parsed: X509Certificate<'a>,
     facts: CertificateFacts,
     place: String,
 }
 
-impl<'a> Link<'a> {
+impl<'a> Placed<'a> {
     fn read(der: &'a CertificateDer<'static>, place: String) -> Result<Self, String> {
         let at = |reason| format!("{place}: {reason}");
         Ok(Self {
@@ -192,7 +195,7 @@ impl Findings {
     }
 
     /// Checks that the certificate is for a server and for the right names.
-    fn leaf(&mut self, leaf: &Link<'_>, name: Option<&str>) {
+    fn leaf(&mut self, leaf: &Placed<'_>, name: Option<&str>) {
         if leaf.facts.ca {
             self.fault(
                 format!("{} is that of a certificate authority", leaf.title()),
@@ -227,7 +230,7 @@ impl Findings {
     }
 
     /// Follows the issuers and returns the visited ones, in the order of the chain.
-    fn walk(&mut self, leaf: &Link<'_>, issuers: &[Link<'_>]) -> Vec<usize> {
+    fn walk(&mut self, leaf: &Placed<'_>, issuers: &[Placed<'_>]) -> Vec<usize> {
         let mut path: Vec<usize> = Vec::new();
         let mut last = leaf;
         if leaf.is_last() {
@@ -235,7 +238,7 @@ impl Findings {
                 "{} is signed by itself: not for production, as nobody vouches for it",
                 leaf.title()
             ));
-            if issuers.iter().all(|link| link.der != leaf.der) {
+            if issuers.iter().all(|placed| placed.der != leaf.der) {
                 self.fault(
                     format!("{} is signed by itself and not in the bundle", leaf.title()),
                     "have it issued by an authority, or use it as the bundle to try things",
@@ -267,25 +270,25 @@ impl Findings {
         path
     }
 
-    fn no_issuer(&mut self, link: &Link<'_>, namesake: Option<&Link<'_>>) {
+    fn no_issuer(&mut self, placed: &Placed<'_>, namesake: Option<&Placed<'_>>) {
         match namesake {
             Some(namesake) => self.fault(
                 format!(
                     "{} has the name of the issuer of {}, but did not sign it",
                     namesake.title(),
-                    link.title()
+                    placed.title()
                 ),
                 "ask the authority for the issuer's certificate of the same generation",
             ),
             None => self.fault(
                 format!(
                     "{} was issued by {}, which is missing in the bundle",
-                    link.title(),
-                    link.facts.issuer
+                    placed.title(),
+                    placed.facts.issuer
                 ),
                 format!(
                     "ask the authority for the certificate of {} and put it after that of {}",
-                    link.facts.issuer, link.facts.subject
+                    placed.facts.issuer, placed.facts.subject
                 ),
             ),
         }
@@ -293,7 +296,7 @@ impl Findings {
 
     /// Checks that the file has only the chain, in its order. After a gap, missing and superfluous certificates look
     /// alike.
-    fn order(&mut self, leaf: &Link<'_>, issuers: &[Link<'_>], path: &[usize]) {
+    fn order(&mut self, leaf: &Placed<'_>, issuers: &[Placed<'_>], path: &[usize]) {
         if !path.is_sorted() {
             let subjects = path.iter().map(|at| issuers[*at].facts.subject.as_str());
             let subjects = subjects.collect::<Vec<_>>().join("; ");
@@ -303,46 +306,46 @@ impl Findings {
             );
         }
         let whole = path.last().map_or(leaf, |at| &issuers[*at]).is_last();
-        for (at, link) in issuers.iter().enumerate() {
-            if link.der == leaf.der {
+        for (at, placed) in issuers.iter().enumerate() {
+            if placed.der == leaf.der {
                 if !leaf.is_last() {
                     self.warnings
-                        .push(format!("{} is the certificate itself", link.place));
+                        .push(format!("{} is the certificate itself", placed.place));
                 }
             } else if whole && !path.contains(&at) {
                 self.fault(
-                    format!("{} is no part of the chain", link.title()),
+                    format!("{} is no part of the chain", placed.title()),
                     "take it out of the bundle",
                 );
             }
         }
     }
 
-    fn dates(&mut self, link: &Link<'_>, now: Timestamp) {
+    fn dates(&mut self, placed: &Placed<'_>, now: Timestamp) {
         let CertificateFacts {
             not_before,
             not_after,
             ..
-        } = link.facts;
-        match link.facts.state(now) {
+        } = placed.facts;
+        match placed.facts.state(now) {
             "expired" => self.fault(
-                format!("{} expired at {not_after}", link.title()),
+                format!("{} expired at {not_after}", placed.title()),
                 "have it renewed, and replace it in its file",
             ),
             "not valid yet" => self.fault(
-                format!("{} is not valid before {not_before}", link.title()),
+                format!("{} is not valid before {not_before}", placed.title()),
                 "see that the clock is right, or wait",
             ),
             _ => {}
         }
     }
 
-    fn signature(&mut self, link: &Link<'_>) {
-        if link.is_weakly_signed() {
+    fn signature(&mut self, placed: &Placed<'_>) {
+        if placed.is_weakly_signed() {
             self.fault(
                 format!(
                     "{} is signed with SHA-1 or MD5, which clients refuse",
-                    link.title()
+                    placed.title()
                 ),
                 "have it issued with SHA-256",
             );
@@ -350,14 +353,18 @@ impl Findings {
     }
 
     /// Runs the check of webpki, as TLS clients do.
-    fn last_word(&mut self, chain: &[&Link<'_>], now: Timestamp) {
+    fn last_word(&mut self, chain: &[&Placed<'_>], now: Timestamp) {
         let (Some(leaf), Some(root)) = (chain.first(), chain.last()) else {
             return;
         };
         let judged = || {
             let mut roots = RootCertStore::empty();
             roots.add(root.der.clone())?;
-            let intermediates: Vec<_> = chain.iter().skip(1).map(|link| link.der.clone()).collect();
+            let intermediates: Vec<_> = chain
+                .iter()
+                .skip(1)
+                .map(|placed| placed.der.clone())
+                .collect();
             verify_server_cert_signed_by_trust_anchor(
                 &ParsedCertificate::try_from(leaf.der)?,
                 &Arc::new(roots),

@@ -90,7 +90,9 @@ impl Dir {
         let usage = |reason: String| Failure::Usage(format!("{}: {reason}", path.display()));
         let unreadable = |error: std::io::Error| {
             let next = match error.kind() {
-                ErrorKind::PermissionDenied => "be root, or the user whom it belongs to",
+                ErrorKind::PermissionDenied => {
+                    "run the command as root, or as the owner of the file"
+                }
                 _ => "`pki list` names what is in the node's directory",
             };
             usage(format!("cannot be read: {error}; {next}"))

@@ -330,8 +330,8 @@ impl Router {
     }
 
     /// Sends a stanza of the server's own to an address: to the client with that full address, to
-    /// all available clients of a user, or to a bridge. Who has blocked the other gets and shows no
-    /// presence.
+    /// all available clients of a user, or to a bridge. No presence passes between a user and an
+    /// address that the user has blocked.
     pub(crate) fn send_to(&mut self, to: &str, stanza: &Routed, context: &mut Context<'_>) {
         let subscription = stanza
             .stanza_type()

@@ -42,7 +42,7 @@ impl Router {
         }
     }
 
-    /// Sends invitations in the name of the room. Who is invited to a members-only room becomes a member.
+    /// Sends invitations in the name of the room. A user who is invited to a members-only room becomes a member.
     fn invite(
         &mut self,
         visit: &Visit<'_>,

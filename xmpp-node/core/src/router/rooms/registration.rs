@@ -1,6 +1,6 @@
 //! Users register with a room and reserve a nick there (XEP-0045, 7.10 and 7.12; XEP-0077).
 //!
-//! Nobody else can use a reserved nick. Who registers becomes a member, if the room is open to everybody; otherwise only
+//! Nobody else can use a reserved nick. A user who registers becomes a member, if the room is open to everybody; otherwise only
 //! those can reserve a nick whom an admin has made members. A nick stays reserved as long as the affiliation lasts. Temporary
 //! users reserve none.
 
