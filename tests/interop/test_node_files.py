@@ -1,14 +1,23 @@
-"""What a node writes on its host: for its owner's eyes alone, and into a log that another program may rename."""
+"""The files of a node: nobody else reads what it writes, no message shows a key, and links and renamed logs are followed."""
 
 import os
 import signal
+import socket
+import ssl
+import subprocess
+import tomllib
+from pathlib import Path
 
-from cluster import eventually
-from lone import lone
+import pytest
+
+from cluster import CEILING, Cluster, eventually
+from lone import DOMAIN, Authority, Lone, lone
+from stream import trusting
 
 
-async def test_no_other_user_of_the_host_can_read_what_a_node_writes(cluster, tmp_path, free_ports):
-    before = os.umask(0o022)
+@pytest.mark.parametrize("umask", [0o000, 0o002, 0o007, 0o022, 0o027, 0o077], ids=oct)
+async def test_no_other_user_of_the_host_can_read_what_a_node_writes(cluster: Cluster, tmp_path: Path, free_ports: int, umask: int) -> None:
+    before = os.umask(umask)
     try:
         async with lone(tmp_path, cluster.binaries, free_ports) as node:
             node.bridge("cb1")
@@ -20,7 +29,7 @@ async def test_no_other_user_of_the_host_can_read_what_a_node_writes(cluster, tm
         os.umask(before)
 
 
-async def test_a_log_that_was_renamed_goes_on_in_a_new_file_after_sighup(cluster, tmp_path, free_ports):
+async def test_a_log_that_was_renamed_goes_on_in_a_new_file_after_sighup(cluster: Cluster, tmp_path: Path, free_ports: int) -> None:
     async with lone(tmp_path, cluster.binaries, free_ports) as node:
         log, old = tmp_path / "node.log", tmp_path / "node.log.1"
         log.rename(old)
@@ -30,3 +39,77 @@ async def test_a_log_that_was_renamed_goes_on_in_a_new_file_after_sighup(cluster
         node.bridge("cb1")
         await eventually(lambda: "put_bridge" in log.read_text(), "the log goes on there")
         assert old.stat().st_size == size
+
+
+async def test_no_message_shows_a_key_that_was_damaged(cluster: Cluster, tmp_path: Path, free_ports: int) -> None:
+    async with lone(tmp_path, cluster.binaries, free_ports) as node:
+        file = tmp_path / "component.key"
+        key = file.read_text()
+        part = key.splitlines()[2][:12]
+        forms = [part, part.encode().hex(), str(list(part.encode()))[1:-1]]
+        damaged = {
+            "out of a web page": key.replace("\n", "<br>"),
+            "out of a URL": key.replace("\n", "%0A"),
+            "out of XML": key.replace("\n", "&#10;"),
+            "out of a string in a program": key.replace("\n", '" + "'),
+            "cut off, in one line": key.replace("\n", " ")[:150],
+            "with a first line that does not end": key.replace("-----\n", " ", 1).replace("\n", ""),
+        }
+        commands = [
+            ["pki", "inspect", file],
+            ["pki", "match", file, tmp_path / "component.crt"],
+            ["xmpp", "--socket", node.directory / "data/admin.sock", "reload"],
+            ["xmpp-node", "--config", tmp_path / "node.toml"],
+        ]
+        for how, text in damaged.items():
+            file.write_text(text)
+            for program, *words in commands:
+                done = subprocess.run([cluster.binaries / program, *words], capture_output=True, text=True, timeout=CEILING)
+                said = done.stdout + done.stderr
+                assert done.returncode != 0 and file.name in said, (how, done)
+                assert [form for form in forms if form in said + (tmp_path / "node.log").read_text()] == [], (how, done)
+
+
+#: Links by which `live/tls.crt` and `live/tls.key` lead into the folder `{now}`. A renewal makes them anew.
+LINKS = {
+    "of each file, as ACME clients make them": {"live/{file}": "../{now}/{file}"},
+    "through ..data, as Kubernetes makes them": {"live/..data": "../{now}", "live/{file}": "..data/{file}"},
+    "of the folder": {"live": "{now}"},
+    "of the folder, twice": {"current": "{now}", "live": "current"},
+    "with an absolute path": {"live/{file}": "{root}/{now}/{file}"},
+    "to another link": {"other/{file}": "../{now}/{file}", "live/{file}": "../other/{file}"},
+    "that leave a linked folder by ..": {"deep/er/{file}": "../../{now}/{file}", "live": "deep/er"},
+}
+
+
+def shown(node: Lone) -> bytes | None:
+    """The certificate that bridges see."""
+    with trusting(node.ca).wrap_socket(socket.create_connection(node.component, CEILING), server_hostname=DOMAIN) as connection:
+        return connection.getpeercert(binary_form=True)
+
+
+@pytest.mark.parametrize("links", LINKS.values(), ids=LINKS.keys())
+async def test_a_renewal_is_seen_behind_links(cluster: Cluster, tmp_path: Path, free_ports: int, links: dict[str, str]) -> None:
+    authority, root = Authority(tmp_path), tmp_path / "certificates"
+
+    def renew(now: str) -> bytes:
+        (root / now).mkdir(parents=True)
+        for file in authority.issue("tls", f"DNS:{DOMAIN}"):
+            file.rename(root / now / file.name)
+            for name, target in links.items():
+                link = root / name.format(file=file.name)
+                link.parent.mkdir(parents=True, exist_ok=True)
+                link.unlink(missing_ok=True)
+                link.symlink_to(target.format(root=root, now=now, file=file.name))
+        return ssl.PEM_cert_to_DER_cert((root / now / "tls.crt").read_text())
+
+    first = renew("first")
+    home = tmp_path / "home"
+    for words in (["domain", DOMAIN, "--name", "xmpp1"], ["certs", "live/tls.key", "live/tls.crt", authority.certificate]):
+        subprocess.run([cluster.binaries / "xmpp", "--node", home, *words], cwd=root, check=True, timeout=CEILING)
+    stored = tomllib.loads((home / "node.toml").read_text())["component"]
+    async with lone(tmp_path, cluster.binaries, free_ports, authority=authority, pair=(stored["certificate"], stored["key"])) as node:
+        assert shown(node) == first
+        second = renew("second")
+        node.xmpp("reload")
+        assert shown(node) == second

@@ -98,13 +98,15 @@ async def test_a_recipient_that_is_no_address_is_a_stanza_error(cluster, to):
 async def test_a_sender_that_is_no_address_costs_its_gateway_one_stanza(cluster):
     bridge = cluster.bridge()
     stream = await Stream.component(cluster, cluster.nodes[0], bridge)
-    stream.send(f"<message id='1' from='room@{bridge.jid}/Ana&#x200b;' to='{bridge.jid}'/>")
-    answer = await stream.next()
-    assert stanza_error(answer) == ("jid-malformed", "modify")
-    assert (answer.get("id"), answer.get("to")) == ("1", f"room@{bridge.jid}")
-    stream.send(f"<message id='2' from='room@{bridge.jid}/Ana 🤔' to='{bridge.jid}'/>")
-    answer = await stream.next()
-    assert (answer.get("id"), answer.get("from")) == ("2", f"room@{bridge.jid}/Ana 🤔")
+    for nick in ("Ana&#x200b;", "&#x202e;anA", "Ana&#9;", "&#xe000;", "&#xfe0f;", "🤔" * 300):
+        stream.send(f"<message id='1' from='room@{bridge.jid}/{nick}' to='{bridge.jid}'/>")
+        answer = await stream.next()
+        assert stanza_error(answer) == ("jid-malformed", "modify"), nick
+        assert (answer.get("id"), answer.get("to")) == ("1", f"room@{bridge.jid}")
+    for nick in ("Ana 🤔", "🫠", "👍🏽", "🇺🇦", "₿ob", "𞤀𞤣"):
+        stream.send(f"<message id='2' from='room@{bridge.jid}/{nick}' to='{bridge.jid}'/>")
+        answer = await stream.next()
+        assert (answer.get("id"), answer.get("from")) == ("2", f"room@{bridge.jid}/{nick}")
 
 
 async def test_an_error_and_a_result_are_never_answered(cluster):

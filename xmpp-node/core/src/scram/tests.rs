@@ -326,8 +326,18 @@ fn rfc_5802_6_each_offered_type_binds_and_others_are_named() {
     assert_eq!(begin("p=tls-server-end-point,,").ok(), Some(Ok(())));
     let other = begin("p=tls-exporter,,").ok();
     assert_eq!(other, Some(Err(ScramError::Binding)));
-    assert_eq!(
-        begin("p=tls-unique,,").err(),
-        Some(ScramError::UnknownBinding)
-    );
+    for unknown in [
+        "p=tls-unique,,",
+        "p=tls-unique-for-telnet,,",
+        "p=TLS-EXPORTER,,",
+        "p=tls-server-endpoint,,",
+        "p=tls-exporter.2,,",
+        "p=tls,,",
+    ] {
+        assert_eq!(
+            begin(unknown).err(),
+            Some(ScramError::UnknownBinding),
+            "{unknown}"
+        );
+    }
 }
