@@ -10,6 +10,7 @@ by TLS, verified for the domain. Exits with 1 if a case fails that is a MUST. Ne
 import argparse
 import json
 import sys
+from concurrent.futures import ThreadPoolExecutor
 
 from cases import CASES
 from wire import Component, Peer, Server, Unexpected
@@ -47,14 +48,18 @@ def end_all():
 
 def drain(server):
     """Takes what still waits for the two names, which a server may keep for their next streams."""
-    for one in (server.one, server.two):
+
+    def take(one):
         try:
             peer = server.bound(one)
             while True:
                 peer.element(QUIET)
         except (Unexpected, OSError):
             pass
-        end_all()
+
+    with ThreadPoolExecutor() as both:
+        list(both.map(take, (server.one, server.two)))
+    end_all()
 
 
 def main():

@@ -58,6 +58,7 @@ class Peer:
     def __init__(self, server):
         self.server = server
         plain = socket.create_connection((server.host, server.port), timeout=PATIENCE)
+        plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.socket = plain
         if server.ca:
             context = ssl.create_default_context(cafile=server.ca)
