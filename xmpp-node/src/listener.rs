@@ -17,6 +17,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::{debug, warn};
 use xmpp_core::scram::Channel;
+use xmpp_web::log::Repeats;
 
 use crate::admission::{Admission, Place, Refused, Source, Unauthenticated};
 use crate::connection::{self, Identification, StreamContext};
@@ -24,8 +25,6 @@ use crate::metrics::{Metrics, Named};
 use crate::tls::Swapped;
 use crate::websocket;
 
-/// Time between two lines about failed accepts.
-const TELL_AGAIN: Duration = Duration::from_secs(60);
 /// How long a component may be silent before TCP asks whether its host is there.
 const KEEPALIVE: Duration = Duration::from_secs(15);
 /// Pause after a failed accept, for example if there are no file descriptors left.
@@ -67,34 +66,15 @@ impl Port {
     }
 }
 
-/// Failed accepts. Without free file descriptors there are twenty a second, and one line a minute tells as much.
-#[derive(Debug, Default)]
-struct Failures {
-    told: Option<Instant>,
-    unsaid: u32,
-}
-
-impl Failures {
-    /// Counts a failure. If a line is due, returns how many there were since the last one.
-    fn tell(&mut self, now: Instant) -> Option<u32> {
-        if self.told.is_some_and(|told| now - told < TELL_AGAIN) {
-            self.unsaid += 1;
-            return None;
-        }
-        self.told = Some(now);
-        Some(std::mem::take(&mut self.unsaid))
-    }
-}
-
 /// Accepts until `stop`.
 pub async fn accept(listener: TcpListener, port: Port, shared: Shared, stop: CancellationToken) {
     let metrics = &shared.context.metrics;
-    let mut failures = Failures::default();
+    let mut failures = Repeats::default();
     loop {
         let (socket, address) = match stop.run_until_cancelled(listener.accept()).await {
             Some(Ok(accepted)) => accepted,
             Some(Err(error)) => {
-                if let Some(unsaid) = failures.tell(Instant::now()) {
+                if let Some(unsaid) = failures.tell() {
                     warn!(%error, unsaid, "cannot accept");
                 }
                 sleep(ACCEPT_PAUSE).await;

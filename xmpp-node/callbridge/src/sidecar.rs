@@ -26,6 +26,7 @@ use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 use xmpp_core::error::{StreamCondition, StreamError};
 use xmpp_core::framer::Limits;
+use xmpp_web::log::Repeats;
 
 use self::barrier::{Barrier, Rules};
 use self::local::{Local, LocalError};
@@ -187,6 +188,7 @@ async fn accept(listener: TcpListener, settings: Arc<Settings>, arrived: mpsc::S
     let permits = Arc::new(Semaphore::new(MAX_UNAUTHENTICATED));
     let turn = Arc::new(Semaphore::new(1));
     let mut tasks = JoinSet::new();
+    let mut failures = Repeats::default();
     loop {
         while tasks.try_join_next().is_some() {}
         let Ok(permit) = permits.clone().acquire_owned().await else {
@@ -195,7 +197,9 @@ async fn accept(listener: TcpListener, settings: Arc<Settings>, arrived: mpsc::S
         let stream = match listener.accept().await {
             Ok((stream, _)) => stream,
             Err(error) => {
-                tracing::warn!(%error, "cannot accept");
+                if let Some(unsaid) = failures.tell() {
+                    tracing::warn!(%error, unsaid, "cannot accept");
+                }
                 tokio::time::sleep(ACCEPT_PAUSE).await;
                 continue;
             }

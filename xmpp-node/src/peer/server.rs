@@ -13,6 +13,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
+use xmpp_web::log::Repeats;
 
 use super::connection::{Opened, Shared, drive};
 use super::dialer::Dialer;
@@ -42,6 +43,7 @@ impl Server {
     pub(super) async fn run(self, listener: TcpListener) {
         let handshakes = Arc::new(Semaphore::new(MAX_HANDSHAKES));
         let mut pause = ACCEPT_PAUSE_FIRST;
+        let mut failures = Repeats::default();
         loop {
             let place = tokio::select! {
                 place = handshakes.clone().acquire_owned() => place,
@@ -60,7 +62,9 @@ impl Server {
                 }
                 Err(error) => {
                     // Mostly a lack of file descriptors, which passes.
-                    tracing::warn!(%error, ?pause, "cannot accept a peer connection");
+                    if let Some(unsaid) = failures.tell() {
+                        tracing::warn!(%error, ?pause, unsaid, "cannot accept a peer connection");
+                    }
                     tokio::select! {
                         () = sleep(pause) => {}
                         () = self.stop.cancelled() => return,
