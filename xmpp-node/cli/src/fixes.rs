@@ -54,13 +54,14 @@ pub(super) fn for_obstacle(obstacle: Obstacle) -> &'static str {
         Obstacle::NodeCertificate => {
             "check that --ca is the cluster's internal CA; `xmpp doctor` on the node's host examines its certificate and clock"
         }
+        Obstacle::OtherPort => "this is no admin port: use the port in `admin.listen` of the node",
     }
 }
 
 /// How to fix a failed access to a file.
 pub(super) const fn for_file(kind: ErrorKind) -> Option<&'static str> {
     match kind {
-        ErrorKind::PermissionDenied => Some("be root, or the user whom it belongs to"),
+        ErrorKind::PermissionDenied => Some("run the command as root, or as the owner of the file"),
         ErrorKind::StorageFull | ErrorKind::QuotaExceeded => Some("make room there, and try again"),
         ErrorKind::ReadOnlyFilesystem => {
             Some("name a directory that can be written, by --node DIR")

@@ -200,6 +200,8 @@ pub enum Obstacle {
     Certificate,
     /// The certificate of the node is not accepted here.
     NodeCertificate,
+    /// The port answers, but not with TLS.
+    OtherPort,
 }
 
 impl Obstacle {
@@ -214,6 +216,7 @@ impl Obstacle {
         match error.downcast_ref::<rustls::Error>() {
             Some(rustls::Error::AlertReceived(_)) => Self::Certificate,
             Some(rustls::Error::InvalidCertificate(_)) => Self::NodeCertificate,
+            Some(rustls::Error::InvalidMessage(_)) => Self::OtherPort,
             _ => Self::Silence,
         }
     }
