@@ -12,11 +12,14 @@ from pathlib import Path
 import pytest
 
 import foreign
+from cluster import Cluster
 
 HERE = Path(__file__).parent / "smack"
 PASSWORD = "correct horse"
 #: Seconds of all of them; they take about 60.
 CEILING = 300
+#: The optimising compiler of Java takes more time than it saves in so short a run.
+QUICK_START = "-XX:TieredStopAtLevel=1"
 
 
 def expected():
@@ -66,3 +69,11 @@ def test_smack_finds_what_is_expected(cluster, rooms, tmp_path, record_property)
     counts = {verdict: sum(1 for other, _ in found.values() if other == verdict) for verdict in ("passed", "failed")}
     offered = "for extensions that are not offered, or by faults of its own"
     record_property("note", f"{counts['passed']} of Smack's pass, {counts['failed']} fail as expected, {offered}")
+
+
+@pytest.mark.judge("Smack")
+def test_two_devices_get_copies_save_battery_and_block(cluster: Cluster) -> None:
+    for name in ("romeo", "juliet"):
+        cluster.user(name, PASSWORD)
+    nodes = ["%s:%d" % node.client for node in cluster.nodes]
+    foreign.run("java", QUICK_START, "-cp", foreign.maven(HERE), "Devices", cluster.ca, cluster.domain, PASSWORD, *nodes)

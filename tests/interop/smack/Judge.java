@@ -60,7 +60,7 @@ public final class Judge {
         System.out.println("JUDGED " + line.replaceAll("\\s+", " ").trim());
     }
 
-    private static X509TrustManager trusting(String file) throws Exception {
+    static X509TrustManager trusting(String file) throws Exception {
         KeyStore store = KeyStore.getInstance(KeyStore.getDefaultType());
         store.load(null, null);
         try (InputStream stream = new FileInputStream(file)) {
