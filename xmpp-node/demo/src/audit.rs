@@ -12,7 +12,7 @@
 //! | `discarded` | 0 |
 //!
 //! All nodes must agree on these fields and, at equal `applied`, on the digest of the state. Other users of the cluster (`spare1`,
-//! `spare2`) appear in the ledgers too: then the fields may be larger, and `queued` and `discarded` are not compared.
+//! `spare2`, clients) appear in the ledgers too: then the fields may be larger, and `queued` and `discarded` are not compared.
 
 use std::time::Duration;
 

@@ -255,14 +255,18 @@ impl Stage {
         self.leading = Some(now);
     }
 
-    /// Whether someone uses the spare bridges.
+    /// Whether someone uses the spare bridges, or is there without a password.
     fn used_by_others(&self, statuses: &[Option<NodeStatus>]) -> bool {
         let ours = &self.options.plan.bridges;
         let bridges = statuses.iter().flatten().flat_map(|status| &status.bridges);
         let used = bridges
             .filter(|bridge| !ours.contains(&bridge.name))
             .any(|bridge| bridge.state != BridgeState::Absent);
-        used || self.run.foreign() > 0
+        let mut web_apps = statuses
+            .iter()
+            .flatten()
+            .flat_map(|status| &status.web_apps);
+        used || web_apps.any(|apps| apps.temporary_users > 0) || self.run.foreign() > 0
     }
 
     /// Prints the output of `xmpp cluster status` for every node.

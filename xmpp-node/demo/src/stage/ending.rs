@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use tokio::time::sleep;
+use xmpp_node_api::admin::{Request, Response};
 
 use super::{Outcome, SHUTDOWN, Stage, TICK};
 use crate::audit::audit;
@@ -30,7 +31,10 @@ impl Stage {
                 "not accounted for (sender>recipient:number): {numbers}"
             ));
         }
-        let mut shared = self.shared;
+        // The demo adds no users itself, and the stanzas of their clients are in the ledgers too.
+        let users = self.cluster.call(0, &Request::ListUsers {}).await;
+        let mut shared =
+            self.shared || matches!(users, Ok(Response::Users(users)) if !users.is_empty());
         let others = |statuses: &[_]| {
             shared |= self.used_by_others(statuses);
             shared

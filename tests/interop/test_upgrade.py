@@ -1,0 +1,61 @@
+"""A cluster goes from the released build to this one, back, and forward again, node by node, while bridges and clients talk."""
+
+import asyncio
+import json
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from clients import Client
+from cluster import Cluster, eventually
+from conftest import free_offset
+
+PASSWORD = "correct horse"
+#: Each of three nodes is replaced three times.
+RESTARTS = 9
+
+
+@pytest.fixture
+def released() -> Path:
+    """The programs of the release, built before the clock runs if they are not there."""
+    return Path(subprocess.check_output(["scripts/releases"], cwd=Path(__file__).parents[2], text=True).strip()) / "751e93e"
+
+
+@pytest.mark.slow
+@pytest.mark.harms
+@pytest.mark.judge("slixmpp")
+async def test_nothing_is_lost_in_an_upgrade_and_a_downgrade(cluster: Cluster, released: Path, tmp_path: Path) -> None:
+    moving = Cluster(tmp_path / "run", cluster.binaries)
+    command = [cluster.binaries / "xmpp", "demo", "--dir", moving.directory, "--upgrade-from", released, "-o", "json"]
+    command += ["--rate", "1000", "--every", "1s", "--port-offset", str(free_offset(25_000))]
+    with (tmp_path / "demo.log").open("wb") as log:
+        demo = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=log)
+    try:
+        nodes = await eventually(lambda: moving.nodes, "the demo is up", within=30)
+        # The demo does not wait for us, so the node may be away, or stop before it answers.
+        jid = f"juliet@{moving.domain}"
+        await eventually(lambda: moving.xmpp(nodes[2], "user", "list") or moving.user("juliet", PASSWORD, nodes[2]), "there is a user")
+        desk, phone = await asyncio.gather(*(Client(moving, f"{jid}/{at}", PASSWORD, nodes[at]).start() for at in (1, 2)))
+        sessions = desk.sessions, phone.sessions
+        sent, processes = [], {node.pid for node in nodes}
+        # The demo ends soon after the last restart, so the clients stop after the one before it.
+        while len(processes) < len(nodes) + RESTARTS - 1:
+            await desk.ready.wait()
+            sent.append(str(len(sent)))
+            desk.send_message(mto=phone.boundjid, mbody=sent[-1])
+            processes |= {node.pid for node in moving.nodes if node.pid}
+            await asyncio.sleep(0.05)
+        await eventually(lambda: set(sent) <= {*phone.bodies, *desk.forgotten}, "all messages have come")
+        desk.closing = phone.closing = True
+        assert phone.bodies == sorted(set(phone.bodies), key=int), "each once, and in order"
+        assert (desk.sessions, phone.sessions) == sessions and min(desk.resumptions, phone.resumptions) >= 1
+        report, _ = await asyncio.to_thread(demo.communicate)
+    finally:
+        demo.terminate()
+        demo.wait()
+    # The demo exits with 1 if a message of its bridges is lost, doubled or out of order.
+    assert demo.returncode == 0, (tmp_path / "demo.log").read_text()
+    figures = json.loads(report)
+    print(figures, len(sent), "messages of clients")
+    assert figures["faults"] == RESTARTS and figures["sent"] > 5000
