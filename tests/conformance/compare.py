@@ -23,11 +23,11 @@ ONE, TWO = Component("one.example.test", "first secret"), Component("two.example
 #: Seconds until a server must be there.
 START = 60
 
-HEAD = """# Component streams, compared
+HEAD = """## Component streams
 
 What the cases of [tests/conformance](../tests/conformance) find at component streams (XEP-0114) of three servers as they are installed,
 with no setting but listeners, names and secrets (ejabberd: `global_routes: false`, so that names are told apart). `python3 tests/conformance/compare.py target/debug` ran them and wrote this
-page. MUST and SHOULD are those of the clause; *care* is no clause's word, but what a server of many components needs. Any server can
+section. MUST and SHOULD are those of the clause; *care* is no clause's word, but what a server of many components needs. Any server can
 be tried: `python3 tests/conformance/conformance.py --help`.
 
 """
@@ -130,7 +130,7 @@ def main():
         with tempfile.TemporaryDirectory() as directory, start(Path(directory), binaries) as server:
             found[name] = judged(server)
         print(f"{name}: {sum(1 for one in found[name] if one['fault'] is None)} of {len(found[name])}", file=sys.stderr)
-    page = HEAD + f"| Case | Clause | | {' | '.join(found)} |\n|---|---|---|{'---|' * len(found)}\n"
+    page = PAGE.read_text().partition(HEAD.splitlines()[0])[0] + HEAD + f"| Case | Clause | | {' | '.join(found)} |\n|---|---|---|{'---|' * len(found)}\n"
     for row in zip(*found.values()):
         cells = ["yes" if one["fault"] is None else one["fault"].replace("|", "/") for one in row]
         page += f"| {row[0]['case']} | {row[0]['clause']} | {row[0]['level']} | {' | '.join(cells)} |\n"

@@ -90,6 +90,9 @@ class Cluster:
     def domain(self):
         return self.manifest()["domain"]
 
+    #: Where guests log in, which for other servers is a domain of its own.
+    guest_domain = domain
+
     @property
     def ca(self):
         return self.manifest()["ca"]

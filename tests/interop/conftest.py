@@ -21,6 +21,7 @@ sys.path.insert(0, str(Path(__file__).parent))
 
 from cluster import Cluster, eventually  # noqa: E402
 from judges import Table  # noqa: E402
+from reference import Comparison, Prosody  # noqa: E402
 from stream import Stream  # noqa: E402
 
 #: Ceiling of one test, seconds.
@@ -98,8 +99,14 @@ def demo(tmp_path_factory):
 
 
 @pytest.fixture
-def cluster(demo):
+def cluster(request):
     """The cluster. What a test adds to it is gone after the test; a test that harms it waits until it is whole again."""
+    if request.config.option.prosody:
+        prosody = Prosody(request.getfixturevalue("tmp_path"), binaries(), request.getfixturevalue("free_ports"))
+        yield prosody
+        prosody.end()
+        return
+    demo = request.getfixturevalue("demo")
     yield demo
     demo.tidy()
 
@@ -111,11 +118,18 @@ def rooms(cluster):
     cluster.xmpp(cluster.nodes[0], "room", "serve", "--off", "--yes")
 
 
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addoption("--prosody", action="store_true", help="run the tests marked `reference` against Prosody, see reference.py")
+
+
 def pytest_configure(config):
     config.addinivalue_line("markers", "harms: the test kills, stops or freezes nodes by itself")
     config.addinivalue_line("markers", "ceiling(seconds): how long the test may take, if longer than others")
     config.addinivalue_line("markers", "judge(name): the foreign software that judges, see judges.py")
-    config.pluginmanager.register(Table(), "table")
+    config.addinivalue_line("markers", "reference: the test can run against Prosody too")
+    config.addinivalue_line("markers", "slow: the test runs only with `-m slow`")
+    config.option.markexpr = config.option.markexpr or ("reference" if config.option.prosody else "not slow")
+    config.pluginmanager.register(Comparison() if config.option.prosody else Table(), "table")
 
 
 def downs(directory):

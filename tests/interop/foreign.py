@@ -167,6 +167,7 @@ def main():
         lambda: slidge(HERE / "bots/slidge"),
         lambda: npm(HERE / "bots/xmppjs"),
         lambda: npm(HERE / "bots/converse"),
+        lambda: npm(HERE / "bots/strophejs"),
         lambda: cargo(HERE / "bots/tokio-xmpp"),
         lambda: debian_source("python-aioxmpp", "0.13.3", without="aioxmpp"),
     ]

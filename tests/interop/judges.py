@@ -61,6 +61,9 @@ JUDGES = {
     "xmpp-dns": (lambda: debian("xmpp-dns"), "Go", "SRV records of clients, and a connection to each node both ways"),
     "Converse.js": (lambda: npm("converse.js", "converse"), "JavaScript", "two people in a chat room; the node of one is killed"),
     "lib-jitsi-meet": (jitsi, "JavaScript", "a call of two browsers through a room; the node of one is killed"),
+    "strophe.js": (lambda: npm("strophe.js", "strophejs"), "JavaScript", "an occupant by WebSocket whose node is killed under it"),
+    "inspect-jitsi": (lambda: python("inspect-jitsi"), "Python", "joins a conference as a guest, and counts its people"),
+    "websockets": (lambda: python("websockets"), "Python", "fragments, bad frames, floods of pings, silence"),
     "Chromium": (lambda: debian("chromium"), "C++", "the web pages: log-in, live status, form, log; also at the width of a phone"),
     "axe-core": (lambda: "", "JavaScript", "whether everybody can use the web pages (WCAG 2.2 AA)"),
     "streams by hand": (lambda: "", "", "what a well-behaved library does not send: bad XML, bad handshakes, floods, silence"),
@@ -83,8 +86,8 @@ class Table:
     def __init__(self):
         self.names, self.passed, self.notes = {}, {}, {}
 
-    def pytest_collection_modifyitems(self, items):
-        for item in items:
+    def pytest_collection_finish(self, session):
+        for item in session.items:
             marker = item.get_closest_marker("judge")
             name = marker.args[0] if marker else "streams by hand"
             assert name in JUDGES, f"{item.nodeid}: no such judge: {name}"

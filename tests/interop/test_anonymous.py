@@ -67,12 +67,13 @@ async def test_a_guest_is_the_same_after_the_death_of_its_node_and_nobody_sees_i
 
 @pytest.mark.harms
 @pytest.mark.judge("xmpp.js WebSocket")
+@pytest.mark.reference
 async def test_a_guest_by_websocket_resumes_under_its_old_name(cluster, rooms, tmp_path, script):
     leader, (one, two) = await cluster.whole()
     room = f"tea@{rooms}"
     bob = await owner(cluster, one, room)
     urls = ["wss://%s:%d/xmpp-websocket" % node.websocket for node in (leader, two, one)]
-    async with bot(guest(script, cluster.domain, urls, [room]), cluster.ca, tmp_path / "guest.log") as run:
+    async with bot(guest(script, cluster.guest_domain, urls, [room]), cluster.ca, tmp_path / "guest.log") as run:
         (seat,) = await eventually(lambda: run.said("room"), "it enters")
         for text in TEXTS:
             bob.say(room, text)

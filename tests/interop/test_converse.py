@@ -62,6 +62,7 @@ class Person:
 
 @pytest.mark.harms
 @pytest.mark.judge("Converse.js")
+@pytest.mark.reference
 async def test_two_people_in_browsers_go_on_while_the_node_of_one_dies(cluster, package, rooms):
     _, (first, second) = await cluster.whole()
     fronts = [Front(cluster, first), Front(cluster, second)]
@@ -90,8 +91,8 @@ async def test_two_people_in_browsers_go_on_while_the_node_of_one_dies(cluster, 
         assert fronts[0].at == first.name
         cluster.kill(first)
         await say(bob, "Are you still there?")
-        await eventually(lambda: fronts[0].at != first.name, "ann's browser is at another node", within=3 * CEILING)
         await ann.reads(texts)
+        await eventually(lambda: fronts[0].at != first.name, "ann's browser is at another node", within=3 * CEILING)
         await say(ann, "Of course")
         await bob.reads(texts)
         await ann.visit.shot("converse-ann")

@@ -69,6 +69,8 @@ def library():
     return [place / Path(script).name for script in SCRIPTS.values()]
 
 
+@pytest.mark.harms
+@pytest.mark.reference
 async def test_a_call_survives_the_node_of_one_partner(cluster, rooms):
     jquery, jitsi = library()
     await cluster.whole()
@@ -83,7 +85,7 @@ async def test_a_call_survives_the_node_of_one_partner(cluster, rooms):
             await page.evaluate("window.jquery = jQuery")  # the name that the library knows
             await page.add_script_tag(path=jitsi)
             url = f"wss://127.0.0.1:{port}/xmpp-websocket"
-            await page.evaluate(SCRIPT, {"url": url, "domain": cluster.domain, "muc": rooms, "room": "call", "name": name})
+            await page.evaluate(SCRIPT, {"url": url, "domain": cluster.guest_domain, "muc": rooms, "room": "call", "name": name})
             pages.append(page)
         ann, bob = pages
         for page in pages:

@@ -5,6 +5,7 @@ import os
 
 import pytest
 from slixmpp.exceptions import IqError, PresenceError
+from slixmpp.xmlstream import StanzaBase
 
 from clients import Client
 from cluster import eventually
@@ -21,7 +22,7 @@ NICKS = ["Zoë", "名無しさん", "משה", "محمد", "Ωμέγα", "a'b\"<&
 
 
 class Occupant(Client):
-    """A client that keeps what is said in its rooms, and who leaves."""
+    """A client that keeps what is said in its rooms, who leaves, and all status codes."""
 
     def __init__(self, *arguments, **options):
         super().__init__(*arguments, **options)
@@ -31,6 +32,13 @@ class Occupant(Client):
         self.add_event_handler("groupchat_message", lambda it: self.said.append((it["from"].resource, it["body"])))
         self.add_event_handler("groupchat_subject", lambda it: self.subjects.append(it["subject"]))
         self.add_event_handler("groupchat_presence", self._seen)
+        self.codes: list[tuple[str, set[int]]] = []
+        self.add_filter("in", self._coded)
+
+    def _coded(self, stanza: StanzaBase) -> StanzaBase:
+        if found := stanza.xml.findall("*/{http://jabber.org/protocol/muc#user}status"):
+            self.codes.append((stanza["from"].resource, {int(status.get("code")) for status in found}))
+        return stanza
 
     def _seen(self, presence):
         if presence["type"] == "unavailable":
@@ -46,6 +54,7 @@ class Occupant(Client):
 
     async def configure(self, room, **settings):
         form = self.plugin["xep_0004"].make_form(ftype="submit")
+        form.add_field(var="FORM_TYPE", value="http://jabber.org/protocol/muc#roomconfig")
         for name, value in settings.items():
             form.add_field(var=f"muc#roomconfig_{name}", value=value)
         await self.muc.set_room_config(room, form, timeout=10)
@@ -123,6 +132,7 @@ async def test_a_newcomer_reads_history_and_subject_and_a_component_may_take_par
     await end(ann, bob)
 
 
+@pytest.mark.reference
 async def test_everybody_sees_the_same_nicks_in_any_script_and_nobody_speaks_for_the_room(cluster, rooms):
     await cluster.whole()
     room = f"names@{rooms}"
@@ -158,6 +168,7 @@ async def test_a_flooded_room_disturbs_nobody_outside(cluster, rooms):
 
 @pytest.mark.harms
 @pytest.mark.ceiling(60 + 20 * KILLS)
+@pytest.mark.reference
 async def test_nodes_die_one_after_the_other_and_nobody_in_a_room_notices(cluster, rooms, record_property):
     await cluster.whole()
     room = f"hall@{rooms}"
