@@ -6,12 +6,14 @@ import hmac
 import http.client
 import json
 import time
+from collections.abc import Iterable
+from pathlib import Path
 
 import pytest
 
 import foreign
-from cluster import CEILING, eventually
-from lone import Authority, lone
+from cluster import CEILING, Cluster, Node, eventually
+from lone import Authority, Lone, lone
 from stream import trusting
 from test_bots import BOTS, bot
 from test_rooms import PASSWORD, Occupant, end
@@ -20,16 +22,16 @@ TEXTS = [str(number) for number in range(50)]
 
 
 @pytest.fixture
-def script():
+def script() -> Path:
     """The client by xmpp.js, fetched before the clock of the test runs."""
     return foreign.npm(BOTS / "xmppjs") / "guest.mjs"
 
 
-def guest(script, domain, urls, rooms=()):
+def guest(script: Path, domain: str, urls: Iterable[str], rooms: Iterable[str] = ()) -> list[str | Path]:
     return ["node", script, json.dumps({"domain": domain, "nodes": list(urls), "rooms": list(rooms)})]
 
 
-async def owner(cluster, node, room):
+async def owner(cluster: Cluster, node: Node, room: str) -> Occupant:
     """A user with a password who owns a new room."""
     bob = await Occupant(cluster, f"{cluster.user('bob', PASSWORD)}/r", PASSWORD, node).start()
     await bob.enter(room)
@@ -39,7 +41,7 @@ async def owner(cluster, node, room):
 
 @pytest.mark.harms
 @pytest.mark.judge("slixmpp")
-async def test_a_guest_is_the_same_after_the_death_of_its_node_and_nobody_sees_it(cluster, rooms):
+async def test_a_guest_is_the_same_after_the_death_of_its_node_and_nobody_sees_it(cluster: Cluster, rooms: str) -> None:
     _, (one, two) = await cluster.whole()
     room = f"hall@{rooms}"
     bob = await owner(cluster, two, room)
@@ -68,7 +70,7 @@ async def test_a_guest_is_the_same_after_the_death_of_its_node_and_nobody_sees_i
 @pytest.mark.harms
 @pytest.mark.judge("xmpp.js WebSocket")
 @pytest.mark.reference
-async def test_a_guest_by_websocket_resumes_under_its_old_name(cluster, rooms, tmp_path, script):
+async def test_a_guest_by_websocket_resumes_under_its_old_name(cluster: Cluster, rooms: str, tmp_path: Path, script: Path) -> None:
     leader, (one, two) = await cluster.whole()
     room = f"tea@{rooms}"
     bob = await owner(cluster, one, room)
@@ -90,17 +92,17 @@ async def test_a_guest_by_websocket_resumes_under_its_old_name(cluster, rooms, t
     await cluster.whole()
 
 
-def token(secret, **claims):
+def token(secret: bytes, **claims: object) -> str:
     """A JSON Web Token."""
 
-    def part(data):
+    def part(data: bytes) -> bytes:
         return base64.urlsafe_b64encode(data).rstrip(b"=")
 
     text = b".".join(part(json.dumps(value).encode()) for value in ({"alg": "HS256"}, claims))
     return (text + b"." + part(hmac.digest(secret, text, hashlib.sha256))).decode()
 
 
-def upgrade(node, port, origin):
+def upgrade(node: Lone, port: int, origin: str) -> int:
     """The status of the answer to a page of this origin."""
     asking = http.client.HTTPSConnection("127.0.0.1", port, context=trusting(node.ca), timeout=CEILING)
     headers = {"Upgrade": "websocket", "Connection": "Upgrade", "Sec-WebSocket-Version": "13"}
@@ -113,7 +115,7 @@ def upgrade(node, port, origin):
 
 
 @pytest.mark.judge("xmpp.js WebSocket")
-async def test_a_token_opens_one_room_and_relays_have_passwords(cluster, tmp_path, free_ports, script):
+async def test_a_token_opens_one_room_and_relays_have_passwords(cluster: Cluster, tmp_path: Path, free_ports: int, script: Path) -> None:
     port, meet = free_ports + 5, "https://meet.example.test"
     (tmp_path / "jwt").write_text("app secret\n")
     (tmp_path / "turn").write_text("north\n")

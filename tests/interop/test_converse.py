@@ -5,12 +5,12 @@ import urllib.parse
 from pathlib import Path
 
 import pytest
-from playwright.async_api import expect
+from playwright.async_api import Locator, Route, expect
 
 import foreign
-from cluster import CEILING, eventually
+from cluster import CEILING, Cluster, eventually
 from front import Front
-from web import browser
+from web import Visit, browser
 
 PASSWORD = "correct horse"
 #: Where the page seems to come from.
@@ -19,7 +19,7 @@ KINDS = {".html": "text/html", ".js": "text/javascript", ".css": "text/css", ".j
 
 
 @pytest.fixture
-def package():
+def package() -> Path:
     """Converse.js, fetched before the clock of the test runs."""
     return foreign.npm(Path(__file__).parent / "bots/converse")
 
@@ -27,11 +27,11 @@ def package():
 class Person:
     """What somebody sees and does in a browser."""
 
-    def __init__(self, visit):
+    def __init__(self, visit: Visit) -> None:
         self.visit, self.page = visit, visit.page
 
-    async def enter(self, package, settings):
-        async def answer(route):
+    async def enter(self, package: Path, settings: dict) -> None:
+        async def answer(route: Route) -> None:
             path = urllib.parse.urlparse(route.request.url).path
             file = package / "page.html" if path == "/" else package / "node_modules/converse.js" / path[1:]
             if file.suffix == ".wasm":  # asked for beside the page
@@ -45,25 +45,25 @@ class Person:
         await expect(self.field).to_be_visible(timeout=3 * CEILING * 1000)
 
     @property
-    def field(self):
+    def field(self) -> Locator:
         return self.page.locator("converse-muc textarea.chat-textarea")
 
-    async def write(self, text):
+    async def write(self, text: str) -> None:
         await self.field.fill(text)
         await self.field.press("Enter")
 
-    async def reads(self, texts):
+    async def reads(self, texts: list[str]) -> None:
         shown = self.page.locator("converse-muc .chat-msg__text")
         await expect(shown).to_have_text(texts, timeout=3 * CEILING * 1000)
 
-    async def events(self):
+    async def events(self) -> list[str]:
         return await self.page.evaluate("window.events")
 
 
 @pytest.mark.harms
 @pytest.mark.judge("Converse.js")
 @pytest.mark.reference
-async def test_two_people_in_browsers_go_on_while_the_node_of_one_dies(cluster, package, rooms):
+async def test_two_people_in_browsers_go_on_while_the_node_of_one_dies(cluster: Cluster, package: Path, rooms: str) -> None:
     _, (first, second) = await cluster.whole()
     fronts = [Front(cluster, first), Front(cluster, second)]
     async with browser(cluster) as visit, fronts[0].open() as one, fronts[1].open() as two:
@@ -80,7 +80,7 @@ async def test_two_people_in_browsers_go_on_while_the_node_of_one_dies(cluster, 
         ann, bob = people
         texts = []
 
-        async def say(who, text):
+        async def say(who: Person, text: str) -> None:
             texts.append(text)
             await who.write(text)
 

@@ -3,10 +3,11 @@
 import asyncio
 
 import pytest
+from slixmpp import Message
 from slixmpp.exceptions import IqError
 
 from clients import Client
-from cluster import eventually
+from cluster import Cluster, Node, eventually
 
 pytestmark = pytest.mark.judge("slixmpp")
 
@@ -16,7 +17,7 @@ PASSWORD = "correct horse"
 class Device(Client):
     """Keeps also the copies that it gets: (direction, sender, body)."""
 
-    def __init__(self, cluster, jid, node, **options):
+    def __init__(self, cluster: Cluster, jid: str, node: Node, **options: object) -> None:
         super().__init__(cluster, jid, PASSWORD, node, **options)
         self.copies, self.errors, self.statuses = [], [], []
         for plugin in ("xep_0191", "xep_0280", "xep_0352"):
@@ -26,12 +27,12 @@ class Device(Client):
         self.add_event_handler("message_error", lambda error: self.errors.append(error["error"]["condition"]))
         self.add_event_handler("changed_status", lambda shown: self.statuses.append((shown["from"].bare, shown["status"])))
 
-    def _copied(self, direction, copy):
+    def _copied(self, direction: str, copy: Message) -> None:
         message = copy[f"carbon_{direction}"]
         self.copies.append((direction, message["from"].full, message["body"]))
 
 
-async def trio(cluster):
+async def trio(cluster: Cluster) -> tuple[Device, Device, Device]:
     """Two devices of romeo, the first of which is preferred, and one of juliet."""
     _, (one, two) = await cluster.whole()
     romeo, juliet = (cluster.user(name, PASSWORD) for name in ("romeo", "juliet"))
@@ -41,7 +42,7 @@ async def trio(cluster):
     return desk, phone, other
 
 
-async def test_both_devices_see_both_sides_of_a_conversation(cluster):
+async def test_both_devices_see_both_sides_of_a_conversation(cluster: Cluster) -> None:
     desk, phone, juliet = await trio(cluster)
     info = await phone.plugin["xep_0030"].get_info(cluster.domain, timeout=10)
     assert {"urn:xmpp:carbons:2", "urn:xmpp:blocking"} <= set(info["disco_info"]["features"])
@@ -64,7 +65,7 @@ async def test_both_devices_see_both_sides_of_a_conversation(cluster):
     await asyncio.gather(desk.end(), phone.end(), juliet.end())
 
 
-async def test_whom_one_device_blocks_is_blocked_for_both(cluster):
+async def test_whom_one_device_blocks_is_blocked_for_both(cluster: Cluster) -> None:
     desk, phone, juliet = await trio(cluster)
     blocking = phone.plugin["xep_0191"]
     assert await desk.plugin["xep_0191"].get_blocked_jids(timeout=10) == set()
@@ -86,7 +87,7 @@ async def test_whom_one_device_blocks_is_blocked_for_both(cluster):
     await asyncio.gather(desk.end(), phone.end(), juliet.end())
 
 
-async def test_a_phone_that_nobody_looks_at_gets_the_last_presence_with_the_next_message(cluster):
+async def test_a_phone_that_nobody_looks_at_gets_the_last_presence_with_the_next_message(cluster: Cluster) -> None:
     desk, phone, juliet = await trio(cluster)
     juliet.send_presence_subscription(pto=phone.boundjid.bare)
     seen = lambda: [status for jid, status in phone.statuses if jid == juliet.boundjid.bare]  # noqa: E731
@@ -110,7 +111,7 @@ async def test_a_phone_that_nobody_looks_at_gets_the_last_presence_with_the_next
 
 
 @pytest.mark.harms
-async def test_a_sleeping_phone_whose_node_is_killed_gets_everything_once(cluster):
+async def test_a_sleeping_phone_whose_node_is_killed_gets_everything_once(cluster: Cluster) -> None:
     desk, phone, juliet = await trio(cluster)
     await phone.plugin["xep_0280"].enable(timeout=10)
     await eventually(lambda: phone.plugin["xep_0198"].enabled_in, "XEP-0198 is enabled")

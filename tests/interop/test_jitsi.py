@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 import foreign
+from cluster import Cluster
 from front import Front
 from web import browser
 
@@ -54,10 +55,10 @@ async ({ url, domain, muc, room, name }) => {
 """
 
 
-def library():
+def library() -> list[Path]:
     """The scripts that a page loads: the library, and jQuery, which it expects there."""
 
-    def make(place):
+    def make(place: Path) -> None:
         for package, script in SCRIPTS.items():
             foreign.run("npm", "pack", package, cwd=place, tries=3)
             (archive,) = place.glob("*.tgz")
@@ -71,7 +72,7 @@ def library():
 
 @pytest.mark.harms
 @pytest.mark.reference
-async def test_a_call_survives_the_node_of_one_partner(cluster, rooms):
+async def test_a_call_survives_the_node_of_one_partner(cluster: Cluster, rooms: str) -> None:
     jquery, jitsi = library()
     await cluster.whole()
     one, two, _ = cluster.nodes

@@ -2,13 +2,16 @@
 
 import asyncio
 import os
+from collections.abc import Callable, Iterable
 
 import pytest
+from slixmpp import Presence
 from slixmpp.exceptions import IqError, PresenceError
+from slixmpp.plugins.xep_0045 import XEP_0045
 from slixmpp.xmlstream import StanzaBase
 
 from clients import Client
-from cluster import eventually
+from cluster import Cluster, eventually
 from components import Component
 from test_hostile import undisturbed
 
@@ -24,7 +27,7 @@ NICKS = ["Zoë", "名無しさん", "משה", "محمد", "Ωμέγα", "a'b\"<&
 class Occupant(Client):
     """A client that keeps what is said in its rooms, who leaves, and all status codes."""
 
-    def __init__(self, *arguments, **options):
+    def __init__(self, *arguments: object, **options: object) -> None:
         super().__init__(*arguments, **options)
         for plugin in ("xep_0004", "xep_0045", "xep_0421"):
             self.register_plugin(plugin)
@@ -40,30 +43,30 @@ class Occupant(Client):
             self.codes.append((stanza["from"].resource, {int(status.get("code")) for status in found}))
         return stanza
 
-    def _seen(self, presence):
+    def _seen(self, presence: Presence) -> None:
         if presence["type"] == "unavailable":
             self.left.append((presence["from"].resource, presence["muc"]["status_codes"]))
 
     @property
-    def muc(self):
+    def muc(self) -> XEP_0045:
         return self.plugin["xep_0045"]
 
-    async def enter(self, room, **options):
+    async def enter(self, room: str, **options: object) -> tuple:
         self.nick = self.boundjid.user
         return await self.muc.join_muc_wait(room, self.nick, timeout=10, **options)
 
-    async def configure(self, room, **settings):
+    async def configure(self, room: str, **settings: object) -> None:
         form = self.plugin["xep_0004"].make_form(ftype="submit")
         form.add_field(var="FORM_TYPE", value="http://jabber.org/protocol/muc#roomconfig")
         for name, value in settings.items():
             form.add_field(var=f"muc#roomconfig_{name}", value=value)
         await self.muc.set_room_config(room, form, timeout=10)
 
-    def say(self, room, body):
+    def say(self, room: str, body: str) -> None:
         self.send_message(mto=room, mbody=body, mtype="groupchat")
 
 
-async def occupants(cluster, room, names, **settings):
+async def occupants(cluster: Cluster, room: str, names: Iterable[str], **settings: object) -> list[Occupant]:
     """Occupants of a new room, spread over all nodes. The first one owns it."""
     nodes, there = cluster.nodes, []
     for number, name in enumerate(names):
@@ -76,11 +79,11 @@ async def occupants(cluster, room, names, **settings):
     return there
 
 
-async def end(*clients):
+async def end(*clients: Client) -> None:
     await asyncio.gather(*(client.end() for client in clients))
 
 
-async def test_a_room_is_entered_configured_and_moderated(cluster, rooms):
+async def test_a_room_is_entered_configured_and_moderated(cluster: Cluster, rooms: str) -> None:
     await cluster.whole()
     room = f"hall@{rooms}"
     ann, bob, cat = await occupants(cluster, room, ["ann", "bob", "cat"], moderatedroom="1", roomname="The hall")
@@ -110,7 +113,7 @@ async def test_a_room_is_entered_configured_and_moderated(cluster, rooms):
     await end(ann, bob, cat)
 
 
-async def test_a_newcomer_reads_history_and_subject_and_a_component_may_take_part(cluster, rooms):
+async def test_a_newcomer_reads_history_and_subject_and_a_component_may_take_part(cluster: Cluster, rooms: str) -> None:
     _, (one, _) = await cluster.whole()
     room = f"tea@{rooms}"
     ann, bob = await occupants(cluster, room, ["ann", "bob"])
@@ -133,7 +136,7 @@ async def test_a_newcomer_reads_history_and_subject_and_a_component_may_take_par
 
 
 @pytest.mark.reference
-async def test_everybody_sees_the_same_nicks_in_any_script_and_nobody_speaks_for_the_room(cluster, rooms):
+async def test_everybody_sees_the_same_nicks_in_any_script_and_nobody_speaks_for_the_room(cluster: Cluster, rooms: str) -> None:
     await cluster.whole()
     room = f"names@{rooms}"
     ann, bob, cat = await occupants(cluster, room, ["ann", "bob", "cat"])
@@ -152,7 +155,7 @@ async def test_everybody_sees_the_same_nicks_in_any_script_and_nobody_speaks_for
     await end(ann, bob, cat)
 
 
-async def test_a_flooded_room_disturbs_nobody_outside(cluster, rooms):
+async def test_a_flooded_room_disturbs_nobody_outside(cluster: Cluster, rooms: str) -> None:
     leader, _ = await cluster.whole()
     room = f"flood@{rooms}"
     there = await occupants(cluster, room, ["ann", "bob", "cat"])
@@ -169,7 +172,7 @@ async def test_a_flooded_room_disturbs_nobody_outside(cluster, rooms):
 @pytest.mark.harms
 @pytest.mark.ceiling(60 + 20 * KILLS)
 @pytest.mark.reference
-async def test_nodes_die_one_after_the_other_and_nobody_in_a_room_notices(cluster, rooms, record_property):
+async def test_nodes_die_one_after_the_other_and_nobody_in_a_room_notices(cluster: Cluster, rooms: str, record_property: Callable[[str, object], None]) -> None:
     await cluster.whole()
     room = f"hall@{rooms}"
     names = ["ann", "bob", "cat", "dan", "eve", "fay"]
@@ -198,7 +201,7 @@ async def test_nodes_die_one_after_the_other_and_nobody_in_a_room_notices(cluste
     forgotten = set().union(*(one.forgotten for one in there))
     kept = {"end", *sent} - forgotten
 
-    def heard():
+    def heard() -> bool:
         # slixmpp sends again what was not acknowledged, so the end need not come last.
         for one in there:
             missing = kept - {body for _, body in one.said}
@@ -221,7 +224,7 @@ async def test_nodes_die_one_after_the_other_and_nobody_in_a_room_notices(cluste
     await end(*there)
 
 
-async def test_rooms_end_only_when_an_administrator_agrees(cluster, rooms):
+async def test_rooms_end_only_when_an_administrator_agrees(cluster: Cluster, rooms: str) -> None:
     _, (one, _) = await cluster.whole()
     (ann,) = await occupants(cluster, f"hall@{rooms}", ["ann"], persistentroom="1")
     for line in (["--off"], [f"chat.{cluster.domain}"]):

@@ -14,13 +14,15 @@ import subprocess
 import threading
 import urllib.error
 import urllib.request
+from collections.abc import Iterator
 from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
 from urllib.parse import parse_qs, quote, unquote, urlsplit
 
 import pytest
 
-from cluster import CEILING
+from cluster import CEILING, Cluster
 from hosts import eventually
 
 KEY, SECRET, BUCKET = "xmpp", "correct-horse", "backups"
@@ -32,23 +34,23 @@ class Mock(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     objects: dict
 
-    def log_message(self, *_):
+    def log_message(self, *_: object) -> None:
         pass
 
-    def say(self, status, body=b""):
+    def say(self, status: int, body: bytes = b"") -> None:
         self.send_response(status)
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
         self.wfile.write(body)
 
-    def key(self):
+    def key(self) -> str | None:
         """The key of the request; answers with an error if it is for another bucket."""
         _, bucket, key = unquote(urlsplit(self.path).path).split("/", 2)
         if bucket != BUCKET:
             return self.say(404, b"<Error><Code>NoSuchBucket</Code></Error>")
         return key
 
-    def do_PUT(self):
+    def do_PUT(self) -> None:
         body = self.rfile.read(int(self.headers["Content-Length"]))
         checksum = base64.b64encode(hashlib.sha256(body).digest()).decode()
         if (key := self.key()) is not None:
@@ -56,12 +58,12 @@ class Mock(BaseHTTPRequestHandler):
             self.objects |= {key: body} if good else {}
             self.say(200 if good else 400)
 
-    def do_DELETE(self):
+    def do_DELETE(self) -> None:
         if (key := self.key()) is not None:
             self.objects.pop(key, None)
             self.say(204)
 
-    def do_GET(self):
+    def do_GET(self) -> None:
         if key := self.key():
             self.say(200, self.objects[key])
         elif key is not None:
@@ -76,7 +78,7 @@ class Mock(BaseHTTPRequestHandler):
 
 
 @contextmanager
-def mock(_):
+def mock(_: Path) -> Iterator[str]:
     server = ThreadingHTTPServer(("127.0.0.1", 0), type("Store", (Mock,), {"objects": {}}))
     threading.Thread(target=server.serve_forever).start()
     try:
@@ -87,7 +89,7 @@ def mock(_):
 
 
 @contextmanager
-def versitygw(folder):
+def versitygw(folder: Path) -> Iterator[str]:
     with socket.socket() as free:
         free.bind(("127.0.0.1", 0))
         address = f"127.0.0.1:{free.getsockname()[1]}"
@@ -97,7 +99,7 @@ def versitygw(folder):
         command = ["versitygw", "--port", address, "posix", folder / "store"]
         process = subprocess.Popen(command, env=os.environ | keys, stdout=log, stderr=log)
 
-    def answers():
+    def answers() -> bool:
         try:
             urllib.request.urlopen(f"http://{address}", timeout=CEILING).close()
         except urllib.error.HTTPError:
@@ -113,13 +115,13 @@ def versitygw(folder):
 
 
 @pytest.fixture(params=[mock, *([versitygw] if shutil.which("versitygw") else [])], ids=lambda store: store.__name__)
-def store(request, tmp_path):
+def store(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[str]:
     """The URL of a store with one bucket."""
     with request.param(tmp_path) as url:
         yield url
 
 
-def xmpp(cluster, line, store, **environment):
+def xmpp(cluster: Cluster, line: str, store: str, **environment: str) -> tuple[int, dict]:
     """Exit code and output of a command at the first node, with the credentials for the store."""
     known = {"AWS_ACCESS_KEY_ID": KEY, "AWS_SECRET_ACCESS_KEY": SECRET, "AWS_ENDPOINT_URL": store}
     command = [cluster.binaries / "xmpp", "--socket", cluster.nodes[0].socket, "-o", "json", *line.split()]
@@ -128,14 +130,14 @@ def xmpp(cluster, line, store, **environment):
 
 
 @pytest.fixture
-def seal(cluster, store, tmp_path):
+def seal(cluster: Cluster, store: str, tmp_path: Path) -> str:
     """The public key for backups, whose private key is in the file `key`."""
     code, said = xmpp(cluster, f"backup key {tmp_path / 'key'}", store)
     assert code == 0, said
     return said["recipient"]
 
 
-def test_the_newest_backups_are_kept_and_the_last_one_is_found(cluster, store, seal, tmp_path):
+def test_the_newest_backups_are_kept_and_the_last_one_is_found(cluster: Cluster, store: str, seal: str, tmp_path: Path) -> None:
     place, made = f"s3://{BUCKET}/xmpp/demo", []
     for _ in range(3):
         code, said = xmpp(cluster, f"backup --recipient {seal} --keep 2 {place}", store)
@@ -149,7 +151,7 @@ def test_the_newest_backups_are_kept_and_the_last_one_is_found(cluster, store, s
         assert (code, found["made"], found["cluster"]) == (0, made[2]["made"], made[2]["cluster"]), found
 
 
-def test_each_cause_of_a_failure_has_its_own_words(cluster, store, seal, request):
+def test_each_cause_of_a_failure_has_its_own_words(cluster: Cluster, store: str, seal: str, request: pytest.FixtureRequest) -> None:
     place = f"backup --recipient {seal} s3://{BUCKET}/xmpp"
     cases = [
         (place.replace(BUCKET, "missing"), {}, "there is no bucket missing"),

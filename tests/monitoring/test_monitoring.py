@@ -16,6 +16,7 @@ import threading
 import time
 import urllib.parse
 import urllib.request
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import pytest
@@ -32,43 +33,43 @@ RARE = {"xmpp_rejects_total"}
 START = 120
 
 
-def tool(name):
+def tool(name: str) -> str:
     path = shutil.which(name)
     assert path, f"{name} is missing: apt-get install prometheus lua5.4"
     return path
 
 
-def rules():
+def rules() -> list[tuple[str, str]]:
     """Name and expression of each alert. Each has them on lines of their own."""
     text = (FILES / "alerts.yaml").read_text()
     return re.findall(r"- alert: (\w+)\n +expr: (.+)\n", text)
 
 
-def queries():
+def queries() -> list:
     asked = [(panel["title"], target) for panel in DASHBOARD["panels"] for target in panel.get("targets", [])]
     return [pytest.param(target["expr"], id=f"{title}, {target['legendFormat']}") for title, target in asked]
 
 
-def test_each_alert_fires_when_it_should():
+def test_each_alert_fires_when_it_should() -> None:
     checked = subprocess.run([tool("promtool"), "test", "rules", HERE / "alerts.yaml"], capture_output=True, text=True)
     assert checked.returncode == 0, checked.stdout + checked.stderr
 
 
 @pytest.mark.parametrize("alert", [name for name, _ in rules()])
-def test_each_alert_has_a_test_and_a_runbook(alert):
+def test_each_alert_has_a_test_and_a_runbook(alert: str) -> None:
     fires = re.compile(rf"alertname: {alert}\n +exp_alerts:")
     assert fires.search((HERE / "alerts.yaml").read_text())
     assert f"\n### {alert}\n" in (ROOT / "docs/monitoring.md").read_text()
     assert f"runbook_url: monitoring.md#{alert.lower()}\n" in (FILES / "alerts.yaml").read_text()
 
 
-def free_port():
+def free_port() -> int:
     with socket.socket() as found:
         found.bind(("127.0.0.1", 0))
         return found.getsockname()[1]
 
 
-def wait_for(condition, process):
+def wait_for(condition: Callable[[], object], process: subprocess.Popen) -> object:
     """The first true value of `condition()`, which may raise until then."""
     end = time.monotonic() + START
     while True:
@@ -83,7 +84,7 @@ def wait_for(condition, process):
 
 
 @pytest.fixture(scope="module")
-def ask(tmp_path_factory):
+def ask(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[[str], list[dict]]]:
     """Asks a Prometheus that scrapes a demo cluster; the answer is the list of series."""
     folder = tmp_path_factory.mktemp("monitoring")
     demo = [Path(os.environ["XMPP_BIN"]) / "xmpp-demo", "--for", "30m", "--rate", "50", "--port-offset", "9000"]
@@ -110,7 +111,7 @@ def ask(tmp_path_factory):
         with (folder / "prometheus.log").open("w") as log:
             started.append(subprocess.Popen([*command, f"--web.listen-address={address}"], stderr=log))
 
-        def query(expression):
+        def query(expression: str) -> list[dict]:
             asked = urllib.parse.urlencode({"query": expression})
             with urllib.request.urlopen(f"http://{address}/api/v1/query?{asked}", timeout=10) as answer:
                 return json.load(answer)["data"]["result"]
@@ -130,25 +131,25 @@ class Recorded(http.server.SimpleHTTPRequestHandler):
 
     extensions_map = {".txt": "application/openmetrics-text; version=1.0.0; charset=utf-8"}
 
-    def log_message(self, *_):
+    def log_message(self, *_: object) -> None:
         pass
 
 
 @pytest.mark.parametrize("expression", queries())
-def test_each_query_of_the_dashboard_finds_something(ask, expression):
+def test_each_query_of_the_dashboard_finds_something(ask: Callable[[str], list[dict]], expression: str) -> None:
     for variable, value in ALL.items():
         expression = expression.replace(variable, value)
     assert ask(expression) or any(name in expression for name in RARE)
 
 
 @pytest.mark.parametrize(("alert", "expression"), rules())
-def test_each_alert_asks_for_metrics_that_there_are_and_is_silent(ask, alert, expression):
+def test_each_alert_asks_for_metrics_that_there_are_and_is_silent(ask: Callable[[str], list[dict]], alert: str, expression: str) -> None:
     for name in set(re.findall(r"xmpp_[a-z_]+(?=[ )\[{]|$)", expression)) - {"xmpp_cluster"}:
         assert ask(name), name
     assert ask(expression) == []
 
 
-def lua(value):
+def lua(value: object) -> str:
     """A value of JSON as Lua writes it."""
     match value:
         case dict():
@@ -164,14 +165,14 @@ def lua(value):
             return json.dumps(value)
 
 
-def recorded():
+def recorded() -> list:
     """Resources as a real operator left them, by the health that Argo CD should show."""
     paths = sorted((HERE / "testdata").glob("*.json"))
     return [pytest.param(json.loads(path.read_text()), path.stem.split("-")[0], id=path.stem) for path in paths]
 
 
 @pytest.mark.parametrize(("resource", "health"), recorded())
-def test_argo_cd_shows_the_health_of_a_resource(resource, health):
+def test_argo_cd_shows_the_health_of_a_resource(resource: dict, health: str) -> None:
     script = (ROOT / "deploy/argocd/health.lua").read_text()
     program = f"obj = {lua(resource)}\nlocal said = (function()\n{script}\nend)()\nprint(said.status)\nprint(said.message)\n"
     done = subprocess.run([tool("lua5.4"), "-"], input=program, capture_output=True, text=True)
