@@ -3,6 +3,12 @@
 /// A permission: API group, resource, verbs.
 pub type Right = (&'static str, &'static str, &'static [&'static str]);
 
+/// Verbs for the objects that a cluster consists of. Some are never deleted, but on OpenShift only who may delete an object may change
+/// its owners.
+const OWNED: &[&str] = &["create", "delete", "get", "list", "patch", "watch"];
+/// Verbs for the objects that other programs fulfil.
+const FOREIGN: &[&str] = &["create", "delete", "get", "patch"];
+
 /// Permissions in the namespaces of the clusters.
 pub const RIGHTS: &[Right] = &[
     (
@@ -11,74 +17,26 @@ pub const RIGHTS: &[Right] = &[
         &["list", "patch", "watch"],
     ),
     ("xmppcluster.dev", "xmppclusters/status", &["patch"]),
-    (
-        "",
-        "configmaps",
-        &["create", "get", "list", "patch", "watch"],
-    ),
-    (
-        "",
-        "secrets",
-        &["create", "delete", "get", "list", "patch", "watch"],
-    ),
-    (
-        "",
-        "services",
-        &["create", "delete", "get", "list", "patch", "watch"],
-    ),
+    ("", "configmaps", OWNED),
+    ("", "secrets", OWNED),
+    ("", "services", OWNED),
     ("", "pods", &["delete", "get", "list", "patch", "watch"]),
     (
         "",
         "persistentvolumeclaims",
         &["create", "delete", "get", "list", "patch"],
     ),
-    (
-        "batch",
-        "cronjobs",
-        &["create", "delete", "get", "list", "patch", "watch"],
-    ),
+    ("batch", "cronjobs", OWNED),
     ("batch", "jobs", &["create", "delete", "list", "watch"]),
-    (
-        "apps",
-        "statefulsets",
-        &["create", "get", "list", "patch", "watch"],
-    ),
-    (
-        "policy",
-        "poddisruptionbudgets",
-        &["create", "get", "list", "patch", "watch"],
-    ),
-    (
-        "networking.k8s.io",
-        "networkpolicies",
-        &["create", "get", "list", "patch", "watch"],
-    ),
+    ("apps", "statefulsets", OWNED),
+    ("policy", "poddisruptionbudgets", OWNED),
+    ("networking.k8s.io", "networkpolicies", OWNED),
     ("events.k8s.io", "events", &["create", "list", "patch"]),
-    (
-        "networking.k8s.io",
-        "ingresses",
-        &["create", "delete", "get", "patch"],
-    ),
-    (
-        "gateway.networking.k8s.io",
-        "httproutes",
-        &["create", "delete", "get", "patch"],
-    ),
-    (
-        "gateway.networking.k8s.io",
-        "backendtlspolicies",
-        &["create", "delete", "get", "patch"],
-    ),
-    (
-        "cert-manager.io",
-        "certificates",
-        &["create", "delete", "get", "patch"],
-    ),
-    (
-        "externaldns.k8s.io",
-        "dnsendpoints",
-        &["create", "delete", "get", "patch"],
-    ),
+    ("networking.k8s.io", "ingresses", FOREIGN),
+    ("gateway.networking.k8s.io", "httproutes", FOREIGN),
+    ("gateway.networking.k8s.io", "backendtlspolicies", FOREIGN),
+    ("cert-manager.io", "certificates", FOREIGN),
+    ("externaldns.k8s.io", "dnsendpoints", FOREIGN),
 ];
 
 /// Permissions in the operator's own namespace.
