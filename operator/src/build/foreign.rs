@@ -100,7 +100,8 @@ fn ingress_of(cluster: &Cluster, asked: &IngressSpec) -> Value {
     let paths = PATHS.map(|path| {
         json!({
             "path": path,
-            "pathType": "Exact",
+            // ingress-nginx 1.12 refuses the whole Ingress if a path of another type has a dot.
+            "pathType": if path.contains('.') { "ImplementationSpecific" } else { "Exact" },
             "backend": { "service": { "name": name, "port": { "number": port(cluster) } } },
         })
     });

@@ -39,14 +39,14 @@ spec:
             port:
               number: 5443
         path: /.well-known/host-meta
-        pathType: Exact
+        pathType: ImplementationSpecific
       - backend:
           service:
             name: xmpp-websocket
             port:
               number: 5443
         path: /.well-known/host-meta.json
-        pathType: Exact
+        pathType: ImplementationSpecific
   tls:
   - hosts:
     - meet.example.test
