@@ -49,7 +49,7 @@ spec:
     members:
       - host: xmpp-0.calls.example.test
         annotations:
-          external-dns.alpha.kubernetes.io/hostname: xmpp-0.calls.example.test
+          external-dns.kubernetes.io/hostname: xmpp-0.calls.example.test
   # ExternalDNS publishes the records of status.dns.zone.
     dnsEndpoint: true
   # XMPP clients beside the bridges, on 5222 and 5221.

@@ -621,7 +621,7 @@ kind: Service
 metadata:
   annotations:
     example.com/load-balancer-kind: internal
-    external-dns.alpha.kubernetes.io/hostname: xmpp-0.calls.example.test
+    external-dns.kubernetes.io/hostname: xmpp-0.calls.example.test
   labels:
     app.kubernetes.io/component: member
     app.kubernetes.io/instance: xmpp
