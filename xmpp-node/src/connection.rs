@@ -50,6 +50,7 @@ use crate::metrics::StreamEnd;
 use crate::sealing;
 use crate::tls::{addresses, validity};
 use crate::tokens::Permit;
+use crate::trace::{self, Step};
 pub use authentication::PASSWORDS_AT_ONCE;
 use authentication::{Pending, Question, anonymous};
 pub use context::{Resources, StreamContext, StreamLimits, Welcome};
@@ -148,6 +149,7 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
     let mut unauthenticated = Some(unauthenticated);
     let mut welcome = connection.context.welcome.subscribe();
     let mut flushed = true;
+    let mut alarm = std::pin::pin!(sleep_until(connection.deadline()));
     loop {
         if *welcome.borrow_and_update() == Welcome::Shut && connection.has_header() {
             connection.close(StreamError::new(StreamCondition::SystemShutdown));
@@ -165,6 +167,10 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
             connection.may_write()
         };
         let deadline = connection.deadline();
+        // Most steps postpone the deadline. It is cheaper to wake up too early now and then than to move the timer each time.
+        if deadline < alarm.deadline() || alarm.is_elapsed() {
+            alarm.as_mut().reset(deadline);
+        }
         let Connection {
             framer,
             out,
@@ -179,6 +185,7 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
             read = reader.read_buf(framer.buffer()), if reading => match read {
                 Ok(0) | Err(_) => break,
                 Ok(bytes) => {
+                    trace::passed(Step::Read, framer.buffer().rchunks(bytes).next());
                     *room = if bytes < FEW_BYTES { FEW_BYTES } else { READ_BYTES };
                     true
                 }
@@ -200,7 +207,7 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
                 connection.close(StreamError::new(StreamCondition::ResourceConstraint));
                 false
             }
-            () = sleep_until(deadline) => false,
+            () = &mut alarm => false,
         };
         if let Some(answer) = answer {
             connection.go_on(answer);
@@ -392,7 +399,7 @@ impl Connection {
                 domain,
                 generation,
                 managed,
-            } => match ServedSession::bind(&self.context, domain, generation, managed) {
+            } => match ServedSession::bind(&self.context, &domain, generation, managed) {
                 Ok(session) => self.session = session,
                 Err(_) => self.close(StreamError::new(StreamCondition::InternalServerError)),
             },
@@ -402,7 +409,7 @@ impl Connection {
                 session,
                 h,
             } => {
-                self.session = ServedSession::resume(&self.context, name, generation, session, h);
+                self.session = ServedSession::resume(&self.context, &name, generation, session, h);
             }
             Action::Submit {
                 mut stanza,
@@ -453,9 +460,9 @@ impl Connection {
                 self.session.enable(&self.context, resumable, max);
             }
             Action::SetActive(active) => self.session.set_active(&self.context, active),
-            Action::PingAnswered(number) => self.session.answered(number),
+            Action::PingAnswered(number) => self.session.answered(&self.context, number),
             Action::Acknowledged(h) => {
-                if let Err(sent) = self.session.acknowledged(h) {
+                if let Err(sent) = self.session.acknowledged(&self.context, h) {
                     self.close(handled_too_high(h, sent));
                 }
             }

@@ -5,7 +5,7 @@
 //! | Modules | Purpose |
 //! |---|---|
 //! | [`settings`], [`tls`], [`identity`], [`sealing`], [`passwords`] | the configuration, certificates, the node's id, encrypted secrets |
-//! | [`node`] | builds all parts, starts and stops them |
+//! | [`node`], `ticks` | builds all parts, starts and stops them; the moments of their periodic work |
 //! | [`listener`], [`admission`], [`throttle`] | accept connections, bound their number, delay attempts after failures |
 //! | [`connection`] | one task for each stream |
 //! | [`tokens`], [`relays`], `reread` | what web apps need: tokens of clients without a password, passwords for relays, and the files with their keys |
@@ -13,7 +13,7 @@
 //! | [`leader_contact`] | whether this node may write to streams |
 //! | [`peer`] | the links between nodes |
 //! | [`admin`], `web` | the admin API and the web pages |
-//! | [`status`], [`metrics`], [`events`], [`refusals`], [`log_filter`] | what a node reports about itself |
+//! | [`status`], [`metrics`], [`events`], [`refusals`], [`log_filter`], [`trace`] | what a node reports about itself |
 
 pub mod settings;
 pub mod tls;
@@ -24,6 +24,7 @@ pub mod sealing;
 
 pub mod node;
 pub use node::run;
+mod ticks;
 
 pub mod admission;
 pub mod listener;
@@ -52,6 +53,7 @@ pub mod log_filter;
 pub mod metrics;
 pub mod refusals;
 pub mod status;
+pub mod trace;
 
 #[cfg(test)]
 mod simulation;

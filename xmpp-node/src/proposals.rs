@@ -25,6 +25,8 @@ use bytes::Bytes;
 use tokio::sync::Notify;
 use xmpp_core::router::{ChunkHeader, Command, NodeRun};
 
+use crate::trace::{self, Step};
+
 /// Bytes of a chunk, at most; a single command may be larger.
 pub const CHUNK_BYTES: usize = 64 * 1024;
 /// Chunks that may be sent and not yet applied.
@@ -193,6 +195,7 @@ impl Proposals {
         if let Some(front) = pieces.first_mut() {
             *front = Bytes::copy_from_slice(&header.encode(bytes));
         }
+        trace::passed(Step::Forwarded, &pieces);
         Some(Chunk { header, pieces })
     }
 

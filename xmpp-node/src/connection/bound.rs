@@ -20,6 +20,7 @@ use super::rate_limit::RateLimit;
 use super::window::{Window, shown};
 use crate::applied_state::Signal;
 use crate::proposals::Proposals;
+use crate::trace::{self, Step};
 
 /// The state that a stream keeps for its session.
 pub(super) struct Bound {
@@ -134,6 +135,7 @@ impl Bound {
             self.window
                 .submit(u64::from(self.packer.count()), self.packer.len() as u64);
             let (command, raw) = self.packer.finish(self.session, self.stream);
+            trace::passed(Step::Checked, [&raw]);
             proposals.push(command, raw);
         }
         if std::mem::take(&mut self.answers_again) {
@@ -150,6 +152,19 @@ impl Bound {
                 stream: self.stream,
                 upto,
             });
+        }
+    }
+
+    /// An answer of the peer confirms the stanzas up to this position, if any.
+    pub(super) fn confirmed(&mut self, context: &StreamContext, position: Option<u64>) {
+        let Some(position) = position else { return };
+        self.acknowledge = Some(position);
+        if trace::is_on()
+            && let Some(session) = context.applied.router().session(self.session)
+        {
+            let before = session.queue.confirmed();
+            let items = session.queue.after(before).zip(before..position);
+            trace::passed(Step::Confirmed, items.map(|(item, _)| &item.stanza.bytes));
         }
     }
 

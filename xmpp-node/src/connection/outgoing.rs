@@ -1,9 +1,13 @@
 //! The write buffer of a stream. It also counts the bytes that the socket has taken.
 
 use std::io;
+use std::pin::pin;
 
 use bytes::BytesMut;
+use futures::poll;
 use tokio::io::{AsyncWrite, AsyncWriteExt};
+
+use crate::trace::{self, Step};
 
 /// The write buffer. Those who fill it see to its bounds.
 #[derive(Debug, Default)]
@@ -32,7 +36,7 @@ impl Outgoing {
         self.taken + self.bytes.len() as u64
     }
 
-    /// Writes a part of the buffer, or flushes TLS if the buffer is empty. Returns whether everything was sent.
+    /// Writes a part of the buffer, and flushes TLS if the buffer is empty. Returns whether everything was sent.
     /// Cancel-safe.
     ///
     /// # Errors
@@ -42,11 +46,13 @@ impl Outgoing {
             writer.flush().await?;
             return Ok(true);
         }
+        trace::passed(Step::Written, [&self.bytes]);
         let written = writer.write_buf(&mut self.bytes).await?;
         self.taken += written as u64;
         match written {
             0 => Err(io::ErrorKind::WriteZero.into()),
-            _ => Ok(false),
+            // Mostly the socket has taken everything, and the caller need not come back.
+            _ => Ok(self.bytes.is_empty() && poll!(pin!(writer.flush()))?.is_ready()),
         }
     }
 }

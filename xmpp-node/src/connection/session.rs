@@ -57,25 +57,24 @@ impl ServedSession {
     /// Proposes a new session for a component.
     pub(super) fn bind(
         context: &StreamContext,
-        domain: String,
+        domain: &str,
         generation: u32,
         managed: bool,
     ) -> Result<Self, SealingError> {
-        let session = SessionId(u128::from_le_bytes(sealing::random()?));
-        let signal = context.applied.watch_session(session);
-        let request = context.proposals.propose(&Command::Bind {
+        let session = new_id()?;
+        let bind = Command::Bind {
             session,
-            domain: &domain,
+            domain,
             generation,
             managed,
-        });
-        Ok(Self::Asked(Asked {
+        };
+        Ok(Self::ask(
+            context,
             session,
-            name: domain,
+            domain.to_owned(),
             managed,
-            signal,
-            request,
-        }))
+            &bind,
+        ))
     }
 
     /// Proposes a new session for a client.
@@ -85,23 +84,14 @@ impl ServedSession {
         generation: u32,
         resource: &str,
     ) -> Result<Self, SealingError> {
-        let session = SessionId(u128::from_le_bytes(sealing::random()?));
-        let signal = context.applied.watch_session(session);
-        let request = context.proposals.propose(&Command::BindResource {
+        Self::bind_client(context, user, |session| Command::BindResource {
             session,
             username: user,
             generation,
             resource,
             on_conflict: context.resources.on_conflict,
             most: context.resources.most,
-        });
-        Ok(Self::Asked(Asked {
-            session,
-            name: format!("{user}@{}", context.server.domain),
-            managed: false,
-            signal,
-            request,
-        }))
+        })
     }
 
     /// Proposes a temporary user with its session. `visitor` is what is known of the client.
@@ -110,22 +100,39 @@ impl ServedSession {
         user: &str,
         visitor: Visitor<'_>,
     ) -> Result<Self, SealingError> {
-        let session = SessionId(u128::from_le_bytes(sealing::random()?));
-        let signal = context.applied.watch_session(session);
-        let request = context.proposals.propose(&Command::BindTemporary {
+        Self::bind_client(context, user, |session| Command::BindTemporary {
             session,
             username: user,
             visitor,
             most: context.resources.temporary,
             most_of_origin: context.resources.temporary_of_address,
-        });
-        Ok(Self::Asked(Asked {
+        })
+    }
+
+    fn bind_client<'a>(
+        context: &StreamContext,
+        user: &str,
+        bind: impl FnOnce(SessionId) -> Command<'a>,
+    ) -> Result<Self, SealingError> {
+        let (session, name) = (new_id()?, format!("{user}@{}", context.server.domain));
+        Ok(Self::ask(context, session, name, false, &bind(session)))
+    }
+
+    /// Proposes a command that gives the session to this stream.
+    fn ask(
+        context: &StreamContext,
+        session: SessionId,
+        name: String,
+        managed: bool,
+        command: &Command<'_>,
+    ) -> Self {
+        Self::Asked(Asked {
             session,
-            name: format!("{user}@{}", context.server.domain),
-            managed: false,
-            signal,
-            request,
-        }))
+            name,
+            managed,
+            signal: context.applied.watch_session(session),
+            request: context.proposals.propose(command),
+        })
     }
 
     /// Proposes stream management for the session (XEP-0198). Nothing is written until that is decided.
@@ -156,25 +163,18 @@ impl ServedSession {
     /// Proposes to resume a session.
     pub(super) fn resume(
         context: &StreamContext,
-        name: String,
+        name: &str,
         generation: u32,
         session: SessionId,
         h: u32,
     ) -> Self {
-        let signal = context.applied.watch_session(session);
-        let request = context.proposals.propose(&Command::Resume {
-            session,
-            name: &name,
-            generation,
-            h,
-        });
-        Self::Asked(Asked {
+        let resume = Command::Resume {
             session,
             name,
-            managed: true,
-            signal,
-            request,
-        })
+            generation,
+            h,
+        };
+        Self::ask(context, session, name.to_owned(), true, &resume)
     }
 
     /// Waits for a change of the session. Cancel-safe.
@@ -370,19 +370,19 @@ impl ServedSession {
         }
     }
 
-    pub(super) fn answered(&mut self, number: u64) {
+    pub(super) fn answered(&mut self, context: &StreamContext, number: u64) {
         if let Self::Bound(bound) = self {
             let silent = bound.confirmation.is_unconfirmed();
             let position = bound.confirmation.answered(number);
             bound.answers_again |= silent && !bound.confirmation.is_unconfirmed();
-            bound.acknowledge = position.or(bound.acknowledge);
+            bound.confirmed(context, position);
         }
     }
 
-    pub(super) fn acknowledged(&mut self, h: u32) -> Result<(), u32> {
+    pub(super) fn acknowledged(&mut self, context: &StreamContext, h: u32) -> Result<(), u32> {
         if let Self::Bound(bound) = self {
             let position = bound.confirmation.acknowledged(h)?;
-            bound.acknowledge = position.or(bound.acknowledge);
+            bound.confirmed(context, position);
         }
         Ok(())
     }
@@ -509,6 +509,10 @@ impl ServedSession {
         };
         (!over).then(|| context.proposals.propose(&detach))
     }
+}
+
+fn new_id() -> Result<SessionId, SealingError> {
+    Ok(SessionId(u128::from_le_bytes(sealing::random()?)))
 }
 
 /// Whether a bind waits for the present holder of its name to answer.

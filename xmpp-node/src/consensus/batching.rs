@@ -1,7 +1,7 @@
 //! The leader gathers the chunks of commands that all nodes send into batches, and proposes each batch as one log
 //! entry.
 //!
-//! An entry costs three syncs, whatever it holds. So while one is in flight, further chunks gather until they are worth
+//! An entry costs its syncs, whatever it holds. So while one is in flight, further chunks gather until they are worth
 //! another entry ([`WORTH_BYTES`]), or until the first one is applied. Under little traffic nothing waits; under much
 //! traffic entries become large by themselves, without a timer.
 //!
@@ -28,6 +28,7 @@ use xmpp_node_api::time::Timestamp;
 
 use super::StateMachine;
 use super::types::{Batch, Raft};
+use crate::trace::{self, Step};
 
 /// Bytes that an entry is filled up to.
 pub(super) const ENTRY_BYTES: usize = 64 * 1024;
@@ -139,6 +140,7 @@ impl Proposer {
         }
         let mut batch = BatchBuilder::new(Timestamp::now().unix_ms(), bytes);
         for chunk in queue.drain(..chunks) {
+            trace::passed(Step::Batched, &chunk);
             chunk.iter().for_each(|piece| batch.encoded(piece));
         }
         Some(Batch(batch.finish()))

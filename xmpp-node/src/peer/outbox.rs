@@ -5,8 +5,10 @@
 
 use std::collections::VecDeque;
 use std::io::{self, IoSlice};
+use std::pin::pin;
 
 use bytes::{Buf, Bytes, BytesMut};
+use futures::poll;
 use tokio::io::{AsyncWrite, AsyncWriteExt};
 
 use super::frame::Header;
@@ -163,8 +165,9 @@ impl Outbox {
         if written == 0 {
             return Err(io::ErrorKind::WriteZero.into());
         }
-        self.unflushed = true;
         self.advance(written);
+        // Mostly the socket has taken everything, and the caller need not come back.
+        self.unflushed = poll!(pin!(writer.flush()))?.is_pending();
         Ok(())
     }
 
