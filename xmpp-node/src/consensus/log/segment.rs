@@ -13,7 +13,12 @@ use super::state::State;
 /// Slices handed to one `writev` at most: `IOV_MAX` of Linux.
 const SLICES_AT_ONCE: usize = 1024;
 
-/// Zeros are written in pieces of this.
+/// Zeros are written ahead for so many groups. The group that needs them waits for all of them, and a MiB takes
+/// milliseconds.
+const GROUPS_AHEAD: u64 = 256;
+/// The smallest piece in which zeros are written.
+const PAGE_BYTES: u64 = 4096;
+/// The largest one.
 static ZEROS: [u8; 64 * 1024] = [0; 64 * 1024];
 
 /// Path of segment `number`: twenty digits, so that names sort as numbers.
@@ -143,8 +148,8 @@ impl Segment {
         Ok(segment)
     }
 
-    /// Writes zeros ahead of the content from now on, so many bytes at a time. Length and blocks of the file then stay
-    /// as they are while groups are appended. A sync writes data alone, about half of the work.
+    /// Writes zeros ahead of the content from now on, up to so many bytes at a time. Length and blocks of the file then
+    /// stay as they are while groups are appended. A sync writes data alone, about half of the work.
     pub(super) fn write_ahead(&mut self, bytes: u64) {
         self.ahead = bytes;
     }
@@ -179,16 +184,22 @@ impl Segment {
         written.map_err(LogError::io("writing", &self.path))?;
         self.len += group.len();
         if self.allocated < self.len {
-            let zeros = self.fill(self.len + self.ahead);
+            let zeros = self.fill(group.len());
             zeros.map_err(LogError::io("writing", &self.path))?;
         }
         Ok(())
     }
 
-    fn fill(&mut self, end: u64) -> io::Result<()> {
+    /// Writes zeros for further groups of about this length.
+    fn fill(&mut self, group: u64) -> io::Result<()> {
+        let end = self.len + self.ahead.min(group * GROUPS_AHEAD);
+        // Linux caches a file in pieces as large as the writes that made them, and a sync works through a whole piece.
+        let size = group
+            .next_power_of_two()
+            .clamp(PAGE_BYTES, ZEROS.len() as u64);
         self.allocated = self.len;
         while self.allocated < end {
-            let piece = (end - self.allocated).min(ZEROS.len() as u64);
+            let piece = (end - self.allocated).min(size - self.allocated % size);
             self.file
                 .write_all_at(&ZEROS[..piece as usize], self.allocated)?;
             self.allocated += piece;
