@@ -26,7 +26,7 @@ use anyhow::Context as _;
 use arc_swap::ArcSwapOption;
 use tokio::net::TcpListener;
 use tokio::sync::{Semaphore, watch};
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::{info, warn};
@@ -53,6 +53,7 @@ use crate::refusals::Refusals;
 use crate::settings::Settings;
 use crate::status::Since;
 use crate::throttle::Throttle;
+use crate::ticks;
 use crate::tls;
 use membership::{Removed, adopt};
 use parts::{
@@ -358,7 +359,9 @@ impl Node {
 
     /// Closes streams while the node drains, and when it had no quorum for `timing.quorum_grace`.
     async fn welcome(self: Arc<Self>) {
+        let mut tick = ticks::every(WELCOME_PERIOD);
         loop {
+            tick.tick().await;
             self.note_changes();
             let open = !*self.draining.borrow()
                 && !self.outdated.load(Ordering::Acquire)
@@ -373,7 +376,6 @@ impl Node {
                 *known = now;
                 changed
             });
-            sleep(WELCOME_PERIOD).await;
         }
     }
 

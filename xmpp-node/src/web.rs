@@ -17,12 +17,12 @@ use axum::response::Response;
 use axum::routing::get;
 use axum::{Extension, Router};
 use tokio::sync::watch;
-use tokio::time::{MissedTickBehavior, interval};
 use xmpp_node_api::time::Timestamp;
 use xmpp_web::{About, Site, Visitor, live};
 
 use self::traffic::Traffic;
 use crate::node::Node;
+use crate::ticks;
 
 /// Name, version and menu of the site.
 pub(crate) fn about(name: &str) -> About {
@@ -60,8 +60,7 @@ impl Pages {
     /// Measures traffic, and renders the status for open pages. Never ends.
     pub(crate) async fn follow(self: Arc<Self>) {
         let mut leadership = self.node.consensus.leadership();
-        let mut tick = interval(PERIOD);
-        tick.set_missed_tick_behavior(MissedTickBehavior::Skip);
+        let mut tick = ticks::every(PERIOD);
         loop {
             leadership.mark_unchanged();
             let led = self.node.leader().is_some();

@@ -5,16 +5,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use openraft::async_runtime::WatchReceiver as _;
-use tokio::time::{MissedTickBehavior, interval};
 
 use super::Consensus;
+use crate::ticks;
 
 const PERIOD: Duration = Duration::from_millis(100);
 
 /// Compacts the log, until the Raft core ends.
 pub(super) async fn run(consensus: Arc<Consensus>) {
-    let mut tick = interval(PERIOD);
-    tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut tick = ticks::every(PERIOD);
     loop {
         tick.tick().await;
         let snapshot = consensus

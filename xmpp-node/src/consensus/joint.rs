@@ -10,18 +10,17 @@ use std::time::Duration;
 
 use openraft::ChangeMembers;
 use openraft::async_runtime::WatchReceiver as _;
-use tokio::time::{MissedTickBehavior, interval};
 use tracing::{info, warn};
 
 use super::{Consensus, ConsensusError};
+use crate::ticks;
 
 /// How often the leader looks for a joint configuration.
 const PERIOD: Duration = Duration::from_millis(500);
 
 /// Finishes changes of the voters, for ever.
 pub(super) async fn run(consensus: Arc<Consensus>) {
-    let mut tick = interval(PERIOD);
-    tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut tick = ticks::every(PERIOD);
     loop {
         tick.tick().await;
         if consensus.raft.is_leader()

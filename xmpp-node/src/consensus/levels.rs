@@ -15,7 +15,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::join_all;
 use serde::{Deserialize, Serialize};
-use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
+use tokio::time::{Instant, timeout};
 use tracing::{info, warn};
 use xmpp_core::router::{Command, Level};
 use xmpp_node_api::status::{BuildStatus, LevelStatus};
@@ -24,6 +24,7 @@ use xmpp_node_api::version::VERSION;
 use super::types::Member;
 use super::{Consensus, ConsensusError, rpc};
 use crate::peer::Link;
+use crate::ticks;
 
 /// How often a node asks the other members which build they run.
 const PERIOD: Duration = Duration::from_secs(1);
@@ -117,8 +118,7 @@ impl Builds {
 /// Asks for the builds of the members, and raises the level when its time has come, for ever.
 pub(super) async fn run(consensus: Arc<Consensus>) {
     let after = consensus.timing.raise_level_after;
-    let mut tick = interval(PERIOD);
-    tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut tick = ticks::every(PERIOD);
     // Since when all members have supported the next level. A new leader begins anew.
     let mut since = None;
     loop {

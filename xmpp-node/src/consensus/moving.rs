@@ -14,20 +14,19 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use openraft::ChangeMembers;
-use tokio::time::{MissedTickBehavior, interval};
 use tracing::{info, warn};
 
 use super::state_machine::run_blocking;
 use super::types::Member;
 use super::{Consensus, ConsensusError};
+use crate::ticks;
 
 /// How often the leader compares addresses, and how often statements are kept.
 const PERIOD: Duration = Duration::from_secs(1);
 
 /// Keeps statements and addresses up to date, for ever.
 pub(super) async fn run(consensus: Arc<Consensus>) {
-    let mut tick = interval(PERIOD);
-    tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut tick = ticks::every(PERIOD);
     let mut moved = consensus.statements.moved();
     loop {
         tokio::select! {

@@ -9,15 +9,16 @@ use std::hash::Hash;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::time::{Instant, MissedTickBehavior, interval};
+use tokio::time::{Instant, sleep};
 use tracing::info;
 use xmpp_core::router::{Command, SessionId};
 use xmpp_node_api::status::NodeId;
 
 use super::Consensus;
+use crate::ticks;
 
-/// How often the leader looks at its timers.
-const PERIOD: Duration = Duration::from_millis(10);
+/// How often the leader looks at its timers. It also does so when a link or the leader changes.
+const PERIOD: Duration = Duration::from_millis(50);
 /// How often it looks at sessions that wait for a stream. There may be many, and they wait for long.
 const DETACHED_PERIOD: Duration = Duration::from_millis(100);
 /// How long the holder of a name may take to answer when another stream wants the name.
@@ -44,12 +45,22 @@ struct Timers {
 
 /// Runs the timers while this node leads, for ever.
 pub(super) async fn run(consensus: Arc<Consensus>) {
-    let mut tick = interval(PERIOD);
-    tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut tick = ticks::every(PERIOD);
     let mut timers = Timers::default();
     let mut last = Instant::now();
+    let (mut links, mut leadership) = (consensus.peers.events(), consensus.leadership());
     loop {
-        tick.tick().await;
+        let closing = timers
+            .gone
+            .values()
+            .any(|(since, _)| *since + CLOSED > last);
+        // The senders live as long as this does.
+        tokio::select! {
+            _ = tick.tick() => {}
+            () = sleep(CLOSED), if closing => {}
+            _ = links.recv() => {}
+            _ = leadership.changed() => {}
+        }
         let paused = last.elapsed() > consensus.timing.silence;
         last = Instant::now();
         // If this process was stopped for a while, it has heard nobody, and cannot tell who is gone.
@@ -233,7 +244,7 @@ mod tests {
         }
     }
 
-    /// When a node with many clients is gone, all of its sessions wait at once, and the leader looks every 10 ms.
+    /// When a node with many clients is gone, all of its sessions wait at once, and the leader looks ten times a second.
     #[test]
     fn a_look_takes_time_linear_in_the_sessions() {
         let present: Vec<Key> = (0..2_000).map(Key).collect();

@@ -8,17 +8,18 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use tokio::time::sleep;
 use xmpp_node_api::status::NodeId;
 
 use super::{Node, WELCOME_PERIOD};
 use crate::events::Event;
+use crate::ticks;
 
 impl Node {
     /// Logs each change: changes of leadership at once, others at the next look.
     pub(super) async fn tell_changes(self: Arc<Self>) {
         let mut leadership = self.consensus.leadership();
         let mut known = Known::default();
+        let mut tick = ticks::every(WELCOME_PERIOD);
         loop {
             for event in known.look(self.sight(), Instant::now()) {
                 event.tell();
@@ -26,7 +27,7 @@ impl Node {
             tokio::select! {
                 // The sender lives as long as this does.
                 _ = leadership.changed() => {}
-                () = sleep(WELCOME_PERIOD) => {}
+                _ = tick.tick() => {}
             }
         }
     }

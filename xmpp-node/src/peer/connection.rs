@@ -26,6 +26,7 @@ use super::heard::Heard;
 use super::hello::Hello;
 use super::outbox::{Outbox, Outgoing};
 use super::socket::TcpStream;
+use crate::ticks;
 
 /// Reading pauses while so much waits to be written, since the answers to further frames would add to
 /// it.
@@ -135,6 +136,11 @@ pub(super) async fn drive<S: Side>(opened: Opened, side: &mut S, shared: Shared<
     }
 }
 
+/// When to send a ping if nothing else is written. It may be early, so that all connections send theirs together.
+fn ping_due(wrote: Instant, settings: &Settings) -> Instant {
+    ticks::last_before(wrote + settings.ping_after, settings.ping_after / 2)
+}
+
 enum End {
     /// The peer ended it, or the socket did.
     Peer(DownReason),
@@ -162,8 +168,11 @@ struct Line {
 
 impl Line {
     async fn run<S: Side>(&mut self, side: &mut S, shared: &Shared<'_>, hello: &Hello) -> End {
-        let mut alarm = std::pin::pin!(sleep_until(self.wrote + shared.settings.ping_after));
-        let mut stopped = std::pin::pin!(shared.stop.cancelled());
+        let mut alarm = std::pin::pin!(sleep_until(ping_due(self.wrote, shared.settings)));
+        let mut local = self.local.clone();
+        let mut unwanted = std::pin::pin!(shared.stop.run_until_cancelled(async {
+            while local.changed().await.is_ok() && local.borrow().cluster_id == hello.cluster_id {}
+        }));
         loop {
             if let Err(end) = self.take_frames(side) {
                 return end;
@@ -201,22 +210,16 @@ impl Line {
                             false => DownReason::Silent,
                         });
                     }
-                    let mut due = self.wrote + shared.settings.ping_after;
+                    let mut due = ping_due(self.wrote, shared.settings);
                     if due <= now {
                         if self.outbox.is_empty() {
                             self.outbox.push(Outgoing::empty(Header::bare(Tag::Ping)));
                         }
-                        due = now + shared.settings.ping_after;
+                        due = ping_due(now, shared.settings);
                     }
                     alarm.as_mut().reset(due);
                 }
-                changed = self.local.changed() => {
-                    let ours = self.local.borrow_and_update().cluster_id.clone();
-                    if changed.is_err() || ours != hello.cluster_id {
-                        return End::Purpose;
-                    }
-                }
-                () = stopped.as_mut() => return End::Purpose,
+                _ = unwanted.as_mut() => return End::Purpose,
             }
         }
     }
