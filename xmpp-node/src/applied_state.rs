@@ -5,6 +5,8 @@
 //! write. It is held briefly, never across an await. The router bounds its own size; besides it there is one entry for
 //! each local stream and for each request that waits.
 
+mod concerns;
+
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -16,6 +18,8 @@ use xmpp_core::router::{ConfigureError, News, NodeRun, Refusal, Router, SessionI
 
 use crate::metrics::Metrics;
 use crate::refusals::Refusals;
+use crate::trace::{self, Step};
+use concerns::Concerns;
 
 /// Wakes a stream when its session has changed. The stream reads most changes from the router. A probe and a refusal
 /// are events, which the router does not keep, so they are here.
@@ -67,6 +71,7 @@ pub struct AppliedState {
     streams: Mutex<HashMap<SessionId, Vec<Arc<Signal>>>>,
     requests: Mutex<HashMap<u64, oneshot::Sender<Result<(), ConfigureError>>>>,
     last_request: AtomicU64,
+    concerns: Concerns,
 }
 
 impl AppliedState {
@@ -82,6 +87,7 @@ impl AppliedState {
             streams: Mutex::default(),
             requests: Mutex::default(),
             last_request: AtomicU64::new(0),
+            concerns: Concerns::default(),
         }
     }
 
@@ -100,6 +106,11 @@ impl AppliedState {
     #[must_use]
     pub fn index(&self) -> watch::Receiver<u64> {
         self.index.subscribe()
+    }
+
+    /// Which other nodes wait for the entries that are applied.
+    pub(crate) fn concerns(&self) -> &Concerns {
+        &self.concerns
     }
 
     /// The last of this node's requests that was applied.
@@ -174,12 +185,19 @@ impl AppliedState {
                 if let Some(batch) = batch {
                     let before = router.ledger().accepted;
                     router.apply(index, batch, &mut news)?;
+                    trace::passed(Step::Applied, [batch]);
                     let stanzas = router.ledger().accepted - before;
                     if stanzas > 0 {
                         self.metrics.observe_batch(stanzas, batch.len());
                     }
+                } else {
+                    // A new leader, or other members.
+                    self.concerns.raise(None, index);
                 }
                 last = Some(index);
+            }
+            if let Some(last) = last {
+                self.concerns.applied(last, &news, &router);
             }
             // Under the same lock, so that a stream whose request is decided, and which has no session, finds the
             // refusal.
@@ -304,6 +322,10 @@ mod tests {
             generation: 1,
             managed: false,
         };
+        entry(at, request, &command)
+    }
+
+    fn entry(at: NodeRun, request: u64, command: &Command<'_>) -> Bytes {
         let header = ChunkHeader {
             node: at.node,
             run: at.run,
@@ -313,6 +335,23 @@ mod tests {
         let mut batch = BatchBuilder::new(0, 64);
         batch.chunk(header, &[command.encode()]);
         batch.finish()
+    }
+
+    #[test]
+    fn an_entry_concerns_the_node_that_proposed_it_or_all() {
+        let metrics = Metrics::new(&Limits::default(), &Clients::default());
+        let [leader, follower] = [1, 2].map(|node| NodeRun { node, run: 1 });
+        let applied = AppliedState::new(leader, Arc::new(metrics), Arc::default());
+        let watched = [2, 3].map(|node| applied.concerns().of(node));
+        let apply = |index, batch: Option<Bytes>| {
+            applied.apply([(index, batch.as_ref())]).expect("readable");
+            watched.each_ref().map(|index| *index.borrow())
+        };
+        let up = |at| Some(entry(at, 1, &Command::NodeUp));
+        assert_eq!(apply(1, None), [1, 1]);
+        assert_eq!(apply(2, up(follower)), [2, 1]);
+        assert_eq!(apply(3, up(leader)), [2, 1]);
+        assert_eq!(apply(4, Some(asked(leader, 2))), [4, 4]);
     }
 
     #[test]

@@ -8,8 +8,9 @@
 //! - [`state_machine`]: the router as openraft's state machine.
 //! - [`rpc`], [`network`], [`service`], [`snapshot_transfer`]: the messages between nodes, and both of their ends.
 //! - [`forward`] and [`batching`]: the way of a command into the log, at its node and at the leader.
+//! - [`pacing`], [`matched`]: which members get an entry at once, and which ones a little later.
 //! - [`read_index`]: how a node makes sure that its state is up to date.
-//! - [`timers`]: decisions that the leader makes by its clock.
+//! - [`heartbeat`]: the clock of Raft; [`timers`]: decisions that the leader makes by its clock.
 //! - [`failover`]: an election as soon as the leader's connections close.
 //! - [`lagging`]: what the leader keeps of its log for a slow member.
 //! - [`members`], [`joining`], [`joint`]: changes of membership.
@@ -52,11 +53,14 @@ mod error;
 mod failover;
 mod forms;
 mod forward;
+mod heartbeat;
 mod joint;
 mod lagging;
 mod levels;
+mod matched;
 mod moving;
 mod network;
+mod pacing;
 mod raft;
 mod read_index;
 mod rpc;
@@ -92,6 +96,7 @@ use batching::Proposer;
 pub use error::ConsensusError;
 use lagging::Lagging;
 use log::{LogOptions, LogReader, SegmentLog};
+use matched::Matched;
 use network::Network;
 use snapshot::SnapshotStore;
 use standing::Part;
@@ -153,6 +158,7 @@ pub struct Consensus {
     contact: Arc<LeaderContact>,
     sealing: Arc<ArcSwapOption<SealingKey>>,
     proposer: Proposer,
+    matched: Arc<Matched>,
     receiver: snapshot_transfer::Receiver,
     leadership: watch::Sender<Leadership>,
     metrics: Arc<Metrics>,
@@ -236,7 +242,14 @@ impl Consensus {
             Arc::clone(&snapshots),
             timing.snapshot_log_bytes,
         );
-        let network = Network::new(peers.clone(), part.subscribe(), lagging);
+        let matched = Arc::default();
+        let network = Network {
+            peers: peers.clone(),
+            part: part.subscribe(),
+            lagging,
+            matched: Arc::clone(&matched),
+            applied: Arc::clone(&applied),
+        };
         let raft = Raft::build(
             local.id,
             Arc::new(raft::config(&timing)?),
@@ -262,6 +275,7 @@ impl Consensus {
             contact,
             sealing,
             proposer: Proposer::default(),
+            matched,
             receiver,
             leadership,
             metrics,
@@ -286,6 +300,7 @@ impl Consensus {
         };
         let this = || Arc::clone(self);
         spawn(Box::pin(raft::follow(this())));
+        spawn(Box::pin(heartbeat::run(this())));
         spawn(Box::pin(read_index::run(this())));
         spawn(Box::pin(forward::run(this())));
         spawn(Box::pin(timers::run(this())));
@@ -316,14 +331,12 @@ impl Consensus {
 
     /// Completes when the Raft core has failed: the node must end.
     pub async fn failed(&self) -> String {
-        let mut metrics = self.raft.metrics();
-        loop {
-            if let Err(fatal) = &metrics.borrow_watched().running_state {
-                return fatal.to_string();
-            }
-            if metrics.changed().await.is_err() {
-                return "the Raft core ended".to_owned();
-            }
+        // These end with the core. Those that say why would wake this task several times for each entry.
+        let mut rare = self.raft.server_metrics();
+        while rare.changed().await.is_ok() {}
+        match &self.raft.metrics().borrow_watched().running_state {
+            Err(fatal) => fatal.to_string(),
+            Ok(()) => "the Raft core ended".to_owned(),
         }
     }
 

@@ -6,33 +6,34 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until};
+use tokio::time::{Instant, sleep_until};
 use tracing::debug;
 use xmpp_node_api::config::MOST_STANZA_BYTES;
 
 use super::{Consensus, rpc};
 use crate::peer::{Direction, LinkState, MAX_BODY_BYTES};
 use crate::proposals::CHUNK_BYTES;
+use crate::ticks;
 
 /// Commands on their way are sent again if none was applied for so long.
 const STALL: Duration = Duration::from_millis(250);
 const PERIOD: Duration = Duration::from_millis(50);
-/// A command that nobody waits for is held back for so long, to share a chunk with others: a chunk costs three syncs,
+/// A command that nobody waits for is held back for so long, to share a chunk with others: a chunk costs its syncs,
 /// whatever it holds.
 const LINGER: Duration = Duration::from_millis(5);
 
 /// The log adds at most so many bytes to a stanza: escaped addresses, domain, language, header.
 const GROWTH_BYTES: usize = 32 * 1024;
-// A frame must have room for the longest chunk: one that a stream fills up and then completes with its largest stanza.
-// A chunk that does not fit would be sent again for ever.
-const _: () = assert!(2 * CHUNK_BYTES + MOST_STANZA_BYTES + GROWTH_BYTES <= MAX_BODY_BYTES);
+/// The longest chunk: one that a stream fills up and then completes with its largest stanza.
+pub(super) const LONGEST_CHUNK_BYTES: usize = 2 * CHUNK_BYTES + MOST_STANZA_BYTES + GROWTH_BYTES;
+// A chunk that does not fit into a frame would be sent again for ever.
+const _: () = assert!(LONGEST_CHUNK_BYTES <= MAX_BODY_BYTES);
 
 /// Sends commands, for ever.
 pub(super) async fn run(consensus: Arc<Consensus>) {
     let mut leadership = consensus.leadership.subscribe();
     let mut events = consensus.peers.events();
-    let mut tick = interval(PERIOD);
-    tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut tick = ticks::every(PERIOD);
     let (mut applied, mut moved) = (0, Instant::now());
     let mut linger = None;
     loop {

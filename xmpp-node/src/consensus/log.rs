@@ -6,6 +6,9 @@
 //! the async side. The queue holds the same memory as the log itself, and is bounded by the proposals in flight. If a
 //! write or a sync fails, the process ends, since nobody knows what is on the disk then.
 //!
+//! Entries that are committed when they arrive are on the disks of a majority already. They are *deferred*: the writer
+//! takes them with the next other operation, or 20 ms after its last work. They too are answered only once they are synced.
+//!
 //! # Why not a database
 //! Every stanza waits until this log is synced on a majority of nodes, so the log decides the latency and the CPU time
 //! of the server. With an embedded database (redb) in its place, each stanza took a multiple of the CPU time, and
@@ -30,8 +33,8 @@
 //! which is flagged as its seal. Votes and marks stand at the start of each segment, so a segment can be deleted as
 //! soon as all its entries are purged.
 //!
-//! Behind the last group of the last segment there are zeros, written ahead 1 MiB at a time. A sync of a file that
-//! grows must also write the file's length, and waits for the disk twice; this way it writes data alone.
+//! Behind the last group of the last segment there are zeros, written ahead up to 1 MiB at a time. A sync of a file
+//! that grows must also write the file's length, and waits for the disk twice; this way it writes data alone.
 //!
 //! # How damage is treated
 //! | Found when opening | Outcome |
@@ -96,8 +99,8 @@ pub struct LogOptions {
     /// A segment that is at least this long gets a successor, bytes; 16 MiB by default. Each
     /// segment costs some four syncs.
     pub segment_bytes: u64,
-    /// Zeros written ahead of the log at a time, bytes; 1 MiB by default. The last segment is longer than its content
-    /// by up to this size.
+    /// The most zeros written ahead of the log at a time, bytes; 1 MiB by default. The last segment is longer than its
+    /// content by up to this size.
     pub ahead_bytes: u64,
     /// The last group gets its durable mark so long after the last operation; 20 ms by default.
     pub idle: Duration,

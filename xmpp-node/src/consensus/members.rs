@@ -28,8 +28,9 @@ pub(super) const MAX_MEMBERS: usize = 32;
 const TRANSFER: Duration = Duration::from_millis(700);
 /// How often to check whether the members that this node waits for are still connected.
 const LOOK: Duration = Duration::from_millis(10);
-/// A learner that lacks at most so many entries has caught up.
-const CAUGHT_UP: u64 = 64;
+/// A learner that lacks at most so many entries has caught up. Half of them may be held back on purpose, by
+/// [`super::pacing`] and by its log.
+const CAUGHT_UP: u64 = 128;
 
 impl Consensus {
     /// Makes this node the first and only member of a new cluster.

@@ -2,13 +2,13 @@
 //!
 //! The other end is in [`super::service`].
 
-use std::collections::HashMap;
 use std::future::Future;
+use std::pin::pin;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use futures::{StreamExt, stream};
+use futures::{Stream, StreamExt, stream};
 use openraft::OptionalSend;
 use openraft::base::{BoxFuture, BoxStream};
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
@@ -19,89 +19,45 @@ use openraft::raft::{
 };
 use openraft::type_config::alias::SnapshotOf;
 use tokio::sync::watch;
-use tokio::time::{Instant, MissedTickBehavior, interval_at, sleep};
+use tokio::time::{Instant, MissedTickBehavior, interval_at, sleep, sleep_until};
 use tokio_util::task::AbortOnDropHandle;
 use tracing::info;
 use xmpp_node_api::status::NodeId;
 
 use super::forms::Formed;
 use super::lagging::Lagging;
-use super::members::MAX_MEMBERS;
+use super::matched::Matched;
+use super::pacing::{Pacing, Urgency};
 use super::rpc::{self, Unreadable};
 use super::snapshot::SnapshotData;
 use super::snapshot_transfer;
 use super::standing::Part;
 use super::types::{Member, TypeConfig, Vote};
-use crate::peer::{Link, LinkError, Peers};
+use crate::applied_state::AppliedState;
+use crate::peer::{Link, LinkError, Peers, StreamSender};
 
 /// How often to look whether a member is too far behind.
 const LOOK: Duration = Duration::from_secs(1);
 /// Pause between two attempts to reach a member that did not answer.
 const BACKOFF: Duration = Duration::from_millis(20);
 
-/// Makes a [`Client`] for each member.
+/// Makes a [`Client`] for each member. They send nothing unless this node votes.
 #[derive(Clone)]
 pub(super) struct Network {
-    peers: Peers,
-    part: watch::Receiver<Part>,
-    lagging: Lagging,
-    matched: Arc<Matched>,
+    pub(super) peers: Peers,
+    pub(super) part: watch::Receiver<Part>,
+    pub(super) lagging: Lagging,
+    pub(super) matched: Arc<Matched>,
+    pub(super) applied: Arc<AppliedState>,
 }
 
 impl Network {
-    /// A network over these links, which sends nothing unless this node votes.
-    #[must_use]
-    pub(super) fn new(peers: Peers, part: watch::Receiver<Part>, lagging: Lagging) -> Self {
-        Self {
-            peers,
-            part,
-            lagging,
-            matched: Arc::default(),
-        }
-    }
-
     fn client(&self, target: u64, stream: u8) -> Client {
         Client {
             network: self.clone(),
             target,
             stream,
         }
-    }
-}
-
-/// The last entry that each member has confirmed to this leader, with the leader's term.
-///
-/// A member that lacks an entry which it has confirmed has an old copy of its directory. openraft's leader would panic,
-/// or go on counting the lost entries as copies. So it is told that the member cannot be reached, until that becomes a
-/// new member; see [`super::standing`].
-#[derive(Debug, Default)]
-struct Matched(Mutex<HashMap<u64, (u64, u64)>>);
-
-impl Matched {
-    fn note(&self, target: u64, term: u64, index: u64) {
-        let mut known = self.lock();
-        if known.len() > MAX_MEMBERS {
-            // Ids are never used again, so those of former members stay behind.
-            known.retain(|_, (led, _)| *led == term);
-        }
-        let place = known.entry(target).or_default();
-        *place = (*place).max((term, index));
-    }
-
-    /// The last entry that the member has confirmed, if it has confirmed any.
-    fn last(&self, target: u64) -> Option<u64> {
-        self.lock().get(&target).map(|(_, last)| *last)
-    }
-
-    /// Whether the member has confirmed the entry with this index in this term.
-    fn has(&self, target: u64, term: u64, index: u64) -> bool {
-        let known = self.lock();
-        let of = known.get(&target);
-        of.is_some_and(|(known, last)| *known == term && *last >= index)
-    }
-
-    fn lock(&self) -> MutexGuard<'_, HashMap<u64, (u64, u64)>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -126,7 +82,64 @@ pub(super) struct Client {
     stream: u8,
 }
 
+/// What was sent on a stream of appends.
+#[derive(Default)]
+struct Sent {
+    appends: AtomicU64,
+    term: AtomicU64,
+}
+
 impl Client {
+    /// Sends the appends of a stream when they are due, until they or the stream end.
+    async fn pump(
+        self,
+        mut input: impl Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin,
+        mut sender: StreamSender,
+        sent: Arc<Sent>,
+    ) -> Option<()> {
+        let mut concerned = self.network.applied.concerns().of(self.target);
+        let mut pacing = Pacing::default();
+        let mut alarm = pin!(sleep_until(Instant::now()));
+        loop {
+            let deadline = pacing.deadline();
+            if let Some(deadline) = deadline.filter(|at| *at != alarm.deadline()) {
+                alarm.as_mut().reset(deadline);
+            }
+            tokio::select! {
+                biased;
+                next = input.next() => match next {
+                    Some(append) => pacing.push(append, Instant::now()),
+                    None => return self.send(&mut sender, &sent, pacing.finish()?).await,
+                },
+                Ok(()) = concerned.changed(), if deadline.is_some() => {}
+                () = &mut alarm, if deadline.is_some() => {}
+            }
+            let urgency = Urgency {
+                quick: self.network.matched.is_quick(self.target),
+                concerned: *concerned.borrow_and_update(),
+            };
+            if let Some(append) = pacing.due(urgency, Instant::now()) {
+                self.send(&mut sender, &sent, append).await?;
+            }
+        }
+    }
+
+    async fn send(
+        &self,
+        sender: &mut StreamSender,
+        sent: &Sent,
+        append: AppendEntriesRequest<TypeConfig>,
+    ) -> Option<()> {
+        if *self.network.part.borrow() != Part::Votes {
+            return None;
+        }
+        let term = append.vote.leader_id().term;
+        sent.term.store(term, Ordering::Release);
+        // Counted before it is sent, so an answer is never ahead of the count.
+        sent.appends.fetch_add(1, Ordering::AcqRel);
+        sender.send(rpc::encode_append(&append)).await.ok()
+    }
+
     fn link(&self) -> Result<Link, RPCError<TypeConfig>> {
         let link = self.network.peers.link(self.target);
         link.filter(|_| *self.network.part.borrow() == Part::Votes)
@@ -168,7 +181,7 @@ impl RaftNetworkV2<TypeConfig> for Client {
 
     fn stream_append<'s, S>(
         &'s mut self,
-        mut input: S,
+        input: S,
         _: RPCOption,
     ) -> BoxFuture<
         's,
@@ -178,16 +191,13 @@ impl RaftNetworkV2<TypeConfig> for Client {
         >,
     >
     where
-        S: futures::Stream<Item = AppendEntriesRequest<TypeConfig>>
-            + OptionalSend
-            + Unpin
-            + 'static,
+        S: Stream<Item = AppendEntriesRequest<TypeConfig>> + OptionalSend + Unpin + 'static,
     {
         Box::pin(async move {
             let opened = self
                 .link()
                 .and_then(|link| link.stream(self.stream).map_err(unreachable));
-            let (mut sender, receiver) = match opened {
+            let (sender, receiver) = match opened {
                 Ok(ends) => ends,
                 Err(error) => {
                     // openraft waits between attempts only if a stream was opened. Without this pause, one member that
@@ -199,24 +209,9 @@ impl RaftNetworkV2<TypeConfig> for Client {
             };
             // The task that sends ends with the stream of answers, which holds its handle. If the peer is silent, the
             // link ends, and both with it.
-            let sent = Arc::new(AtomicU64::new(0));
-            let counted = Arc::clone(&sent);
-            let term = Arc::new(AtomicU64::new(0));
-            let led = Arc::clone(&term);
-            let part = self.network.part.clone();
-            let pump = AbortOnDropHandle::new(tokio::spawn(async move {
-                while let Some(request) = input.next().await {
-                    if *part.borrow() != Part::Votes {
-                        break;
-                    }
-                    led.store(request.vote.leader_id().term, Ordering::Release);
-                    // Counted before it is sent, so an answer is never ahead of the count.
-                    counted.fetch_add(1, Ordering::AcqRel);
-                    if sender.send(rpc::encode_append(&request)).await.is_err() {
-                        break;
-                    }
-                }
-            }));
+            let sent = Arc::<Sent>::default();
+            let pump = self.clone().pump(input, sender, Arc::clone(&sent));
+            let pump = AbortOnDropHandle::new(tokio::spawn(pump));
             let (matched, target) = (Arc::clone(&self.network.matched), self.target);
             let lagging = &self.network.lagging;
             let mut look = interval_at(Instant::now() + LOOK, LOOK);
@@ -224,7 +219,6 @@ impl RaftNetworkV2<TypeConfig> for Client {
             let appends = self.stream == rpc::APPENDS;
             let answers = stream::unfold(Some((receiver, pump, 0, look)), move |state| {
                 let (sent, matched) = (Arc::clone(&sent), Arc::clone(&matched));
-                let term = Arc::clone(&term);
                 async move {
                     let (mut receiver, pump, answered, mut look) = state?;
                     let answer = loop {
@@ -239,10 +233,10 @@ impl RaftNetworkV2<TypeConfig> for Client {
                     };
                     let Some(answer) = answer else {
                         // The end is in order if everything that was sent has been answered.
-                        let orderly = sent.load(Ordering::Acquire) == answered;
+                        let orderly = sent.appends.load(Ordering::Acquire) == answered;
                         return (!orderly).then(|| (Err(unreachable(LinkError::Closed)), None));
                     };
-                    let term = term.load(Ordering::Acquire);
+                    let term = sent.term.load(Ordering::Acquire);
                     let answer: Result<StreamAppendResult<TypeConfig>, _> =
                         rpc::decode_raft("answer to an append", &answer);
                     match answer {

@@ -37,6 +37,7 @@ pub(super) async fn follow(consensus: Arc<Consensus>) {
             (now, others.map(reached).collect())
         };
         consensus.peers.set_members(members);
+        consensus.matched.set_voters(consensus.voters());
         consensus.leadership.send_if_modified(|known| {
             let before = std::mem::replace(known, now);
             if now.leader.is_some() && (before.leader, before.term) != (now.leader, now.term) {
@@ -69,6 +70,9 @@ pub(super) fn config(timing: &Timing) -> anyhow::Result<Config> {
     let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
     let config = Config {
         heartbeat_interval: millis(timing.heartbeat),
+        // `heartbeat` asks for them. A member that has just answered an append needs none.
+        enable_heartbeat: false,
+        heartbeat_min_interval: Some(millis(timing.heartbeat / 2)),
         election_timeout_min: millis(timing.election_min),
         election_timeout_max: millis(timing.election_max),
         // The state is in memory, and the index of the last committed entry may be missing on disk. A leader that went

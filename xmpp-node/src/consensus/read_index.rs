@@ -12,34 +12,45 @@ use std::time::Duration;
 use bytes::Bytes;
 use openraft::async_runtime::WatchReceiver as _;
 use openraft::{Instant as _, ReadPolicy};
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::{Consensus, rpc};
+use crate::ticks;
 
-/// How often to look at the age of the last contact. A leader sends a heartbeat every 50 ms.
-const PERIOD: Duration = Duration::from_millis(20);
+/// Pause after an attempt that failed, unless the leader changes.
+const RETRY: Duration = Duration::from_millis(20);
 /// How long a leader may take to answer, and this node to apply.
 const PATIENCE: Duration = Duration::from_millis(250);
 
 /// Asks for read indexes whenever the gate is closed or a stream waits, for ever.
 pub(super) async fn run(consensus: Arc<Consensus>) {
+    let contact = &consensus.contact;
+    let mut tick = ticks::every(consensus.timing.heartbeat);
+    let (mut gate, mut leadership) = (contact.watch(), consensus.leadership());
     loop {
-        // Either comes first.
-        let _ = timeout(PERIOD, consensus.contact.wanted()).await;
-        if consensus.raft.is_leader() && quorum_is_fresh(&consensus) {
-            consensus.contact.heard();
+        let unfinished = !contact.is_open() || contact.waiting().is_some();
+        // The senders live as long as this does.
+        tokio::select! {
+            _ = tick.tick() => {}
+            () = sleep(RETRY), if unfinished => {}
+            () = contact.wanted() => {}
+            _ = gate.changed() => {}
+            _ = leadership.changed() => {}
         }
-        let (closed, waiting) = (!consensus.contact.is_open(), consensus.contact.waiting());
+        if consensus.raft.is_leader() && quorum_is_fresh(&consensus) {
+            contact.heard();
+        }
+        let (closed, waiting) = (!contact.is_open(), contact.waiting());
         if !closed && waiting.is_none() {
             continue;
         }
         let asked = Instant::now();
         if let Ok(Some(())) = timeout(PATIENCE, read_index_applied(&consensus)).await {
             if let Some(waiting) = waiting {
-                consensus.contact.catch_up(waiting);
+                contact.catch_up(waiting);
             }
             if closed {
-                consensus.contact.confirm(asked);
+                contact.confirm(asked);
                 consensus.applied.wake_all();
             }
         }
@@ -88,6 +99,8 @@ async fn read_index(consensus: &Consensus) -> Option<u64> {
 }
 
 /// Answers a follower with a read index; with nothing if this node does not lead.
-pub(super) async fn answer(consensus: &Consensus) -> Option<Bytes> {
-    read_index(consensus).await.map(|index| rpc::encode(&index))
+pub(super) async fn answer(consensus: &Consensus, follower: u64) -> Option<Bytes> {
+    let index = read_index(consensus).await?;
+    consensus.applied.concerns().raise(Some(follower), index);
+    Some(rpc::encode(&index))
 }

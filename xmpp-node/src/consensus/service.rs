@@ -19,6 +19,9 @@ use super::types::TypeConfig;
 use super::{Consensus, rpc};
 use crate::peer::{Hello, STREAM_WINDOW, Service, StreamEnds};
 
+/// So many answers to appends may wait for another one; far fewer than the leader may be waiting for.
+const HELD_ANSWERS: usize = STREAM_WINDOW / 16;
+
 /// Answers for a [`Consensus`].
 #[derive(Debug)]
 pub(super) struct Answers(pub(super) Arc<Consensus>);
@@ -88,13 +91,34 @@ async fn append(
         }
         Some((request, (incoming, gate)))
     });
-    let mut results = std::pin::pin!(consensus.raft.stream_append(requests));
-    while let Some(Ok(result)) = results.next().await {
-        if result.is_ok() {
-            consensus.contact.heard();
+    let log = consensus.log.clone();
+    let requests = requests.enumerate().map(move |(earlier, request)| {
+        // The leader waits for the answer to a heartbeat or a probe, each of which begins a stream.
+        match request.leader_commit.filter(|_| earlier > 0) {
+            Some(committed) => log.defer_upto(committed.index),
+            None => log.hurry(),
         }
-        let ends = result.is_err();
-        if outgoing.send(rpc::encode_raft(&result)).await.is_err() || ends {
+        request
+    });
+    let mut results = std::pin::pin!(consensus.raft.stream_append(requests));
+    let (mut held, mut last) = (Vec::new(), None);
+    loop {
+        let result = results.next().await.and_then(Result::ok);
+        held.extend(result.as_ref().map(rpc::encode_raft));
+        let matched = result.and_then(Result::ok);
+        if let Some(matched) = matched {
+            consensus.contact.heard();
+            // The answer to a mere commit index tells nothing new, and is not worth a packet of its own.
+            if last.replace(matched) == Some(matched) && held.len() < HELD_ANSWERS {
+                continue;
+            }
+        }
+        for answer in held.drain(..) {
+            if outgoing.send(answer).await.is_err() {
+                return;
+            }
+        }
+        if matched.is_none() {
             return;
         }
     }
@@ -137,13 +161,14 @@ async fn answer(consensus: &Arc<Consensus>, from: &Hello, kind: u8, body: Bytes)
         rpc::TRANSFER => {
             let request: TransferLeaderRequest<TypeConfig> =
                 rpc::decode_raft("transfer of leadership", &body).ok()?;
+            consensus.log.hurry();
             raft.handle_transfer_leader(request)
                 .await
                 .ok()
                 .map(|response| rpc::encode_raft(&response))
         }
         rpc::SNAPSHOT => Some(consensus.receiver.take(from.node_id, body, raft).await),
-        rpc::READ_INDEX => super::read_index::answer(consensus).await,
+        rpc::READ_INDEX => super::read_index::answer(consensus, from.node_id).await,
         rpc::LOST => super::failover::answer(consensus, &body).await,
         rpc::MEMBER => super::members::answer_member(consensus, &body),
         rpc::STANDING => super::standing::answer(consensus, from, &body).await,

@@ -196,7 +196,11 @@ impl Consensus {
         let flushed = flushed.and_then(|flushed| flushed.last_log_id);
         let committed = self.raft.data_metrics().borrow_watched().local_committed;
         // What is not committed may be replaced, and what is not synced may be lost: neither is a promise.
-        let holds = committed.filter(|committed| flushed >= Some(*committed));
+        // An earlier entry of the same leader is committed too.
+        let same_leader = flushed.map(|it| it.leader_id) == committed.map(|it| it.leader_id);
+        let holds = committed
+            .min(flushed)
+            .filter(|_| flushed >= committed || same_leader);
         Statement {
             run: self.peers.local().run,
             process: self.process,

@@ -51,6 +51,16 @@ impl LogReader {
         self.shared.sync()?.await.map_err(io::Error::other)?
     }
 
+    /// The entries up to this index are committed, so those that are appended from now on may wait for others.
+    pub(crate) fn defer_upto(&self, index: u64) {
+        self.shared.defer_upto(index);
+    }
+
+    /// Somebody waits for the disk: nothing is deferred any more.
+    pub(crate) fn hurry(&self) {
+        self.shared.hurry();
+    }
+
     /// Whether the entry is on disk.
     #[cfg(test)]
     pub(crate) fn would_keep(&self, index: u64) -> bool {

@@ -16,6 +16,9 @@ use super::memory::{Memory, weight};
 const GROUP_BYTES: u64 = 4 << 20;
 /// Bytes of one append, at most: lengths in the file are 32 bits wide.
 const APPEND_BYTES: u64 = 1 << 30;
+/// So many deferred entries, or bytes of them, are worth a sync.
+const DEFERRED_ENTRIES: usize = 32;
+const DEFERRED_BYTES: u64 = 256 << 10;
 
 /// An operation to be written. Operations are written in order.
 pub(super) enum Operation {
@@ -61,6 +64,8 @@ struct Inner {
     queue: VecDeque<Operation>,
     /// `memory.state.committed` changed since the writer last took it.
     committed_changed: bool,
+    /// Nobody waits until the entries up to this index are on disk.
+    deferred: Option<u64>,
     waiting: Waiting,
     closing: bool,
     failed: Option<String>,
@@ -71,7 +76,7 @@ struct Inner {
 enum Waiting {
     #[default]
     No,
-    /// It waits for operations, and soon looks by itself for anything else.
+    /// It waits for urgent operations, and soon looks by itself for anything else.
     Briefly,
     /// It waits until it is woken.
     Long,
@@ -114,6 +119,16 @@ impl Shared {
         }
         self.enqueue(inner, Operation::Append { entries, flushed });
         Ok(())
+    }
+
+    pub(super) fn defer_upto(&self, index: u64) {
+        self.lock().deferred = Some(index);
+    }
+
+    pub(super) fn hurry(&self) {
+        let mut inner = self.lock();
+        inner.deferred = None;
+        self.wake(inner);
     }
 
     pub(super) fn save_vote(&self, vote: Vote) -> io::Result<oneshot::Receiver<io::Result<()>>> {
@@ -176,8 +191,10 @@ impl Shared {
     /// Waits for work, and if something is `unsettled` for no longer than `idle`.
     pub(super) fn next_work(&self, unsettled: bool, idle: Duration) -> Work {
         let mut inner = self.lock();
+        let mut timed_out = false;
         loop {
-            if !inner.queue.is_empty() {
+            let may_wait = unsettled && !timed_out && !inner.closing && !inner.is_urgent();
+            if !inner.queue.is_empty() && !may_wait {
                 let operations = inner.take_group();
                 return Work::Write {
                     operations,
@@ -189,7 +206,6 @@ impl Shared {
                     committed: inner.take_committed(),
                 };
             }
-            let mut timed_out = false;
             if unsettled || inner.committed_changed {
                 inner.waiting = Waiting::Briefly;
                 let woken = self.work.wait_timeout(inner, idle);
@@ -216,23 +232,17 @@ impl Shared {
     #[cfg(test)]
     pub(super) fn would_keep(&self, index: u64) -> bool {
         let inner = self.lock();
-        let mut queued = inner.queue.iter().filter_map(|operation| match operation {
-            Operation::Append { entries, .. } => entries.first(),
-            Operation::Vote { .. }
-            | Operation::TruncateAfter(_)
-            | Operation::Purge(_)
-            | Operation::Sync { .. } => None,
-        });
+        let mut queued = inner.queue.iter().flat_map(Operation::entries);
         let last = inner.memory.state.last;
         last.is_some_and(|last| last.index >= index)
             && queued.all(|entry| entry.log_id.index > index)
     }
 
-    /// Whether the writer has nothing to do but to settle what is written.
+    /// Whether the writer has nothing to do before its idle time is over.
     #[cfg(test)]
     pub(super) fn is_quiet(&self) -> bool {
         let inner = self.lock();
-        inner.queue.is_empty() && !inner.closing
+        !inner.is_urgent() && !inner.closing
     }
 
     /// The inner state, unless the writer has failed.
@@ -246,9 +256,17 @@ impl Shared {
 
     fn enqueue(&self, mut inner: MutexGuard<'_, Inner>, operation: Operation) {
         inner.queue.push_back(operation);
-        let asleep = inner.waiting != Waiting::No;
+        self.wake(inner);
+    }
+
+    fn wake(&self, inner: MutexGuard<'_, Inner>) {
+        let needed = match inner.waiting {
+            Waiting::No => false,
+            Waiting::Briefly => inner.is_urgent(),
+            Waiting::Long => !inner.queue.is_empty(),
+        };
         drop(inner);
-        if asleep {
+        if needed {
             self.work.notify_one();
         }
     }
@@ -260,6 +278,20 @@ impl Shared {
 }
 
 impl Inner {
+    /// Whether the queue has more than a few deferred entries.
+    fn is_urgent(&self) -> bool {
+        let (mut count, mut bytes) = (0, 0);
+        self.queue.iter().any(|operation| {
+            let entries = operation.entries();
+            count += entries.len();
+            bytes += operation.weight();
+            let awaited = |last: &Entry| Some(last.log_id.index) > self.deferred;
+            entries.last().is_none_or(awaited)
+                || count >= DEFERRED_ENTRIES
+                || bytes >= DEFERRED_BYTES
+        })
+    }
+
     /// Takes operations from the queue, at least one, and the next one while the group is small.
     fn take_group(&mut self) -> Vec<Operation> {
         let mut bytes = 0;
@@ -288,11 +320,15 @@ impl Inner {
 }
 
 impl Operation {
-    fn weight(&self) -> u64 {
+    pub(super) fn entries(&self) -> &[Entry] {
         match self {
-            Self::Append { entries, .. } => entries.iter().map(weight).sum(),
-            Self::Vote { .. } | Self::TruncateAfter(_) | Self::Purge(_) | Self::Sync { .. } => 0,
+            Self::Append { entries, .. } => entries,
+            Self::Vote { .. } | Self::TruncateAfter(_) | Self::Purge(_) | Self::Sync { .. } => &[],
         }
+    }
+
+    fn weight(&self) -> u64 {
+        self.entries().iter().map(weight).sum()
     }
 
     /// Reports the outcome to the caller that waits for this operation; `None` is success.

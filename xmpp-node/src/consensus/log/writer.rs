@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 
 use openraft::LogIdOptionExt as _;
 
+use super::super::encoding;
 use super::super::types::LogId;
 use super::error::LogError;
 use super::format::{CLEAN_END, Group};
@@ -17,6 +18,7 @@ use super::segment::{Segment, remove, sync_dir};
 use super::shared::{Operation, Shared, Work};
 use super::state::State;
 use super::{FatalHook, LogOptions, SyncedHook};
+use crate::trace::{self, Step};
 
 /// Everything the thread owns.
 pub(super) struct Writer {
@@ -189,6 +191,8 @@ impl Files {
         self.add_committed(committed);
         self.active.append(&mut self.group, 0)?;
         self.sync()?;
+        let entries = operations.iter().flat_map(Operation::entries);
+        trace::passed(Step::Synced, entries.map(encoding::payload));
         let voted = operations
             .iter()
             .any(|operation| matches!(operation, Operation::Vote { .. }));

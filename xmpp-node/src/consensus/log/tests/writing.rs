@@ -63,6 +63,40 @@ fn a_committed_id_waits_for_the_entries_it_covers() {
 }
 
 #[test]
+fn only_a_few_committed_entries_wait_and_only_while_nobody_waits_for_them() {
+    fn push(shared: &Shared, last: u64, bytes: usize) {
+        let entries = (1..=last).map(|index| batch(1, index, bytes));
+        shared.append(entries.collect(), noop()).expect("queues");
+    }
+    let reasons: [fn(&Shared); 6] = [
+        Shared::hurry,
+        Shared::close,
+        |shared| drop(shared.save_vote(Vote::new(2, 1))),
+        |shared| push(shared, 1, 1 << 20),
+        |shared| push(shared, 40, 10),
+        |shared| {
+            shared.defer_upto(0);
+            push(shared, 1, 10);
+        },
+    ];
+    let deferred = || {
+        let shared = Shared::new(Memory::default());
+        shared.defer_upto(100);
+        let first = vec![batch(1, 0, 10)];
+        shared.append(first, noop()).expect("queues");
+        assert!(shared.is_quiet());
+        shared
+    };
+    for (number, reason) in reasons.into_iter().enumerate() {
+        let shared = deferred();
+        reason(&shared);
+        assert!(!shared.is_quiet(), "reason {number}");
+    }
+    let when_idle = deferred().next_work(true, Duration::ZERO);
+    assert!(matches!(when_idle, Work::Write { .. }));
+}
+
+#[test]
 fn a_committed_id_alone_is_settled_when_idle() {
     let shared = Shared::new(Memory::default());
     shared.save_committed(Some(id(1, 2))).expect("remembers");
