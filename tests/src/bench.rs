@@ -3,19 +3,21 @@
 //!
 //! The two bridges of a pair are on different nodes, so that stanzas cross nodes, as most do in a cluster. The first
 //! bridge of the first pair is on the leader. The CPU time is that of all nodes, user and system, divided by the
-//! received messages. The kernel counts it in ticks of 10 ms, so a measurement should take seconds.
+//! received messages.
 
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
 use serde::Serialize;
+use xmpp_demo::files::find_binary;
 
 use crate::crowd;
 use crate::lab::Lab;
-use crate::load::{Load, Measured, Mode, run as drive};
-use crate::measure::{cpu, load_average, resident};
-use crate::report::{Aim, Findings, aims, table};
-use crate::rooms::{self, Talk};
+use crate::load::{Load, Measured, Mode};
+use crate::measure::load_average;
+use crate::report::{Aim, Findings, aims, mebibytes, table};
+use crate::rooms::{self, Audience, Talk};
+use crate::server::{Server, Transport};
 
 /// The measurements to make.
 #[derive(Debug, Clone)]
@@ -239,28 +241,26 @@ pub async fn run(plan: &Plan, mut say: impl FnMut(&str)) -> Result<Report> {
         talks: Vec::new(),
         aims: Vec::new(),
     };
+    let binary = find_binary(None)?;
     for &nodes in &plan.nodes {
         say(&format!("starting {nodes} node(s)"));
-        let names: Vec<String> = (1..=2 * u16::from(plan.pairs))
-            .map(|number| format!("cb{number}"))
-            .collect();
-        let names: Vec<&str> = names.iter().map(String::as_str).collect();
-        let lab = Lab::of(nodes, &names, |_| ()).await?;
+        let server = Server::ours(&binary, nodes, plan.pairs).await?;
         report.idle.push(Idle {
             nodes,
-            resident_bytes: largest(&lab)?,
+            resident_bytes: largest(&server)?,
         });
         for &mode in &plan.modes {
             say(&format!("{nodes} node(s), {mode}"));
-            report.runs.push(measure(&lab, plan, mode, &names).await?);
+            report.runs.push(measure(&server, plan, mode).await?);
         }
+        let lab = server.lab().context("the cluster is ours")?;
         lab.agree(|status| status.ledger.queued == 0).await?;
     }
     if plan.clients > 0 {
         let clients = plan.clients;
         say(&format!("one node, {clients} clients"));
-        let lab = Lab::of(1, &[], move |config| crowd::room(config, clients)).await?;
-        report.crowd = Some(crowd::idle(&lab, clients).await?);
+        let server = Server::ours(&binary, 1, 0).await?;
+        report.crowd = Some(crowd::idle(&server, clients, plan.measure).await?.0);
     }
     if plan.returning > 0 {
         let clients = plan.returning;
@@ -270,10 +270,15 @@ pub async fn run(plan: &Plan, mut say: impl FnMut(&str)) -> Result<Report> {
         let lab = Lab::of(3, &[], move |config| crowd::room(config, clients)).await?;
         report.returned = Some(crowd::back(&lab, clients, MESSAGES).await?);
     }
-    for &talk in &plan.talks {
-        say(&format!("three nodes, rooms {talk}"));
-        let measured = rooms::measure(talk, plan.measure).await?;
-        report.talks.push(measured);
+    for talks in plan.talks.chunk_by(|one, next| one.has_rooms_of(*next)) {
+        let server = Server::ours(&binary, 3, 0).await?;
+        let audience = Audience::enter(&server, talks[0]).await?;
+        for talk in talks {
+            say(&format!("three nodes, rooms {talk}"));
+            report
+                .talks
+                .push(audience.talk(&server, talk.rate, plan.measure).await?);
+        }
     }
     report.judge();
     Ok(report)
@@ -307,54 +312,24 @@ fn talks(talks: &[rooms::Figures]) -> Vec<[String; 7]> {
 /// Number of messages to each client whose node is killed.
 const MESSAGES: usize = 50;
 
-async fn measure(lab: &Lab, plan: &Plan, mode: Mode, names: &[&str]) -> Result<Figures> {
-    let config = |name| lab.cluster.bridge_config(name);
-    let pairs = names.chunks_exact(2);
-    let load = Load {
-        pairs: pairs
-            .map(|ends| (config(ends[0]), config(ends[1])))
-            .collect(),
-        mode,
-        measure: plan.measure,
-        bytes: plan.bytes,
-    };
-    let pids = pids(lab);
-    let mut marks = Vec::new();
-    let measured = drive(&load, || {
-        let nodes: Duration = pids.iter().filter_map(|pid| cpu(*pid)).sum();
-        marks.push((nodes, cpu(std::process::id()).unwrap_or_default()));
-    })
-    .await?;
-    let [begin, end] = marks[..] else {
-        anyhow::bail!("a load is marked at its beginning and at its end");
-    };
-    let each = |begin: Duration, end: Duration| {
-        let spent = end.saturating_sub(begin).as_secs_f64() * 1e6;
-        spent / measured.received.max(1) as f64
-    };
+async fn measure(server: &Server, plan: &Plan, mode: Mode) -> Result<Figures> {
+    let (ends, bytes) = (server.bridge_pairs(Transport::Tls).await?, plan.bytes);
+    let (measured, spent) = server
+        .carry(ends, Load { mode, bytes }, plan.measure)
+        .await?;
+    let each = spent.each(measured.received);
     Ok(Figures {
-        nodes: u8::try_from(pids.len())?,
+        nodes: u8::try_from(server.nodes.len())?,
         mode: mode.to_string(),
-        cpu_us: each(begin.0, end.0),
-        own_cpu_us: each(begin.1, end.1),
-        resident_bytes: largest(lab)?,
+        cpu_us: each.cpu_us,
+        own_cpu_us: each.own_cpu_us,
+        resident_bytes: largest(server)?,
         load_average: load_average().unwrap_or_default(),
         measured,
     })
 }
 
-fn pids(lab: &Lab) -> Vec<u32> {
-    let nodes = 0..lab.cluster.sites().len();
-    let processes = nodes.filter_map(|node| lab.cluster.process(node));
-    processes.map(|process| process.pid()).collect()
-}
-
 /// Memory of the largest node, bytes.
-fn largest(lab: &Lab) -> Result<u64> {
-    let sizes = pids(lab).into_iter().filter_map(resident);
-    sizes.max().context("no node runs")
-}
-
-fn mebibytes(bytes: u64) -> f64 {
-    bytes as f64 / f64::from(1 << 20)
+fn largest(server: &Server) -> Result<u64> {
+    server.memory().max().context("no node runs")
 }

@@ -5,18 +5,20 @@
 use std::collections::HashMap;
 use std::net::SocketAddr;
 use std::path::Path;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use anyhow::{Context as _, Result, bail, ensure};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use bytes::BytesMut;
+use bytes::{Bytes, BytesMut};
 use ring::{digest, hmac, pbkdf2};
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConfig, RootCertStore};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
+use tokio::sync::mpsc;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 use xmpp_core::framer::{Element, Frame, Framer, Limits};
@@ -25,6 +27,8 @@ use xmpp_demo::site::DOMAIN;
 
 /// Buffer space for one read, in bytes.
 const READ: usize = 4096;
+/// The most stanzas that wait to be written by a client.
+const WAITING: usize = 256;
 
 /// The TLS configuration and password of all clients in a process.
 pub struct Clients {
@@ -32,6 +36,7 @@ pub struct Clients {
     password: String,
     /// Salted passwords by user, since PBKDF2 in each client would distort the measurement.
     salted: Mutex<HashMap<String, [u8; 32]>>,
+    numbers: AtomicUsize,
 }
 
 impl Clients {
@@ -44,13 +49,16 @@ impl Clients {
         for certificate in CertificateDer::pem_file_iter(ca)? {
             roots.add(certificate?)?;
         }
-        let config = ClientConfig::builder()
+        let mut config = ClientConfig::builder()
             .with_root_certificates(roots)
             .with_no_client_auth();
+        // Each client stands for another device, which has no session of TLS to resume.
+        config.resumption = rustls::client::Resumption::disabled();
         Ok(Self {
             tls: TlsConnector::from(Arc::new(config)),
             password: password.to_owned(),
             salted: Mutex::default(),
+            numbers: AtomicUsize::new(0),
         })
     }
 
@@ -71,6 +79,11 @@ impl Clients {
         };
         client.open().await?;
         Ok(client)
+    }
+
+    /// A number that no other client has.
+    pub fn next_number(&self) -> usize {
+        self.numbers.fetch_add(1, Ordering::Relaxed)
     }
 
     fn salted(&self, user: &str, salt: &[u8], iterations: u32) -> Result<[u8; 32]> {
@@ -241,6 +254,37 @@ impl Client {
                 _ => {}
             }
         }
+    }
+
+    /// Hands the client to a task, which calls `heard` with each stanza and writes what is sent to it. Dropping the sender
+    /// ends the session. If the stream fails, the sender is closed.
+    pub fn serve(
+        mut self,
+        mut heard: impl FnMut(&Element) + Send + 'static,
+    ) -> mpsc::Sender<Bytes> {
+        let (sender, mut waiting) = mpsc::channel::<Bytes>(WAITING);
+        tokio::spawn(async move {
+            let mut batch = Vec::new();
+            loop {
+                tokio::select! {
+                    count = waiting.recv_many(&mut batch, WAITING) => match count {
+                        0 => break,
+                        _ => {
+                            self.unwritten.extend(batch.drain(..));
+                            self.write().await?;
+                        }
+                    },
+                    stanza = self.stanza() => heard(&stanza?),
+                }
+            }
+            let (sm, h) = (ns::SM, self.handled);
+            self.send(&format!("<a xmlns='{sm}' h='{h}'/></stream:stream>"))
+                .await?;
+            // A socket that is closed with unread bytes is reset, and the server would keep the session.
+            while self.element().await.is_ok() {}
+            anyhow::Ok(())
+        });
+        sender
     }
 
     /// Writes a text.

@@ -1,36 +1,41 @@
-//! Measures many clients on one node, for `xmpp-bench`: the memory of an idle client, the CPU time of a login, and how
+//! Measures many clients, for `xmpp-bench`: the memory of an idle client, the CPU time of a login, and how
 //! soon clients resume their sessions at another node after theirs was killed.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::Result;
+use bytes::Bytes;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use serde::Serialize;
+use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, timeout};
 use xmpp_node_api::admin::{Request, Secret};
 use xmpp_node_api::config::Config;
 
 use crate::client::{Client, Clients};
 use crate::lab::{Lab, PATIENCE};
-use crate::measure::{cpu, resident};
+use crate::measure::Threads;
+use crate::report::milliseconds;
+use crate::server::Server;
 
 /// The most resources of one user.
 const RESOURCES: usize = 1000;
 /// The most connections that are opened at once.
 const AT_ONCE: usize = 32;
-/// Number of connections without a login, which measure the cost of TLS.
+/// The most connections without a login, which measure the cost of TLS.
 const BARE: usize = 500;
-const PASSWORD: &str = "correct horse battery staple";
-/// Time from the last login to the measurement of the memory.
+/// The password of all users.
+pub(crate) const PASSWORD: &str = "correct horse battery staple";
+/// The longest time from the last login to the measurement of the memory.
 const REST: Duration = Duration::from_secs(2);
 
-/// Cost of idle clients for their node.
+/// Cost of idle clients for their server.
 #[derive(Debug, Clone, Serialize)]
 pub struct Idle {
     /// Clients.
     pub clients: usize,
-    /// Additional memory of the node per client, in KiB.
+    /// Additional memory of all nodes per client, in KiB.
     pub kib_each: f64,
     /// CPU time of a connection with TLS and a header, in milliseconds.
     pub tls_ms: f64,
@@ -97,44 +102,40 @@ pub fn trusting(lab: &Lab) -> Result<Arc<Clients>> {
     Ok(Arc::new(Clients::new(&ca, PASSWORD)?))
 }
 
-/// Connects clients to the first node of a cluster and measures their cost.
+/// Connects clients to all nodes and measures their cost, the memory after a `rest`. They stay until they are dropped.
 ///
 /// # Errors
 /// If a client is refused.
-pub async fn idle(lab: &Lab, clients: usize) -> Result<Idle> {
-    let names = users(lab, clients).await?;
-    let all = trusting(lab)?;
-    let to = lab.cluster.sites()[0].addresses.client_direct;
-    let pid = lab.cluster.process(0).context("the node runs")?.pid();
-    let spent = || cpu(pid).context("the node runs");
-    // The first clients cause costs that occur only once.
-    crowd(AT_ONCE, async |_| all.connect(to).await.map(drop)).await?;
+pub async fn idle(
+    server: &Server,
+    clients: usize,
+    rest: Duration,
+) -> Result<(Idle, Vec<mpsc::Sender<Bytes>>)> {
+    let all = server.clients().await?;
+    let (bare, before) = (clients.div_ceil(4).min(BARE), Threads::of(server.pids()));
+    let at = |number: usize| server.nodes[number % server.nodes.len()].client;
+    crowd(bare, async |number| all.connect(at(number)).await.map(drop)).await?;
+    let tls_ms = milliseconds(before.since()) / bare as f64;
+    server.calm().await;
 
-    let before = spent()?;
-    crowd(BARE, async |_| all.connect(to).await.map(drop)).await?;
-    let tls = (spent()? - before).as_secs_f64() * 1000.0 / BARE as f64;
-    sleep(REST).await;
-
-    let (before, memory) = (spent()?, resident(pid).context("the node runs")?);
-    let all_in = crowd(clients, async |number| {
-        let mut client = all.connect(to).await?;
-        client.log_in(&names[number / RESOURCES]).await?;
-        client.bind(&format!("r{number}")).await?;
-        Ok(client)
+    let (before, memory) = (Threads::of(server.pids()), server.memory().sum());
+    let all_in = crowd(clients, async |node| {
+        Ok(server.client(node).await?.1.serve(|_| ()))
     })
     .await?;
-    let login = (spent()? - before).as_secs_f64() * 1000.0 / clients as f64 - tls;
-    sleep(REST).await;
-    let more = resident(pid)
-        .context("the node runs")?
-        .saturating_sub(memory);
-    ensure!(all_in.len() == clients);
-    Ok(Idle {
-        clients,
-        kib_each: more as f64 / 1024.0 / clients as f64,
-        tls_ms: tls,
-        login_ms: login,
-    })
+    let login_ms = milliseconds(before.since()) / clients as f64 - tls_ms;
+    sleep(rest.min(REST)).await;
+    let more = server.memory().sum::<u64>().saturating_sub(memory);
+    let kib_each = more as f64 / 1024.0 / clients as f64;
+    Ok((
+        Idle {
+            clients,
+            kib_each,
+            tls_ms,
+            login_ms,
+        },
+        all_in,
+    ))
 }
 
 /// Kills the node of the clients while each receives messages, and measures how they resume at the next node.

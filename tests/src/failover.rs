@@ -291,7 +291,7 @@ impl Stage {
 }
 
 /// A bridge retries at once only if its last stream lasted longer than a second.
-const STOOD: Duration = Duration::from_millis(1100);
+pub(crate) const STOOD: Duration = Duration::from_millis(1100);
 
 const NODES: u8 = 3;
 

@@ -3,6 +3,7 @@
 //!
 //! Every wait ends with an observed state or after [`PATIENCE`]. Nothing here measures speed.
 
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -36,7 +37,7 @@ pub struct Lab {
     // Declared after the cluster, so that the directory is removed after the processes have ended. `XMPP_TESTS_KEEP`
     // keeps it.
     _dir: TempDir,
-    _room: SemaphorePermit<'static>,
+    _room: Option<SemaphorePermit<'static>>,
 }
 
 impl Lab {
@@ -68,6 +69,24 @@ impl Lab {
         let room = ROOM.acquire().await?;
         let binary = files::find_binary(None)
             .context("the tests run real nodes: `cargo build -p xmpp-node` first")?;
+        let bridges = bridges.iter().map(|&name| name.to_owned()).collect();
+        let lab = Self::of_build(&binary, nodes, bridges, tune).await?;
+        Ok(Self {
+            _room: Some(room),
+            ..lab
+        })
+    }
+
+    /// The same with this program, however many clusters run already.
+    ///
+    /// # Errors
+    /// If the cluster does not start.
+    pub async fn of_build(
+        binary: &Path,
+        nodes: u8,
+        bridges: Vec<String>,
+        tune: impl Fn(&mut Config) + Send + Sync + 'static,
+    ) -> Result<Self> {
         let mut dir = tempfile::tempdir()?;
         dir.disable_cleanup(std::env::var_os("XMPP_TESTS_KEEP").is_some());
         let tune: Arc<dyn Fn(&mut Config) + Send + Sync> = Arc::new(tune);
@@ -75,16 +94,16 @@ impl Lab {
             let plan = Plan {
                 nodes,
                 port_offset: site::free_offset(nodes)?,
-                bridges: bridges.iter().map(|&name| name.to_owned()).collect(),
+                bridges: bridges.clone(),
                 tune: Arc::clone(&tune),
-                ..Plan::new(dir.path().join(format!("c{attempt}")), binary.clone())
+                ..Plan::new(dir.path().join(format!("c{attempt}")), binary.to_owned())
             };
             match Cluster::start(plan, &mut |_| ()).await {
                 Ok(cluster) => {
                     return Ok(Self {
                         cluster,
                         _dir: dir,
-                        _room: room,
+                        _room: None,
                     });
                 }
                 // Another program has taken a port since the search.

@@ -5,6 +5,9 @@
 //! - [`measure`]: CPU time and memory of processes.
 //! - [`load`], [`mod@bench`]: pairs of bridges whose throughput and latency are measured; `xmpp-bench`.
 //! - [`peers`], [`beside`]: other XMPP servers, and how this one compares with them; `xmpp-bench --beside`.
+//! - [`server`]: what a load needs of a server, be it ours or another one.
+//! - [`scale`]: cost against size; `xmpp-bench --scale`.
+//! - [`record`]: the results of comparisons as JSON, tables, plots and a page; `xmpp-bench --keep`.
 //! - [`client`], [`crowd`]: thousands of minimal clients, their cost, and their recovery after the end of their node;
 //!   `xmpp-bench`.
 //! - [`rooms`]: chat rooms in which many clients talk; `xmpp-bench`.
@@ -23,5 +26,8 @@ pub mod load;
 pub mod measure;
 pub mod peers;
 pub mod proxy;
+pub mod record;
 pub mod report;
 pub mod rooms;
+pub mod scale;
+pub mod server;

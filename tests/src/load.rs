@@ -1,36 +1,32 @@
-//! The load of `xmpp-bench`: pairs of bridges that exchange messages through a cluster, and the latency of these.
+//! The load of `xmpp-bench`: pairs of bridges or clients that exchange messages through a server, and the latency of these.
 //!
 //! In window mode each direction of a pair keeps a number of messages on their way, which measures the throughput. At a
 //! fixed rate messages are sent by the clock, and their latency counts from the planned time, so that a stall shows in
-//! all delayed messages. Both bridges are in this process and share a clock.
+//! all delayed messages. Both ends are in this process and share a clock.
 
 mod direction;
+mod end;
 mod sending;
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result};
-use callbridge::{Bridge, Config, Receiver};
 use serde::Serialize;
-use tokio::task::JoinSet;
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 use xmpp_demo::books::latencies;
-use xmpp_demo::traffic::explain;
 
 use self::direction::Direction;
-use crate::lab::{PATIENCE, until};
+pub use self::end::Ends;
+pub(crate) use self::sending::ticks;
+use crate::lab::PATIENCE;
 
 /// The load to measure.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Copy)]
 pub struct Load {
-    /// The two bridges of each pair.
-    pub pairs: Vec<(Config, Config)>,
     /// The mode of sending.
     pub mode: Mode,
-    /// Duration of the measurement, after [`WARM_UP`].
-    pub measure: Duration,
     /// Size of a message in bytes, at least about 150 for its addresses and numbers.
     pub bytes: usize,
 }
@@ -82,80 +78,89 @@ pub struct Measured {
     pub p99_us: u64,
     /// 99.9th percentile.
     pub p999_us: u64,
+    /// The longest time without a delivery in one direction.
+    pub gap_us: u64,
     /// Messages of the whole run that arrived out of order or twice.
     pub disorder: u64,
     /// Messages of the whole run that did not arrive.
     pub lost: u64,
 }
 
-/// Connects all pairs, measures the load, and waits for the open messages. Calls `marks` at the start and at the end of
-/// the measurement.
+/// Connects all pairs, lets the load warm up, measures it while `during` runs, and waits for the open messages.
 ///
 /// # Errors
 /// If a bridge is not registered in time.
-pub async fn run(load: &Load, mut marks: impl FnMut()) -> Result<Measured> {
-    let clock = Instant::now();
-    let latency = Arc::new(Mutex::new(None));
+pub async fn run<T>(
+    ends: Ends,
+    load: Load,
+    warm_up: Duration,
+    during: impl Future<Output = T>,
+) -> Result<(Measured, T)> {
+    let patience = if ends.are_managed() {
+        PATIENCE
+    } else {
+        GIVEN_UP
+    };
+    let (addresses, partner) = (ends.addresses(), |end: usize| end ^ 1);
+    let direction = |from: usize| {
+        Arc::new(Direction::new(
+            &addresses[from],
+            &addresses[partner(from)],
+            load.bytes,
+        ))
+    };
+    let directions: Vec<_> = (0..addresses.len()).map(direction).collect();
+    let ends = ends
+        .open((0..addresses.len()).map(|to| Arc::clone(&directions[partner(to)])))
+        .await?;
+    let arrivals = || directions.iter().map(|one| lock(&one.arrivals));
+    // The nodes of ejabberd learn of a bridge only after its handshake was answered.
+    sleep(warm_up / 4).await;
     let stop = CancellationToken::new();
     // The sending thread would otherwise continue after an error.
     let _stopped = stop.clone().drop_guard();
-    let (mut directions, mut bridges, mut tasks) = (Vec::new(), Vec::new(), JoinSet::new());
-    for (a, b) in &load.pairs {
-        let (one, other) = (connect(a).await?, connect(b).await?);
-        bridges.extend([one.0.clone(), other.0.clone()]);
-        let ways = [(one.0, other.1, a, b), (other.0, one.1, b, a)];
-        for (sender, receiver, from, to) in ways {
-            let direction = Arc::new(Direction::new(sender, from, to, load.bytes, clock));
-            let receiving = Arc::clone(&direction).receive(receiver, Arc::clone(&latency));
-            tasks.spawn(receiving);
-            directions.push(direction);
-        }
-    }
-    let sending = sending::start(load.mode, &directions, &stop);
+    let sending = sending::start(load.mode, &ends, &directions, &stop);
 
-    sleep(WARM_UP).await;
-    let received = || directions.iter().map(|one| one.received()).sum::<u64>();
-    marks();
-    *lock(&latency) = Some(latencies());
-    let (start, before) = (Instant::now(), received());
-    sleep(load.measure).await;
-    let (seconds, received) = (start.elapsed().as_secs_f64(), received() - before);
-    let latency = lock(&latency).take().context("no histogram")?;
-    marks();
+    sleep(warm_up).await;
+    for mut one in arrivals() {
+        (one.latency, one.gap) = (Some(latencies()), Duration::ZERO);
+    }
+    let start = Instant::now();
+    let result = during.await;
+    let seconds = start.elapsed().as_secs_f64();
+    let histograms: Vec<_> = arrivals()
+        .filter_map(|mut one| one.latency.take())
+        .collect();
+    let silence = directions.iter().map(|one| one.silence()).max();
 
     stop.cancel();
-    sending.await?;
-    let arrived = async || directions.iter().all(|one| one.lost() == 0);
-    // Missing messages are counted below.
-    let _ = until("all arrive", arrived).await;
+    sending.join_all().await;
+    while directions
+        .iter()
+        .any(|one| one.lost() > 0 && one.silence() < patience)
+    {
+        sleep(Duration::from_millis(5)).await;
+    }
+    let latency: hdrhistogram::Histogram<u64> = histograms.into_iter().sum();
+    let gap = arrivals().map(|one| one.gap).max().max(silence);
     let measured = Measured {
-        received,
+        received: latency.len(),
         seconds,
-        per_second: received as f64 / seconds,
+        per_second: latency.len() as f64 / seconds,
         p50_us: latency.value_at_quantile(0.5),
         p99_us: latency.value_at_quantile(0.99),
         p999_us: latency.value_at_quantile(0.999),
-        disorder: directions.iter().map(|one| one.disorder()).sum(),
+        gap_us: gap.context("a load has ends")?.as_micros().try_into()?,
+        disorder: arrivals().map(|one| one.disorder).sum(),
         lost: directions.iter().map(|one| one.lost()).sum(),
     };
-    for bridge in bridges {
-        bridge.stop().await;
-    }
-    tasks.shutdown().await;
-    Ok(measured)
+    futures::future::join_all(ends.into_iter().map(end::End::close)).await;
+    Ok((measured, result))
 }
 
-async fn connect(config: &Config) -> Result<(Bridge, Receiver)> {
-    let (bridge, receiver) = Bridge::start(config.clone())?;
-    let registered = timeout(PATIENCE, bridge.registered()).await;
-    let reason = || explain(&bridge.status().borrow());
-    registered.with_context(|| format!("{} is not registered: {}", config.name, reason()))??;
-    Ok((bridge, receiver))
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
+pub(crate) fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// How long the load runs before it is measured.
-pub const WARM_UP: Duration = Duration::from_secs(1);
+/// Without XEP-0198, what is missing after so long a silence will not come.
+const GIVEN_UP: Duration = Duration::from_secs(2);

@@ -1,6 +1,15 @@
-//! Reads CPU time and memory of processes and the load average from `/proc`.
+//! Measures processes and the machine: CPU time and memory from `/proc`, instructions by `perf`, and a sync of the disk.
 
-use std::time::Duration;
+use std::collections::HashMap;
+use std::io::{Seek as _, Write as _};
+use std::path::PathBuf;
+use std::process::{Child, Command, Stdio};
+use std::sync::LazyLock;
+use std::time::{Duration, Instant};
+
+use serde::{Deserialize, Serialize};
+
+use crate::report::{milliseconds, quantile};
 
 /// User and system time of a process, in steps of 10 ms; `None` if it has ended.
 #[must_use]
@@ -28,4 +37,225 @@ pub fn resident(pid: u32) -> Option<u64> {
 pub fn load_average() -> Option<f64> {
     let text = std::fs::read_to_string("/proc/loadavg").ok()?;
     text.split(' ').next()?.parse().ok()
+}
+
+/// The CPU time of the threads of some processes at one moment. Unlike [`cpu`] it is exact enough for a second of light load.
+pub struct Threads {
+    pids: Vec<u32>,
+    nanos: HashMap<PathBuf, u64>,
+    ticks: Duration,
+}
+
+impl Threads {
+    /// Reads the present times.
+    #[must_use]
+    pub fn of(pids: Vec<u32>) -> Self {
+        let folders = pids
+            .iter()
+            .flat_map(|pid| std::fs::read_dir(format!("/proc/{pid}/task")));
+        let nanos = folders.flatten().flatten().filter_map(|thread| {
+            let text = std::fs::read_to_string(thread.path().join("schedstat")).ok()?;
+            Some((thread.path(), text.split(' ').next()?.parse().ok()?))
+        });
+        Self {
+            nanos: nanos.collect(),
+            ticks: pids.iter().filter_map(|pid| cpu(*pid)).sum(),
+            pids,
+        }
+    }
+
+    /// The user and system time that the processes have spent since.
+    #[must_use]
+    pub fn since(&self) -> Duration {
+        let now = Self::of(self.pids.clone());
+        let more = |(thread, nanos): (_, &u64)| {
+            nanos.saturating_sub(self.nanos.get(thread).copied().unwrap_or_default())
+        };
+        let exact = Duration::from_nanos(now.nanos.iter().map(more).sum());
+        // Threads that have ended show only in the coarse time of their process, which is off by two steps at most.
+        let coarse = now.ticks.saturating_sub(self.ticks);
+        let error = Duration::from_millis(20 * self.pids.len() as u64);
+        if coarse > exact + error {
+            coarse
+        } else {
+            exact
+        }
+    }
+}
+
+/// Measures what some processes spend.
+pub struct Meter {
+    perf: Option<Child>,
+    theirs: Threads,
+    own: Threads,
+}
+
+/// What was spent.
+#[derive(Debug, Clone, Copy)]
+pub struct Spent {
+    /// CPU time of the processes, in microseconds.
+    pub cpu_us: f64,
+    /// The same for this process, which makes the load.
+    pub own_cpu_us: f64,
+    /// Instructions of the processes, where `perf` counts them.
+    pub instructions: Option<f64>,
+}
+
+impl Meter {
+    /// Begins to measure.
+    #[must_use]
+    pub fn start(pids: Vec<u32>) -> Self {
+        let list: Vec<String> = pids.iter().map(u32::to_string).collect();
+        Self {
+            // `cat` ends when its input is closed, and `perf` with it.
+            perf: COUNTS
+                .then(|| perf(&["-p", &list.join(","), "cat"]))
+                .flatten(),
+            theirs: Threads::of(pids),
+            own: Threads::of(vec![std::process::id()]),
+        }
+    }
+
+    /// Ends the measurement. The returned function waits for `perf`, so it is called once time no longer matters.
+    pub fn stop(mut self) -> impl FnOnce() -> Spent {
+        let [cpu_us, own_cpu_us] =
+            [self.theirs, self.own].map(|threads| threads.since().as_secs_f64() * 1e6);
+        drop(self.perf.as_mut().and_then(|perf| perf.stdin.take()));
+        move || Spent {
+            cpu_us,
+            own_cpu_us,
+            instructions: self.perf.and_then(counted).map(|rate| rate * cpu_us),
+        }
+    }
+}
+
+impl Spent {
+    /// The share of one among so many messages.
+    #[must_use]
+    pub fn each(self, messages: u64) -> Self {
+        let share = |all| all / messages.max(1) as f64;
+        Self {
+            cpu_us: share(self.cpu_us),
+            own_cpu_us: share(self.own_cpu_us),
+            instructions: self.instructions.map(share),
+        }
+    }
+}
+
+/// Whether `perf` counts instructions here. In most virtual machines it does not.
+pub(crate) static COUNTS: LazyLock<bool> =
+    LazyLock::new(|| perf(&["true"]).and_then(counted).is_some());
+
+fn perf(arguments: &[&str]) -> Option<Child> {
+    let mut command = Command::new("perf");
+    command
+        .args(["stat", "-x,", "--no-scale", "-e", "instructions"])
+        .args(arguments)
+        .env("LC_ALL", "C");
+    command
+        .stdin(Stdio::piped())
+        .stdout(Stdio::null())
+        .stderr(Stdio::piped())
+        .spawn()
+        .ok()
+}
+
+fn counted(perf: Child) -> Option<f64> {
+    per_microsecond(&String::from_utf8_lossy(
+        &perf.wait_with_output().ok()?.stderr,
+    ))
+}
+
+/// The instructions in a microsecond of CPU time. Their number itself would be too low, since `perf` needs time to start.
+fn per_microsecond(printed: &str) -> Option<f64> {
+    let counters = printed.lines().filter_map(|line| {
+        let number = |field| line.split(',').nth(field)?.parse::<f64>().ok();
+        number(0).zip(number(3))
+    });
+    let (count, nanos) = counters.reduce(|sum, one| (sum.0 + one.0, sum.1 + one.1))?;
+    (nanos > 0.0).then(|| 1000.0 * count / nanos)
+}
+
+/// The machine at one moment.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct Machine {
+    date: String,
+    processor: String,
+    cores: usize,
+    load_average: f64,
+    sync_p50_ms: f64,
+    sync_p99_ms: f64,
+    sync_cpu_us: f64,
+}
+
+impl Machine {
+    /// Describes the machine, and measures the least that an entry of the log can cost on the disk of the nodes: a small
+    /// write over zeros, and `fdatasync`.
+    ///
+    /// # Errors
+    /// If no temporary file can be written.
+    pub fn now() -> std::io::Result<Self> {
+        const SYNCS: usize = 300;
+        const ENTRY: [u8; 512] = [1; 512];
+        let mut file = tempfile::tempfile()?;
+        for _ in 0..SYNCS {
+            file.write_all(&[0; ENTRY.len()])?;
+        }
+        file.sync_all()?;
+        file.rewind()?;
+        let (mut times, before) = (Vec::new(), Threads::of(vec![std::process::id()]));
+        for _ in 0..SYNCS {
+            let began = Instant::now();
+            file.write_all(&ENTRY)?;
+            file.sync_data()?;
+            times.push(began.elapsed());
+        }
+        let sync_cpu_us = (before.since().as_secs_f64() * 1e6 / SYNCS as f64).round();
+        times.sort_unstable();
+        let text = std::fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
+        let model = text
+            .lines()
+            .find_map(|line| line.strip_prefix("model name\t: "));
+        Ok(Self {
+            date: jiff::Timestamp::now().strftime("%F").to_string(),
+            processor: model.unwrap_or(std::env::consts::ARCH).to_owned(),
+            cores: std::thread::available_parallelism().map_or(1, Into::into),
+            load_average: load_average().unwrap_or_default(),
+            sync_p50_ms: milliseconds(quantile(&times, 0.5)),
+            sync_p99_ms: milliseconds(quantile(&times, 0.99)),
+            sync_cpu_us,
+        })
+    }
+}
+
+impl std::fmt::Display for Machine {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(
+            f,
+            "{}, {} cores of {}, load average {:.1}. A bare fdatasync took {:.2} ms (p99 {:.2} ms) and {} µs of CPU time.",
+            self.date,
+            self.cores,
+            self.processor,
+            self.load_average,
+            self.sync_p50_ms,
+            self.sync_p99_ms,
+            self.sync_cpu_us
+        )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn instructions_of_all_kinds_of_cores_count_and_missing_counters_give_none() {
+        let two =
+            "5000,,cpu_core/instructions/,1500,75.00,,\n1000,,cpu_atom/instructions/,500,25.00,,\n";
+        assert_eq!(per_microsecond(two), Some(3000.0));
+        assert_eq!(
+            per_microsecond("<not supported>,,instructions,0,100.00,,\n"),
+            None
+        );
+    }
 }

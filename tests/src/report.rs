@@ -72,9 +72,14 @@ pub fn aims(aims: &[Aim]) -> String {
 
 /// Aligns rows in columns: the first to the left, the others to the right.
 #[must_use]
-pub fn table<const COLUMNS: usize>(rows: &[[String; COLUMNS]]) -> String {
-    let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max();
-    let widths: Vec<usize> = (0..COLUMNS).filter_map(width).collect();
+pub fn table(rows: &[impl AsRef<[String]>]) -> String {
+    let rows = rows.iter().map(AsRef::as_ref);
+    let width = |column: usize| {
+        rows.clone()
+            .filter_map(|row| Some(row.get(column)?.chars().count()))
+            .max()
+    };
+    let widths: Vec<usize> = (0..).map_while(width).collect();
     let mut text = String::new();
     for row in rows {
         let cells = row.iter().zip(&widths).enumerate();
@@ -101,6 +106,12 @@ pub fn quantile(sorted: &[Duration], share: f64) -> Duration {
 #[must_use]
 pub fn milliseconds(duration: Duration) -> f64 {
     duration.as_secs_f64() * 1000.0
+}
+
+/// Bytes in MiB.
+#[must_use]
+pub fn mebibytes(bytes: u64) -> f64 {
+    bytes as f64 / f64::from(1 << 20)
 }
 
 /// Reads a duration from the command line, such as `10s`; zero is refused.

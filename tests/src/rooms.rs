@@ -5,26 +5,31 @@
 //! checksum of the order, which is compared within the room.
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
-use std::sync::Arc;
-use std::time::Duration;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, ensure};
+use bytes::Bytes;
 use futures::future::try_join_all;
 use serde::Serialize;
-use tokio::time::{Instant, sleep_until, timeout};
+use tokio::sync::mpsc;
+use tokio::task::spawn_blocking;
+use tokio::time::{sleep, timeout};
+use xmpp_core::framer::Element;
 use xmpp_core::ns;
-use xmpp_node_api::admin::Request;
 
-use crate::client::{Client, Clients};
-use crate::crowd::{crowd, put_user, trusting};
-use crate::lab::{Lab, PATIENCE};
-use crate::measure::cpu;
+use crate::client::Client;
+use crate::crowd::crowd;
+use crate::lab::PATIENCE;
+use crate::load::{lock, ticks};
+use crate::measure::Meter;
 use crate::report::{milliseconds, quantile};
+use crate::server::Server;
 
-/// The users of all clients. The first one owns the rooms.
-const USERS: usize = 10;
 /// Occupants that enter at once may need so long.
-const STORM: Duration = Duration::from_secs(60);
+const STORM: Duration = Duration::from_secs(300);
+/// The acknowledgements that follow the last delivery within this time belong to its cost.
+const ACKNOWLEDGED: Duration = Duration::from_millis(60);
 
 /// How much is said in how many rooms.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -35,6 +40,14 @@ pub struct Talk {
     pub occupants: usize,
     /// Messages per second in all rooms together, at least 1.
     pub rate: usize,
+}
+
+impl Talk {
+    /// Whether the two differ in their rates at most.
+    #[must_use]
+    pub const fn has_rooms_of(self, other: Self) -> bool {
+        self.rooms == other.rooms && self.occupants == other.occupants
+    }
 }
 
 impl std::fmt::Display for Talk {
@@ -80,181 +93,188 @@ pub struct Figures {
     pub received: usize,
     /// Messages received per second.
     pub per_second: f64,
-    /// Median time from the writing of a message to its receipt, in milliseconds.
+    /// Median time from the planned writing of a message to its receipt, in milliseconds.
     pub p50_ms: f64,
     /// 99th percentile of it.
     pub p99_ms: f64,
+    /// 99.9th percentile.
+    pub p999_ms: f64,
     /// CPU time of all nodes per received message, in microseconds.
     pub cpu_us: f64,
+    /// Instructions per received message, where `perf` counts them.
+    pub instructions: Option<f64>,
     /// Clients that missed messages, or read them in another order than others.
     pub wrong: usize,
 }
 
+/// Rooms with their occupants, who leave when this is dropped.
+pub struct Audience {
+    size: Talk,
+    /// Room by room.
+    occupants: Arc<[Occupant]>,
+    clock: Instant,
+    entered: Duration,
+}
+
+struct Occupant {
+    room: String,
+    says: mpsc::Sender<Bytes>,
+    heard: Arc<Mutex<Heard>>,
+}
+
 /// What one client read.
+#[derive(Default)]
 struct Heard {
-    count: usize,
-    order: u64,
+    order: DefaultHasher,
     delays: Vec<Duration>,
 }
 
-/// Says so much in so many rooms for so long.
-///
-/// # Errors
-/// If a client is refused, or a room.
-pub async fn measure(talk: Talk, during: Duration) -> Result<Figures> {
-    let clients = talk.rooms * talk.occupants;
-    let lab = Lab::of(3, &[], move |config| crate::crowd::room(config, clients)).await?;
-    let domain = format!("conference.{}", xmpp_demo::site::DOMAIN);
-    let serve = Request::ServeRooms {
-        domain: Some(domain.clone()),
-        creators: Vec::new(),
-        owners: Vec::new(),
-    };
-    lab.cluster.call(0, &serve).await?;
-    for number in 0..USERS {
-        put_user(&lab, &format!("user{number}")).await?;
-    }
-    let all = trusting(&lab)?;
-    let sites = lab.cluster.sites();
-    let there: Vec<Client> = crowd(clients, async |number| {
-        // The occupants of a room are on all nodes.
-        let to = sites[number % sites.len()].addresses.client_direct;
-        log_in(&all, to, number % talk.occupants % USERS, number).await
-    })
-    .await?;
-
-    let room = |number: usize| format!("r{}@{domain}", number / talk.occupants);
-    let mut there = there.into_iter().enumerate();
-    let (mut owners, mut others) = (Vec::new(), Vec::new());
-    for (number, mut client) in &mut there {
-        match number % talk.occupants {
-            0 => {
-                client.enter(&room(number), "o0").await?;
-                client.configure(&room(number)).await?;
-                owners.push((number, client));
+impl Audience {
+    /// Creates the rooms of a talk and fills them.
+    ///
+    /// # Errors
+    /// If a client is refused, or a room.
+    pub async fn enter(server: &Server, size: Talk) -> Result<Self> {
+        let (domain, clock) = (server.rooms().await?, Instant::now());
+        // Earlier rooms may still be emptying.
+        let series = server.clients().await?.next_number();
+        let clients = crowd(size.rooms * size.occupants, async |number| {
+            let (room, seat) = (
+                format!("r{series}-{}@{domain}", number / size.occupants),
+                number % size.occupants,
+            );
+            let (_, mut client) = server.client(number).await?;
+            if seat == 0 {
+                client.enter(&room, "o0").await?;
+                client.configure(&room).await?;
             }
-            _ => others.push((number, client)),
-        }
+            Ok((client, room, seat))
+        });
+        let clients = timeout(STORM, clients)
+            .await
+            .context("the rooms are created")??;
+        let began = Instant::now();
+        let entering = clients.into_iter().map(async |(mut client, room, seat)| {
+            if seat > 0 {
+                client.enter(&room, &format!("o{seat}")).await?;
+            }
+            let heard = Arc::<Mutex<Heard>>::default();
+            let hearing = Arc::clone(&heard);
+            let says = client.serve(move |stanza| lock(&hearing).note(stanza, clock));
+            anyhow::Ok(Occupant { room, says, heard })
+        });
+        let occupants = timeout(STORM, try_join_all(entering))
+            .await
+            .context("the rooms fill")??;
+        let mut audience = Self {
+            size,
+            occupants: occupants.into(),
+            clock,
+            entered: Duration::ZERO,
+        };
+        // Who has read a message has read all presence before it.
+        audience.say(size.rooms, f64::INFINITY, STORM).await?;
+        audience.entered = began.elapsed();
+        server.calm().await;
+        Ok(audience)
     }
-    let began = Instant::now();
-    let entering = others.into_iter().map(|(number, mut client)| {
-        let (room, nick) = (room(number), format!("o{}", number % talk.occupants));
-        tokio::spawn(async move {
-            client.enter(&room, &nick).await?;
-            anyhow::Ok((number, client))
+
+    /// Says so many messages a second for so long, and waits until they are read.
+    ///
+    /// # Errors
+    /// If a client has lost its stream.
+    pub async fn talk(&self, server: &Server, rate: usize, during: Duration) -> Result<Figures> {
+        let sent = (rate as f64 * during.as_secs_f64()).ceil() as usize;
+        let (meter, start) = (Meter::start(server.pids()), Instant::now());
+        let heard = self.say(sent, rate as f64, PATIENCE).await?;
+        let lasted = start
+            .elapsed()
+            .max(Duration::from_secs_f64(sent as f64 / rate as f64));
+        sleep(lasted.saturating_sub(start.elapsed()).max(ACKNOWLEDGED)).await;
+        let spent = meter.stop()();
+
+        let mut wrong = 0;
+        for (room, heard) in heard.chunks(self.size.occupants).enumerate() {
+            let right = (
+                sent.saturating_sub(room).div_ceil(self.size.rooms),
+                heard[0].order.finish(),
+            );
+            wrong += heard
+                .iter()
+                .filter(|one| (one.delays.len(), one.order.finish()) != right)
+                .count();
+        }
+        let mut delays: Vec<Duration> = heard.into_iter().flat_map(|one| one.delays).collect();
+        delays.sort_unstable();
+        ensure!(!delays.is_empty(), "nobody heard anything");
+        let each = spent.each(delays.len() as u64);
+        Ok(Figures {
+            talk: Talk { rate, ..self.size }.to_string(),
+            entered_ms: milliseconds(self.entered),
+            sent,
+            received: delays.len(),
+            per_second: delays.len() as f64 / lasted.as_secs_f64(),
+            p50_ms: milliseconds(quantile(&delays, 0.5)),
+            p99_ms: milliseconds(quantile(&delays, 0.99)),
+            p999_ms: milliseconds(quantile(&delays, 0.999)),
+            cpu_us: each.cpu_us,
+            instructions: each.instructions,
+            wrong,
         })
-    });
-    let entering = try_join_all(entering.collect::<Vec<_>>());
-    let entered = timeout(STORM, entering).await.context("the rooms fill")??;
-    let entered_ms = milliseconds(began.elapsed());
-    let entered: Result<Vec<(usize, Client)>> = entered.into_iter().collect();
+    }
 
-    let each = (talk.rate * during.as_secs().max(1) as usize).div_ceil(clients);
-    let pause = Duration::from_secs_f64(clients as f64 / talk.rate as f64);
-    let pids: Vec<u32> = (0..sites.len())
-        .filter_map(|node| Some(lab.cluster.process(node)?.pid()))
-        .collect();
-    let spent = || pids.iter().filter_map(|pid| cpu(*pid)).sum::<Duration>();
-    let (before, start) = (spent(), Instant::now());
-    let talking = owners.into_iter().chain(entered?).map(|(number, client)| {
-        let first = start + pause.mul_f64(number as f64 / clients as f64);
-        let turns = (first, pause, each);
-        let heard = talk_and_listen(client, room(number), start, turns, each * talk.occupants);
-        let heard = tokio::spawn(heard);
-        async move { anyhow::Ok((number / talk.occupants, heard.await??)) }
-    });
-    let heard = try_join_all(talking.collect::<Vec<_>>()).await?;
-    let (seconds, cpu) = (
-        start.elapsed().as_secs_f64(),
-        spent().saturating_sub(before),
-    );
-
-    let right = |room: usize| heard.iter().find(|(other, _)| *other == room);
-    let wrong = heard.iter().filter(|(room, one)| {
-        let first = right(*room).map(|(_, first)| first.order);
-        one.count < each * talk.occupants || Some(one.order) != first
-    });
-    let wrong = wrong.count();
-    let received: usize = heard.iter().map(|(_, one)| one.count).sum();
-    let mut delays: Vec<Duration> = heard.into_iter().flat_map(|(_, one)| one.delays).collect();
-    delays.sort_unstable();
-    ensure!(!delays.is_empty(), "nobody heard anything");
-    Ok(Figures {
-        talk: talk.to_string(),
-        entered_ms,
-        sent: each * clients,
-        received,
-        per_second: received as f64 / seconds,
-        p50_ms: milliseconds(quantile(&delays, 0.5)),
-        p99_ms: milliseconds(quantile(&delays, 0.99)),
-        cpu_us: cpu.as_secs_f64() * 1e6 / received as f64,
-        wrong,
-    })
+    /// Says messages, each in the next room. Returns what each occupant has read once all have read everything, or nothing
+    /// has come for `patience`.
+    async fn say(&self, messages: usize, rate: f64, patience: Duration) -> Result<Vec<Heard>> {
+        let (
+            all,
+            clock,
+            Talk {
+                rooms, occupants, ..
+            },
+        ) = (Arc::clone(&self.occupants), self.clock, self.size);
+        spawn_blocking(move || {
+            (0..messages)
+                .zip(ticks(rate))
+                .try_for_each(|(number, due)| {
+                    let Occupant { room, says, .. } =
+                        &all[number % rooms * occupants + number / rooms % occupants];
+                    let due = (due - clock).as_micros();
+                    let body = format!("<body>{due} from somebody who has something to say</body>");
+                    says.blocking_send(
+                        format!(
+                            "<message to='{room}' type='groupchat' id='{due}'>{body}</message>"
+                        )
+                        .into(),
+                    )
+                })
+        })
+        .await?
+        .context("an occupant has lost its stream")?;
+        let heard = || self.occupants.iter().map(|one| lock(&one.heard));
+        let (mut read, mut since) = (0, Instant::now());
+        while read < messages * occupants && since.elapsed() < patience {
+            sleep(Duration::from_millis(5)).await;
+            let now = heard().map(|one| one.delays.len()).sum();
+            if now > read {
+                (read, since) = (now, Instant::now());
+            }
+        }
+        Ok(heard().map(|mut one| std::mem::take(&mut *one)).collect())
+    }
 }
 
-async fn log_in(
-    all: &Arc<Clients>,
-    to: std::net::SocketAddr,
-    user: usize,
-    number: usize,
-) -> Result<Client> {
-    let mut client = all.connect(to).await?;
-    client.log_in(&format!("user{user}")).await?;
-    client.bind(&format!("r{number}")).await?;
-    Ok(client)
-}
-
-/// Says something `turns` times, and reads what all say until everything was said, or nothing comes any more.
-async fn talk_and_listen(
-    mut client: Client,
-    room: String,
-    start: Instant,
-    (first, pause, turns): (Instant, Duration, usize),
-    expected: usize,
-) -> Result<Heard> {
-    let (mut said, mut next) = (0, first);
-    let mut order = DefaultHasher::new();
-    let mut heard = Heard {
-        count: 0,
-        order: 0,
-        delays: Vec::with_capacity(expected),
-    };
-    while heard.count < expected {
-        let until = match said < turns {
-            true => next,
-            false => Instant::now() + PATIENCE,
-        };
-        let body = tokio::select! {
-            body = client.body() => Some(body?),
-            () = sleep_until(until) => None,
-        };
-        match body {
-            Some(body) => {
-                body.hash(&mut order);
-                heard.count += 1;
-                let written = body
-                    .split(' ')
-                    .next()
-                    .and_then(|micros| micros.parse().ok());
-                let written = Duration::from_micros(written.context("a time")?);
-                heard.delays.push(start.elapsed().saturating_sub(written));
-            }
-            None if said < turns => {
-                said += 1;
-                next += pause;
-                let (now, to) = (start.elapsed().as_micros(), &room);
-                let text = format!("<body>{now} from somebody who has something to say</body>");
-                client
-                    .send(&format!(
-                        "<message to='{to}' type='groupchat'>{text}</message>"
-                    ))
-                    .await?;
-            }
-            None => break,
+impl Heard {
+    fn note(&mut self, stanza: &Element, clock: Instant) {
+        if stanza.attribute("type").as_deref() == Some("groupchat")
+            && let Some(body) = stanza.text_at(&["body"])
+            && let Some(Ok(due)) = body.split(' ').next().map(str::parse::<u64>)
+        {
+            due.hash(&mut self.order);
+            self.delays
+                .push(clock.elapsed().saturating_sub(Duration::from_micros(due)));
         }
     }
-    heard.order = order.finish();
-    Ok(heard)
 }
 
 impl Client {
@@ -267,9 +287,9 @@ impl Client {
         .await?;
         loop {
             let stanza = self.stanza().await?;
-            let is = |text: &[u8]| stanza.bytes().windows(text.len()).any(|part| part == text);
-            ensure!(!is(b"<error"), "{room}/{nick} is refused: {stanza:?}");
-            if stanza.name() == "presence" && is(b"code='110'") {
+            let text = std::str::from_utf8(stanza.bytes())?;
+            ensure!(!text.contains("<error"), "{room}/{nick} is refused: {text}");
+            if stanza.name() == "presence" && text.contains("code='110'") {
                 return Ok(());
             }
         }

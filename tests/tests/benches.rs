@@ -61,6 +61,45 @@ fn every_mode_is_measured_on_every_cluster_and_nothing_is_lost() -> Result<()> {
 }
 
 #[test]
+fn parts_are_measured_by_turns_and_kept_and_make_one_page() -> Result<()> {
+    let dir = tempfile::tempdir()?;
+    let (kept, build) = (
+        dir.path().join("kept"),
+        xmpp_demo::files::find_binary(None)?,
+    );
+    // A busy disk may delay everything for a second.
+    let words = "--beside relay --part bridges,clients --transport plain --mode rate:200 --for 2s --rounds 1 -o json";
+    let mut arguments: Vec<&str> = words.split(' ').collect();
+    for (flag, path) in [("--keep", &kept), ("--build", &build)] {
+        arguments.extend([flag, path.to_str().context("a path in UTF-8")?]);
+    }
+    let report = report(env!("CARGO_BIN_EXE_xmpp-bench"), &arguments)?;
+    let page = std::fs::read_to_string(kept.with_extension("md"))?;
+    for (at, (name, servers)) in [("bridges", 2), ("clients", 1), ("builds", 2)]
+        .into_iter()
+        .enumerate()
+    {
+        let runs = list(&report["parts"][at], "runs")?;
+        ensure!(runs.len() == servers, "{report}");
+        for run in runs {
+            ensure!(run["cpu_us"].as_f64() > Some(0.0), "{run}");
+            ensure!(run["lost"] == 0.0 && run["disorder"] == 0.0, "{run}");
+            ensure!(
+                page.contains(run["case"].as_str().context("a case")?),
+                "{page}"
+            );
+        }
+        for file in ["json", "svg"].map(|ending| format!("kept/{name}.{ending}")) {
+            ensure!(
+                page.contains(&file) && dir.path().join(&file).exists(),
+                "{file}: {page}"
+            );
+        }
+    }
+    Ok(())
+}
+
+#[test]
 fn after_a_fault_of_each_kind_every_pair_has_its_gap_and_nothing_is_lost() -> Result<()> {
     let words = "--kills 2 --rate 300 --freeze 2s -o json";
     let arguments: Vec<&str> = words.split(' ').collect();
@@ -91,6 +130,12 @@ fn what_makes_no_sense_is_refused_by_name() -> Result<()> {
             "window:N",
         ),
         (env!("CARGO_BIN_EXE_xmpp-bench"), "--for 0s", "--for"),
+        (
+            env!("CARGO_BIN_EXE_xmpp-bench"),
+            "--scale nodes:8",
+            "1 to 7",
+        ),
+        (env!("CARGO_BIN_EXE_xmpp-bench"), "--part builds", "--build"),
         (
             env!("CARGO_BIN_EXE_xmpp-bench"),
             "--rooms 1x1@1",

@@ -1,29 +1,35 @@
 //! `xmpp-bench` sends messages through clusters of one and of three nodes, and prints throughput, latency, CPU time per
-//! message, and memory.
+//! message, and memory. It also compares three nodes with other servers and other builds, and writes docs/performance.md.
 //!
-//! Exits with 1 if a message was lost, duplicated or out of order. Missed aims are only printed.
+//! Exits with 1 if a message was lost, duplicated or out of order, or if a measurement failed. Missed aims are only printed.
 
+use std::path::PathBuf;
 use std::process::ExitCode;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use clap::Parser;
+use clap::{Parser, ValueEnum as _};
+use rustix::process::{Resource, getrlimit, setrlimit};
 use xmpp_tests::bench::{Plan, run};
-use xmpp_tests::beside;
-use xmpp_tests::load::Mode;
-use xmpp_tests::peers::Peer;
+use xmpp_tests::beside::{self, Part};
+use xmpp_tests::load::Mode::{self, Rate, Window};
+use xmpp_tests::peers::{Peer, relay};
+use xmpp_tests::record::Records;
 use xmpp_tests::report::{Output, conclude, time};
 use xmpp_tests::rooms::Talk;
+use xmpp_tests::scale::{CAUSES, Series};
+use xmpp_tests::server::Transport;
 
-/// Measures clusters of real nodes on loopback, with pairs of bridges that use TLS.
+/// Measures clusters of real nodes on loopback, with pairs of bridges that use TLS. The nodes run the program that
+/// `XMPP_NODE_BIN` names, or else the `xmpp-node` beside this one.
 #[derive(Debug, Parser)]
-#[command(version)]
+#[command(version, group = clap::ArgGroup::new("comparison").multiple(true))]
 struct Arguments {
     /// Size of a cluster; give it several times to measure several clusters [default: 1 and 3].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=7), default_values = ["1", "3"])]
     nodes: Vec<u8>,
     /// `window:N` keeps N messages on their way in each direction of each pair. `rate:N` sends N messages per second in
-    /// total [default: window:64, rate:1000 and rate:5000].
-    #[arg(long, value_name = "MODE", default_values = ["window:64", "rate:1000", "rate:5000"])]
+    /// total [default: window:64, rate:1000 and rate:5000; beside other servers also rate:100 and rate:20000].
+    #[arg(long, value_name = "MODE", value_delimiter = ',')]
     mode: Vec<Mode>,
     /// Duration of the measurement of each mode.
     #[arg(long = "for", value_name = "TIME", default_value = "10s", value_parser = time)]
@@ -34,22 +40,51 @@ struct Arguments {
     /// Size of a message in bytes.
     #[arg(long, value_name = "N", default_value = "300", value_parser = clap::value_parser!(u32).range(150..=200_000))]
     bytes: u32,
-    /// Number of idle clients on one node.
-    #[arg(long, value_name = "N", default_value = "10000", value_parser = clap::value_parser!(u32).range(0..=100_000))]
-    clients: u32,
+    /// Number of idle clients on one node [default: 10000; in a comparison 3000 on each server].
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(0..=100_000))]
+    clients: Option<u32>,
     /// Number of clients whose node is killed while they receive messages.
     #[arg(long, value_name = "N", default_value = "200", value_parser = clap::value_parser!(u32).range(0..=10_000))]
     returning: u32,
-    /// Measure nothing but how three nodes compare with this server, which Debian has as a package; can be given several
-    /// times.
-    #[arg(long, value_name = "SERVER")]
-    beside: Vec<Peer>,
-    /// How often each server gets each load, with `--beside`; medians are shown.
+    /// Compare three nodes with these servers, which Debian has as packages; without a name, with all.
+    #[arg(long, value_name = "SERVER", value_delimiter = ',', num_args = 0.., group = "comparison")]
+    beside: Option<Vec<Peer>>,
+    /// Compare with this other build of `xmpp-node`, or the one in this folder; can be given several times.
+    #[arg(
+        long,
+        value_name = "PATH",
+        group = "comparison",
+        required_if_eq("part", "builds")
+    )]
+    build: Vec<PathBuf>,
+    /// Measure the cost against the number of nodes, bytes, bridges, clients, rooms or users; without a name, against
+    /// all. Sizes may follow, as in `users:1000,10000`.
+    #[arg(long, value_name = "WHAT", num_args = 0.., default_missing_values = CAUSES, group = "comparison", required_if_eq("part", "scale"))]
+    scale: Vec<Series>,
+    /// The parts of a comparison [default: with `--beside`, those from rest to rooms].
+    #[arg(long, value_delimiter = ',', group = "comparison")]
+    part: Vec<Part>,
+    /// How bridges connect in the part `bridges`.
+    #[arg(long, value_delimiter = ',', default_value = "tls,plain")]
+    transport: Vec<Transport>,
+    /// Kills of the leader in the part `failover`.
+    #[arg(long, value_name = "N", default_value = "200", value_parser = clap::value_parser!(u32).range(1..))]
+    kills: u32,
+    /// Keep each part of a comparison in this folder, as JSON and as a plot, and write the figures of all parts that are
+    /// there into FOLDER.md.
+    #[arg(long, value_name = "FOLDER", requires = "comparison")]
+    keep: Option<PathBuf>,
+    /// Measure nothing, but write plots and page again from the JSON in this folder.
+    #[arg(long, value_name = "FOLDER", conflicts_with = "comparison")]
+    render: Option<PathBuf>,
+    #[arg(long, hide = true, num_args = 4)]
+    as_relay: Option<Vec<String>>,
+    /// How often each server gets each load in a comparison; medians are shown.
     #[arg(long, value_name = "N", default_value = "3", value_parser = clap::value_parser!(u8).range(1..=100))]
     rounds: u8,
     /// What is said in chat rooms: 100x10@1000 is 100 rooms of 10 occupants, and 1000 messages per second in all. `none`
     /// measures no rooms [default: 100x10 at 10, 100 and 1000, and 1x500 at 1, 10 and 50].
-    #[arg(long = "rooms", value_name = "TALK", value_parser = talk, default_values = [
+    #[arg(long = "rooms", value_name = "TALK", value_parser = talk, value_delimiter = ',', default_values = [
         "100x10@10", "100x10@100", "100x10@1000", "1x500@1", "1x500@10", "1x500@50"
     ])]
     talks: Vec<Option<Talk>>,
@@ -65,30 +100,76 @@ fn talk(text: &str) -> Result<Option<Talk>, String> {
     }
 }
 
+fn given_or<T: Clone>(given: Vec<T>, usual: &[T]) -> Vec<T> {
+    if given.is_empty() {
+        usual.to_vec()
+    } else {
+        given
+    }
+}
+
 #[tokio::main]
 async fn main() -> ExitCode {
     xmpp_node::tls::install_provider();
     let arguments = Arguments::parse();
-    let say = |line: &str| eprintln!("{line}");
-    if !arguments.beside.is_empty() {
+    if let Some(arguments) = &arguments.as_relay {
+        eprintln!("the relay has ended: {:?}", relay::serve(arguments).await);
+        return ExitCode::FAILURE;
+    }
+    if let Some(folder) = &arguments.render {
+        return conclude(async { Records::render(folder) }, arguments.output).await;
+    }
+    // Each client is an open file, here and in the servers, which inherit the limit.
+    let mut files = getrlimit(Resource::Nofile);
+    files.current = files.maximum;
+    if let Err(error) = setrlimit(Resource::Nofile, files) {
+        eprintln!("the limit of open files stays as it is: {error}");
+    }
+    let began = Instant::now();
+    let say = |line: &str| eprintln!("[{:>6.1} s] {line}", began.elapsed().as_secs_f64());
+    let usual: &[Mode] = match arguments.beside {
+        Some(_) => &[Rate(100), Rate(1000), Rate(5000), Rate(20_000), Window(64)],
+        None => &[Window(64), Rate(1000), Rate(5000)],
+    };
+    let modes = given_or(arguments.mode, usual);
+    let talks = arguments.talks.into_iter().flatten().collect();
+    let (mut parts, peers) = match arguments.beside {
+        Some(peers) => (
+            given_or(arguments.part, &Part::WITH_PEERS),
+            given_or(peers, Peer::value_variants()),
+        ),
+        None => (arguments.part, Vec::new()),
+    };
+    parts.extend(arguments.build.first().map(|_| Part::Builds));
+    parts.extend(arguments.scale.first().map(|_| Part::Scale));
+    if !parts.is_empty() {
         let plan = beside::Plan {
-            peers: arguments.beside,
-            modes: arguments.mode,
+            parts,
+            peers,
+            builds: arguments.build,
+            modes,
+            transports: arguments.transport,
             measure: arguments.measure,
             rounds: arguments.rounds,
+            pairs: arguments.pairs,
             bytes: arguments.bytes as usize,
+            clients: arguments.clients.unwrap_or(3000) as usize,
+            talks,
+            kills: arguments.kills,
+            scale: arguments.scale,
+            keep: arguments.keep,
         };
-        return conclude(beside::run(&plan, say), arguments.output).await;
+        return conclude(beside::run(&plan, &say), arguments.output).await;
     }
     let plan = Plan {
         nodes: arguments.nodes,
-        modes: arguments.mode,
+        modes,
         measure: arguments.measure,
         pairs: arguments.pairs,
         bytes: arguments.bytes as usize,
-        clients: arguments.clients as usize,
+        clients: arguments.clients.unwrap_or(10_000) as usize,
         returning: arguments.returning as usize,
-        talks: arguments.talks.into_iter().flatten().collect(),
+        talks,
     };
     let bench = run(&plan, say);
     conclude(bench, arguments.output).await

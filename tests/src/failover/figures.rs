@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde::Serialize;
 use xmpp_demo::books::Totals;
 
-use super::{Kind, Plan};
+use super::{Kind, PAIRS, Plan};
 use crate::measure::load_average;
 use crate::report::{Aim, Findings, aims, milliseconds, quantile, table};
 
@@ -46,6 +46,8 @@ pub struct Report {
     pub seconds: f64,
     /// Gaps by kind of fault and position of the pair.
     pub groups: Vec<Group>,
+    /// Median, 99th percentile and maximum of the longest gap of each fault.
+    pub longest_ms: [f64; 3],
     /// Messages submitted.
     pub sent: u64,
     /// Messages received, each once.
@@ -102,11 +104,17 @@ impl Report {
                 groups.push(group);
             }
         }
+        let faults = samples.chunks(PAIRS.len());
+        let mut longest: Vec<_> = faults
+            .filter_map(|fault| fault.iter().map(|sample| sample.gap).max())
+            .collect();
+        longest.sort_unstable();
         Self {
             rate: plan.rate,
             faults: 0,
             seconds: 0.0,
             groups,
+            longest_ms: [0.5, 0.99, 1.0].map(|share| milliseconds(quantile(&longest, share))),
             sent: totals.sent,
             delivered: totals.delivered,
             errors: totals.errors,

@@ -1,48 +1,52 @@
 //! One direction of a pair. It sends numbered messages with their planned time, and counts the received ones.
 
 use std::fmt::Write as _;
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use callbridge::{Bridge, Config, Receiver};
 use hdrhistogram::Histogram;
 use tokio::sync::Semaphore;
+use xmpp_core::framer::Element;
 
 use super::lock;
 
-/// The traffic from one bridge to its partner.
+/// The traffic from one end to its partner.
 pub(super) struct Direction {
-    pub(super) bridge: Bridge,
     /// Gets a permit for each received message. Only window mode uses them.
     pub(super) room: Semaphore,
+    pub(super) arrivals: Mutex<Arrivals>,
     /// `<message from='…' to='…' id='`
     head: String,
     bytes: usize,
     clock: Instant,
     sent: AtomicU64,
-    received: AtomicU64,
-    disorder: AtomicU64,
+}
+
+/// What has arrived.
+#[derive(Default)]
+pub(super) struct Arrivals {
+    pub(super) count: u64,
+    /// Messages that came twice, or after a later one.
+    pub(super) disorder: u64,
+    /// Latencies in microseconds, while they are measured.
+    pub(super) latency: Option<Histogram<u64>>,
+    /// The longest time without a message.
+    pub(super) gap: Duration,
+    last: Duration,
+    expected: u64,
 }
 
 impl Direction {
-    pub(super) fn new(
-        bridge: Bridge,
-        from: &Config,
-        to: &Config,
-        bytes: usize,
-        clock: Instant,
-    ) -> Self {
+    pub(super) fn new(from: &str, to: &str, bytes: usize) -> Self {
         Self {
-            bridge,
             room: Semaphore::new(0),
-            head: format!("<message from='{}' to='{}' id='", from.jid(), to.jid()),
+            arrivals: Mutex::default(),
+            head: format!("<message from='{from}' to='{to}' id='"),
             bytes,
-            clock,
+            clock: Instant::now(),
             sent: AtomicU64::new(0),
-            received: AtomicU64::new(0),
-            disorder: AtomicU64::new(0),
         }
     }
 
@@ -60,49 +64,41 @@ impl Direction {
         text.into()
     }
 
-    /// Takes back the number of a message that the bridge refused.
+    /// Takes back the number of a message that was not submitted.
     pub(super) fn withdraw(&self) {
         self.sent.fetch_sub(1, Ordering::Relaxed);
-    }
-
-    pub(super) fn received(&self) -> u64 {
-        self.received.load(Ordering::Relaxed)
-    }
-
-    pub(super) fn disorder(&self) -> u64 {
-        self.disorder.load(Ordering::Relaxed)
     }
 
     /// Number of sent messages that have not arrived.
     pub(super) fn lost(&self) -> u64 {
         let sent = self.sent.load(Ordering::Relaxed);
-        sent.saturating_sub(self.received())
+        sent.saturating_sub(lock(&self.arrivals).count)
     }
 
-    /// Counts the received messages. While there is a histogram, it records their latencies.
-    pub(super) async fn receive(
-        self: Arc<Self>,
-        mut receiver: Receiver,
-        latency: Arc<Mutex<Option<Histogram<u64>>>>,
-    ) {
-        let (mut batch, mut expected) = (Vec::new(), 0);
-        while receiver.recv_many(&mut batch, BATCH).await > 0 {
-            let now = self.clock.elapsed().as_nanos();
-            let mut latency = lock(&latency);
-            for incoming in batch.drain(..) {
-                let Some((number, due)) = read(incoming.bytes()) else {
-                    continue;
-                };
-                if number != expected {
-                    self.disorder.fetch_add(1, Ordering::Relaxed);
-                }
-                expected = number + 1;
-                self.received.fetch_add(1, Ordering::Relaxed);
-                self.room.add_permits(1);
-                if let Some(histogram) = &mut *latency {
-                    let micros = now.saturating_sub(due) / 1000;
-                    histogram.saturating_record(u64::try_from(micros).unwrap_or(u64::MAX));
-                }
+    /// The time since the last message arrived.
+    pub(super) fn silence(&self) -> Duration {
+        self.clock
+            .elapsed()
+            .saturating_sub(lock(&self.arrivals).last)
+    }
+
+    /// Counts the messages among stanzas that have just arrived.
+    pub(super) fn receive<'a>(&self, stanzas: impl IntoIterator<Item = &'a Element>) {
+        let (now, mut arrivals) = (self.clock.elapsed(), lock(&self.arrivals));
+        // An error may quote a message of the other direction.
+        let messages = stanzas
+            .into_iter()
+            .filter(|stanza| stanza.attribute("type").as_deref() != Some("error"));
+        for (number, due) in messages.filter_map(|stanza| read(stanza.bytes())) {
+            arrivals.count += 1;
+            arrivals.disorder += u64::from(number < arrivals.expected);
+            arrivals.expected = arrivals.expected.max(number + 1);
+            arrivals.gap = arrivals.gap.max(now - arrivals.last);
+            arrivals.last = now;
+            self.room.add_permits(1);
+            if let Some(histogram) = &mut arrivals.latency {
+                let micros = now.as_nanos().saturating_sub(due) / 1000;
+                histogram.saturating_record(u64::try_from(micros).unwrap_or(u64::MAX));
             }
         }
     }
@@ -117,6 +113,3 @@ fn read(stanza: &[u8]) -> Option<(u64, u128)> {
     let mut words = text.split(' ');
     Some((words.next()?.parse().ok()?, words.next()?.parse().ok()?))
 }
-
-/// The most stanzas that share one reading of the clock.
-const BATCH: usize = 256;

@@ -3,78 +3,80 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use callbridge::TrySendError;
-use tokio::task::{JoinError, JoinSet, spawn_blocking};
+use tokio::runtime::Handle;
+use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 use super::Mode;
 use super::direction::Direction;
+use super::end::End;
 
-/// Sends until `stop`. The returned future ends after the last message.
+/// Lets each end send in its direction until `stop`. The returned tasks end after the last message.
 pub(super) fn start(
     mode: Mode,
+    ends: &[End],
     directions: &[Arc<Direction>],
     stop: &CancellationToken,
-) -> impl Future<Output = Result<(), JoinError>> + use<> {
+) -> JoinSet<()> {
+    let sender = |(end, direction): (&End, _)| Sender {
+        end: end.clone(),
+        direction: Arc::clone(direction),
+        stop: stop.clone(),
+    };
+    let senders: Vec<Sender> = ends.iter().zip(directions).map(sender).collect();
     let mut tasks = JoinSet::new();
     match mode {
         Mode::Window(window) => {
-            for direction in directions {
-                direction.room.add_permits(window as usize);
-                let (direction, stop) = (Arc::clone(direction), stop.clone());
-                tasks.spawn(async move { by_window(&direction, &stop).await });
-            }
+            tasks.extend(senders.into_iter().map(|sender| sender.by_window(window)))
         }
         Mode::Rate(rate) => {
-            let (directions, stop) = (directions.to_vec(), stop.clone());
-            // A thread sleeps with a precision of about 50 us, a timer of the runtime with 1 or 2 ms.
-            let clock = spawn_blocking(move || by_clock(&directions, rate, &stop));
-            tasks.spawn(async move {
-                // A panic of the thread is passed on. It cannot fail in another way.
-                if let Err(Ok(panic)) = clock.await.map_err(JoinError::try_into_panic) {
-                    std::panic::resume_unwind(panic);
+            tasks.spawn_blocking(move || {
+                let runtime = Handle::current();
+                for (due, sender) in ticks(rate.into()).zip(senders.iter().cycle()) {
+                    if !runtime.block_on(sender.send(due)) {
+                        break;
+                    }
                 }
             });
         }
     }
-    async move {
-        while let Some(ended) = tasks.join_next().await {
-            ended?;
-        }
-        Ok(())
-    }
+    tasks
 }
 
-async fn by_window(direction: &Direction, stop: &CancellationToken) {
-    while let Some(Ok(place)) = stop.run_until_cancelled(direction.room.acquire()).await {
-        place.forget();
-        let message = direction.next(Instant::now());
-        if direction.bridge.send(message).await.is_err() {
-            return;
-        }
-    }
-}
-
-fn by_clock(directions: &[Arc<Direction>], rate: u32, stop: &CancellationToken) {
+/// Moments at a rate per second. The thread sleeps until each, with a precision of about 50 us; a timer of the runtime
+/// has one of 1 or 2 ms.
+pub(crate) fn ticks(rate: f64) -> impl Iterator<Item = Instant> {
     let start = Instant::now();
-    for (number, direction) in (0_u32..).zip(directions.iter().cycle()) {
-        let due = start + Duration::from_secs(1).mul_f64(f64::from(number) / f64::from(rate));
-        std::thread::sleep(due.saturating_duration_since(Instant::now()));
-        loop {
-            if stop.is_cancelled() {
+    (0_u32..)
+        .map(move |number| start + Duration::from_secs_f64(f64::from(number) / rate))
+        .inspect(|due| std::thread::sleep(due.saturating_duration_since(Instant::now())))
+}
+
+struct Sender {
+    end: End,
+    direction: Arc<Direction>,
+    stop: CancellationToken,
+}
+
+impl Sender {
+    async fn by_window(self, window: u32) {
+        let room = &self.direction.room;
+        room.add_permits(window as usize);
+        while let Some(Ok(place)) = self.stop.run_until_cancelled(room.acquire()).await {
+            place.forget();
+            if !self.send(Instant::now()).await {
                 return;
             }
-            match direction.bridge.try_send(direction.next(due)) {
-                Ok(_) => break,
-                Err(TrySendError::Full(_)) => {
-                    direction.withdraw();
-                    std::thread::sleep(RETRY);
-                }
-                Err(TrySendError::Stopped | TrySendError::NotAStanza(_)) => return,
-            }
         }
     }
-}
 
-/// Pause before the next attempt while the window of a bridge is full.
-const RETRY: Duration = Duration::from_micros(200);
+    /// Returns whether to go on. A message for a connection that has ended counts as lost.
+    async fn send(&self, due: Instant) -> bool {
+        let sending = self.end.send(self.direction.next(due));
+        let sent = self.stop.run_until_cancelled(sending).await;
+        if sent.is_none() {
+            self.direction.withdraw();
+        }
+        sent == Some(true)
+    }
+}

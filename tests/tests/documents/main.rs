@@ -34,6 +34,7 @@ const DOCUMENTS: [&str; 29] = [
     "docs/metrics.md",
     "docs/operator.md",
     "docs/performance.md",
+    "docs/scale.md",
     "docs/security.md",
     "docs/upgrade.md",
     "docs/rooms.md",

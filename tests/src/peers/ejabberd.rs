@@ -1,0 +1,118 @@
+//! Configures ejabberd. The nodes of its cluster find one another by their addresses, without the daemon `epmd`, and talk
+//! to each other without TLS.
+
+use std::fs;
+use std::net::Ipv4Addr;
+use std::path::PathBuf;
+use std::process::Command;
+
+use anyhow::{Context as _, Result};
+use serde_json::{Map, Value, json};
+use xmpp_demo::site::DOMAIN;
+
+use super::Site;
+use crate::crowd::PASSWORD;
+use crate::server::{USERS, user};
+
+/// Writes the configuration, and returns the command that runs a node. The nodes of a cluster talk to each other at the
+/// port `distribution`.
+pub(super) fn command(site: &Site<'_>, distribution: Option<u16>) -> Result<Command> {
+    let (dir, address) = (site.dir, site.ports.tls.ip());
+    let config = dir.join("ejabberd.yml");
+    fs::write(&config, format!("{:#}", configuration(site)?))?;
+
+    let mut command = Command::new("erl");
+    command.args([
+        "-noinput",
+        "-mnesia",
+        "dir",
+        &format!("{:?}", dir.join("mnesia")),
+    ]);
+    if let Some(port) = distribution {
+        let interface = format!("{{{address}}}").replace('.', ",");
+        command
+            .args(["-name", &format!("ejabberd@{address}")])
+            .args(["-start_epmd", "false", "-erl_epmd_port", &port.to_string()])
+            .args(["-kernel", "inet_dist_use_interface", &interface]);
+    }
+    let users: Vec<String> = (0..USERS).map(user).collect();
+    let prepare = match address == Ipv4Addr::LOCALHOST {
+        true => format!(
+            "[ejabberd_auth:try_register(list_to_binary(U), <<{DOMAIN:?}>>, <<{PASSWORD:?}>>) || U <- {users:?}]"
+        ),
+        false => "ok = ejabberd_cluster:join('ejabberd@127.0.0.1')".to_owned(),
+    };
+    command
+        .arg("-eval")
+        .arg(format!("{{ok, _}} = application:ensure_all_started(ejabberd), {prepare}, io:put_chars({READY:?})."))
+        .env("EJABBERD_CONFIG_PATH", config)
+        .env("EJABBERD_LOG_PATH", dir.join("ejabberd.log"))
+        .env("SPOOL_DIR", dir)
+        // The first node writes a random cookie here, by which all nodes trust each other.
+        .env("HOME", dir.join(".."))
+        .env("ERL_LIBS", library().context("ejabberd is not installed")?)
+        .env("ERL_CRASH_DUMP", "/dev/null");
+    Ok(command)
+}
+
+/// The configuration as JSON, which is YAML too.
+fn configuration(site: &Site<'_>) -> Result<Value> {
+    let (ports, pem) = (site.ports, site.dir.join("server.pem"));
+    fs::write(
+        &pem,
+        [fs::read(site.certificate)?, fs::read(site.key)?].concat(),
+    )?;
+    let host = |bridge| {
+        (
+            format!("{bridge}.{DOMAIN}"),
+            json!({ "password": PASSWORD }),
+        )
+    };
+    let hosts: Map<_, _> = site.bridges.iter().map(host).collect();
+    let service = |port: u16, tls: bool| {
+        json!({
+            "module": "ejabberd_service", "ip": ports.tls.ip(), "port": port, "tls": tls, "certfile": pem,
+            "global_routes": false, "hosts": hosts, "max_fsm_queue": PLENTY,
+        })
+    };
+    let clients = json!({
+        "module": "ejabberd_c2s", "ip": ports.client.ip(), "port": ports.client.port(), "tls": true,
+        "backlog": 128, "max_fsm_queue": PLENTY,
+    });
+    Ok(json!({
+        "hosts": [DOMAIN],
+        "loglevel": "error",
+        "certfiles": [pem],
+        "acme": { "auto": false },
+        // A stanza for a bridge that is away must not look for another server.
+        "s2s_access": "none",
+        "auth_password_format": "scram",
+        "auth_scram_hash": "sha256",
+        "max_fsm_queue": PLENTY,
+        "shaper_rules": { "max_user_sessions": PLENTY },
+        "listen": [service(ports.tls.port(), true), service(ports.plain.port(), false), clients],
+        "modules": {
+            "mod_disco": {},
+            "mod_ping": {},
+            "mod_stream_mgmt": { "max_ack_queue": PLENTY },
+            "mod_muc": { "max_users": PLENTY, "default_room_options": { "max_users": PLENTY } },
+        },
+    }))
+}
+
+/// The folder with the package's `ejabberd-VERSION`, which is in the one of the processor's architecture, unless
+/// `ERL_LIBS` names another.
+fn library() -> Option<PathBuf> {
+    if let Some(named) = std::env::var_os("ERL_LIBS") {
+        return Some(named.into());
+    }
+    let entries = |dir: PathBuf| fs::read_dir(dir).into_iter().flatten().flatten();
+    let is_it = |entry: fs::DirEntry| entry.file_name().to_string_lossy().starts_with("ejabberd-");
+    let mut places = entries("/usr/lib".into()).map(|entry| entry.path());
+    places.find(|place| entries(place.clone()).any(is_it))
+}
+
+/// What a node prints once it has its users, or has joined.
+pub(super) const READY: &str = "ready to be measured";
+/// A limit that no load reaches.
+const PLENTY: u32 = 1_000_000;

@@ -1,0 +1,107 @@
+//! Everything that a comparison measures, in the order of the columns.
+
+use serde::{Deserialize, Serialize};
+
+/// A measured quantity. Its name ends with its unit.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Figure {
+    /// Kills of the leader.
+    Kills,
+    /// CPU time of all nodes for each received message.
+    CpuUs,
+    /// Instructions of all nodes for each received message.
+    Instructions,
+    /// Received messages a second.
+    PerSecond,
+    /// Median of the latencies, or of the gaps.
+    P50Ms,
+    /// Their 99th percentile.
+    P99Ms,
+    /// Their 99.9th percentile.
+    P999Ms,
+    /// Received messages a second in window mode.
+    MostPerSecond,
+    /// The longest time without a delivery.
+    GapMs,
+    /// Time until all occupants were in their rooms.
+    EnteredMs,
+    /// CPU time of all nodes for a connection, a login and a session.
+    LoginMs,
+    /// The part of it for a connection with TLS and a header.
+    TlsMs,
+    /// Additional memory of all nodes for each idle client.
+    KibEach,
+    /// CPU time of a node without a load.
+    RestPercent,
+    /// CPU time of all nodes for adding a bridge, client, room or user.
+    AddMs,
+    /// Resident memory of all nodes.
+    MemoryMib,
+    /// Resident memory of the largest node.
+    NodeMib,
+    /// Size of a snapshot.
+    SnapshotMib,
+    /// Time to write and sync it.
+    SnapshotMs,
+    /// Time from the start of a node until it is ready.
+    StartMs,
+    /// Messages that did not arrive, with or without an error to their sender.
+    Lost,
+    /// Messages that arrived twice, or after a later one.
+    Disorder,
+    /// Occupants who missed messages, or read them in another order than others.
+    Wrong,
+}
+
+impl Figure {
+    pub(super) const fn label(self) -> &'static str {
+        match self {
+            Self::Kills => "kills",
+            Self::CpuUs => "CPU µs a delivery",
+            Self::Instructions => "instructions a delivery",
+            Self::PerSecond => "deliveries/s",
+            Self::P50Ms => "p50 ms",
+            Self::P99Ms => "p99 ms",
+            Self::P999Ms => "p999 ms",
+            Self::MostPerSecond => "most deliveries/s",
+            Self::GapMs => "longest gap ms",
+            Self::EnteredMs => "all entered ms",
+            Self::LoginMs => "CPU ms a login",
+            Self::TlsMs => "of it TLS",
+            Self::KibEach => "KiB an idle client",
+            Self::RestPercent => "% of a core at rest",
+            Self::AddMs => "CPU ms to add one",
+            Self::MemoryMib => "MiB",
+            Self::NodeMib => "MiB of a node",
+            Self::SnapshotMib => "snapshot MiB",
+            Self::SnapshotMs => "snapshot ms",
+            Self::StartMs => "start ms",
+            Self::Lost => "not delivered",
+            Self::Disorder => "doubled or out of order",
+            Self::Wrong => "occupants who missed some",
+        }
+    }
+
+    pub(super) const fn is_fault(self) -> bool {
+        matches!(self, Self::Lost | Self::Disorder | Self::Wrong)
+    }
+
+    pub(super) fn text(self, value: f64) -> String {
+        match self.is_fault() || self == Self::Kills {
+            true => value.to_string(),
+            false => number(value),
+        }
+    }
+}
+
+/// A value with about three digits.
+pub(super) fn number(value: f64) -> String {
+    let decimals = match value.abs() {
+        100.0.. => 0,
+        10.0.. => 1,
+        0.1.. => 2,
+        _ => 3,
+    };
+    format!("{value:.decimals$}")
+}

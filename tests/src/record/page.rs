@@ -1,0 +1,155 @@
+//! Writes the figures of a page in Markdown. What stands outside of its two marks stays as it is.
+
+use std::fs;
+use std::io::ErrorKind;
+use std::path::Path;
+
+use anyhow::{Context as _, Result};
+
+use super::tables::{self, markdown};
+use super::{Figure, Record, goals, plot};
+use crate::beside::Part;
+
+/// Writes the plots into `folder`, and the page beside it.
+pub(super) fn write(folder: &Path, records: &[Record]) -> Result<()> {
+    let name = folder
+        .file_name()
+        .context("the folder has no name")?
+        .display();
+    let mut blocks = vec![
+        "## Goals".to_owned(),
+        GOALS.to_owned(),
+        markdown(&goals::rows(records)),
+    ];
+    for records in records.chunk_by(|one, next| one.part == next.part) {
+        let record = &records[0];
+        let (title, method, plotted) = section(record.part);
+        blocks.extend([format!("## {title}"), method.to_owned()]);
+        blocks.extend(tables::ratios(record).as_ref().map(markdown));
+        let medians = markdown(&tables::medians(&records.iter().collect::<Vec<_>>()));
+        if plotted.is_empty() {
+            blocks.push(medians);
+        } else {
+            let file = format!("{}.svg", record.name);
+            fs::write(folder.join(&file), plot::svg(record, plotted)?)?;
+            blocks.push(format!(
+                "![{title}: a plot of the table below]({name}/{file})"
+            ));
+            blocks.push(format!(
+                "<details><summary>All medians</summary>\n\n{medians}\n\n</details>"
+            ));
+        }
+        for record in records {
+            blocks.extend(
+                record
+                    .failures
+                    .iter()
+                    .map(|failure| format!("**Failed:** {failure}")),
+            );
+            blocks.push(format!(
+                "<sub>[{0}.json]({name}/{0}.json): {1}</sub>",
+                record.name,
+                circumstances(record)
+            ));
+        }
+    }
+    let path = folder.with_added_extension("md");
+    let old = match fs::read_to_string(&path) {
+        Err(error) if error.kind() == ErrorKind::NotFound => String::new(),
+        read => read?,
+    };
+    let (before, rest) = old.split_once(BEGIN).unwrap_or((&old, END));
+    let (_, after) = rest
+        .split_once(END)
+        .with_context(|| format!("{} lacks the line {END}", path.display()))?;
+    Ok(fs::write(
+        &path,
+        format!("{before}{BEGIN}\n{}\n\n{END}{after}", blocks.join("\n\n")),
+    )?)
+}
+
+/// How, with what and where a record was measured.
+pub(super) fn circumstances(record: &Record) -> String {
+    let Record {
+        rounds,
+        seconds,
+        pairs,
+        bytes,
+        machine,
+        ..
+    } = record;
+    let mut facts: Vec<String> = record.programs.iter().cloned().collect();
+    if record.part != Part::Failover {
+        facts.push(format!("{rounds} x {seconds} s"));
+    }
+    if matches!(
+        record.part,
+        Part::Bridges | Part::Clients | Part::Killed | Part::Builds
+    ) {
+        facts.push(format!("{pairs} pair(s), messages of {bytes} bytes"));
+    }
+    facts.push(machine.to_string());
+    facts.join("; ")
+}
+
+/// Title, method and plotted figures of a part.
+const fn section(part: Part) -> (&'static str, &'static str, &'static [Figure]) {
+    const COST: &[Figure] = &[Figure::CpuUs, Figure::P50Ms, Figure::P99Ms];
+    match part {
+        Part::Rest => (
+            "At rest",
+            "Nobody is connected. The CPU time is that of one node, the memory that of all.",
+            &[],
+        ),
+        Part::Login => (
+            "Logins and idle clients",
+            "Clients connect to all nodes with TLS, log in with SCRAM-SHA-256, bind a resource, enable XEP-0198, and stay.",
+            &[],
+        ),
+        Part::Bridges => (
+            "Between bridges",
+            "The two bridges of a pair send messages to each other. In a cluster they are on different nodes.",
+            COST,
+        ),
+        Part::Clients => (
+            "Between clients",
+            "The two clients of a pair send messages to each other. In a cluster they are on different nodes.",
+            COST,
+        ),
+        Part::Killed => (
+            "A node is killed",
+            "The node of one bridge is killed, and the bridge connects to the next one. In our cluster that node is the leader.\n\
+             A message that came back as an error counts as not delivered.",
+            &[],
+        ),
+        Part::Rooms => (
+            "Chat rooms",
+            "`100x10@1000` means 100 rooms of 10 occupants, who write 1000 messages a second in all. Each message is delivered to\n\
+             every occupant of its room. In a cluster, the occupants of a room are on all nodes.",
+            COST,
+        ),
+        Part::Builds => (
+            "Beside other builds",
+            "Bridges send messages to each other through three nodes of each build.",
+            COST,
+        ),
+        Part::Failover => (
+            "Failover",
+            "The leader is killed again and again while six pairs of bridges on all nodes send messages. Each kill counts with the\n\
+             longest time between two deliveries in any direction of any pair, which is 12 ms without a fault.",
+            &[],
+        ),
+        Part::Scale => (
+            "Growth",
+            "Each row is a new cluster in which one thing has grown: nodes, bytes of a message, connected bridges, idle clients on\n\
+             the leader, rooms of 10 occupants, or users. Bridges then send at `rate:1000` for CPU time and p99, and at `window:64`\n\
+             for the most deliveries. Memory, snapshot and start are measured once; the start is that of a killed follower.\n\
+             The snapshot includes about 0.2 MiB of stanzas under way. Its time is exact to a few ms, that of the start to 20 ms.",
+            &[],
+        ),
+    }
+}
+
+const GOALS: &str = "The goals for bridges compare our three nodes with TLS to ejabberd's three nodes in plain text.";
+const BEGIN: &str = "<!-- From here on, `xmpp-bench --keep` writes this page. -->\n";
+const END: &str = "<!-- Up to here, `xmpp-bench --keep` writes this page. -->\n";

@@ -1,0 +1,83 @@
+//! The tables of a record, as rows of texts. The first row is the head.
+
+use std::collections::BTreeSet;
+use std::iter::once;
+
+use super::figure::number;
+use super::{Figure, Record};
+use crate::beside::Part;
+use crate::server::OURS;
+
+pub(super) type Rows = Vec<Vec<String>>;
+
+/// Our medians divided by those of each other server; `None` if there is no other.
+pub(super) fn ratios(record: &Record) -> Option<Rows> {
+    let figures: &[Figure] = match record.part {
+        // The others take next to no CPU time at rest, so that ratio would be noise.
+        Part::Rest => &[Figure::MemoryMib],
+        Part::Login => &[Figure::LoginMs, Figure::KibEach],
+        Part::Killed | Part::Failover => &[Figure::GapMs],
+        Part::Builds => &[Figure::CpuUs, Figure::P50Ms],
+        Part::Bridges | Part::Clients | Part::Rooms | Part::Scale => &[Figure::CpuUs],
+    };
+    let mut others = record.servers();
+    others.retain(|server| *server != OURS);
+    let mut rows = vec![row("This server, divided by", &others)];
+    for &figure in figures {
+        for case in record.cases() {
+            let ratio = |server: &&str| {
+                record
+                    .ratio(case, server, figure)
+                    .map(number)
+                    .unwrap_or_default()
+            };
+            rows.push(row(
+                &format!("{}; {case}", figure.label()),
+                others.iter().map(ratio),
+            ));
+        }
+    }
+    (!others.is_empty()).then_some(rows)
+}
+
+/// All medians of some records.
+pub(super) fn medians(records: &[&Record]) -> Rows {
+    let runs = records.iter().flat_map(|record| &record.runs);
+    let figures: BTreeSet<Figure> = runs.flat_map(|run| run.figures.keys().copied()).collect();
+    let mut rows = vec![row("", figures.iter().map(|figure| figure.label()))];
+    for record in records {
+        let servers = record.servers();
+        for case in record.cases() {
+            for server in &servers {
+                let cell =
+                    |figure: &Figure| Some(figure.text(record.value(case, server, *figure)?));
+                let name = match servers[..] {
+                    [OURS] => case.to_owned(),
+                    _ => format!("{case}: {server}"),
+                };
+                rows.push(row(
+                    &name,
+                    figures
+                        .iter()
+                        .map(|figure| cell(figure).unwrap_or_default()),
+                ));
+            }
+        }
+    }
+    rows
+}
+
+pub(super) fn row(first: &str, cells: impl IntoIterator<Item: ToString>) -> Vec<String> {
+    once(first.to_owned())
+        .chain(cells.into_iter().map(|cell| cell.to_string()))
+        .collect()
+}
+
+pub(super) fn markdown(rows: &Rows) -> String {
+    let mut lines: Vec<String> = rows
+        .iter()
+        .map(|row| format!("| {} |", row.join(" | ")))
+        .collect();
+    lines.insert(1, format!("|---|{}", "--:|".repeat(rows[0].len() - 1)));
+    lines.join("\n")
+}

@@ -1,0 +1,130 @@
+//! Medians, goals and the page, from invented measurements.
+
+use super::*;
+use crate::peers::Peer;
+
+const CLUSTER: &str = Peer::EjabberdCluster.name();
+
+fn record(part: Part, figure: Figure, runs: &[(&str, &str, f64)]) -> Record {
+    let mut record = Record {
+        part,
+        name: "part".to_owned(),
+        machine: Machine::default(),
+        programs: BTreeSet::new(),
+        rounds: 3,
+        seconds: 1.0,
+        pairs: 1,
+        bytes: 300,
+        runs: Vec::new(),
+        failures: Vec::new(),
+    };
+    for &(case, server, value) in runs {
+        record.note(case, server, Ok([(figure, value)].into()));
+    }
+    record
+}
+
+/// Value and verdict of each goal that has a value.
+fn verdicts(record: Record) -> Vec<String> {
+    let rows = goals::rows(&[record]).into_iter().skip(1);
+    rows.filter(|row| !row[2].is_empty())
+        .map(|row| row[2..].join(" "))
+        .collect()
+}
+
+#[test]
+fn medians_are_compared_within_a_case() {
+    let runs = [
+        ("a", OURS, 10.0),
+        ("a", "x", 50.0),
+        ("b", OURS, 1.0),
+        ("a", OURS, 90.0),
+        ("a", "x", 30.0),
+        ("a", OURS, 20.0),
+    ];
+    let record = record(Part::Bridges, Figure::CpuUs, &runs);
+    assert_eq!(record.ratio("a", "x", Figure::CpuUs), Some(0.5));
+    assert_eq!(record.ratio("b", "x", Figure::CpuUs), None);
+}
+
+#[test]
+fn a_loss_in_one_round_is_shown_and_only_ours_is_a_complaint() -> Result<()> {
+    let runs = [
+        ("a", OURS, 0.0),
+        ("a", OURS, 2.0),
+        ("a", OURS, 0.0),
+        ("a", "x", 7.0),
+    ];
+    let mut records = Records::new(None)?;
+    records.add(record(Part::Killed, Figure::Lost, &runs))?;
+    assert_eq!(records.parts[0].value("a", OURS, Figure::Lost), Some(2.0));
+    assert_eq!(records.complaints(), ["part, a: 2 not delivered"]);
+    Ok(())
+}
+
+#[test]
+fn goals_compare_our_tls_with_the_plain_text_of_ejabberd() {
+    let runs = [
+        ("rate:1000, TLS", OURS, 150.0),
+        ("rate:1000, TLS", CLUSTER, 200.0),
+        ("rate:1000, plain", CLUSTER, 100.0),
+        ("rate:5000, TLS", OURS, 40.0),
+        ("rate:5000, plain", CLUSTER, 100.0),
+    ];
+    assert_eq!(
+        verdicts(record(Part::Bridges, Figure::CpuUs, &runs)),
+        ["1.50 NOT met", "0.40 met"]
+    );
+}
+
+#[test]
+fn rooms_must_beat_the_cheapest_peer() {
+    let runs = [
+        (OURS, 30.0),
+        (CLUSTER, 60.0),
+        ("ejabberd", 20.0),
+        ("Prosody", 90.0),
+    ]
+    .map(|(server, value)| ("1x500@50", server, value));
+    assert_eq!(
+        verdicts(record(Part::Rooms, Figure::CpuUs, &runs)),
+        ["1.50 NOT met"]
+    );
+    assert!(verdicts(record(Part::Rooms, Figure::CpuUs, &runs[..2])).is_empty());
+}
+
+#[test]
+fn too_few_kills_decide_no_goal() {
+    for (kills, wanted) in [(199.0, vec![]), (200.0, vec!["50.0 met"])] {
+        let mut record = record(
+            Part::Failover,
+            Figure::P99Ms,
+            &[("rate:1000, TLS", OURS, 50.0)],
+        );
+        record.runs[0].figures.insert(Figure::Kills, kills);
+        assert_eq!(verdicts(record), wanted);
+    }
+}
+
+#[test]
+fn a_later_run_replaces_its_figures_and_keeps_the_text_around_them() -> Result<()> {
+    let dir = tempfile::tempdir()?;
+    let page = dir.path().join("kept.md");
+    let keep = |value| {
+        Records::new(Some(dir.path().join("kept")))?.add(record(
+            Part::Bridges,
+            Figure::CpuUs,
+            &[("a", OURS, value)],
+        ))?;
+        anyhow::Ok(fs::read_to_string(&page)?)
+    };
+    fs::write(&page, "before\n")?;
+    let first = keep(777.0)? + "after\n";
+    assert!(
+        first.starts_with("before\n") && first.contains("777"),
+        "{first}"
+    );
+    fs::write(&page, &first)?;
+    assert_eq!(keep(888.0)?, first.replace("777", "888"));
+    Ok(())
+}
