@@ -209,14 +209,13 @@ impl Server {
     pub async fn clients(&self) -> Result<&Arc<Clients>> {
         let prepare = async || {
             let all = Arc::new(Clients::new(&self.ca, PASSWORD)?);
+            if let Some(lab) = self.lab() {
+                crowd(USERS, async |number| put_user(lab, &user(number)).await).await?;
+                lab.agree(|_| true).await?;
+            }
             crowd(USERS, async |number| {
-                if let Some(lab) = self.lab() {
-                    put_user(lab, &user(number)).await?;
-                }
-                all.connect(self.nodes[0].client)
-                    .await?
-                    .log_in(&user(number))
-                    .await
+                let to = self.nodes[number % self.nodes.len()].client;
+                all.connect(to).await?.log_in(&user(number)).await
             })
             .await?;
             Ok(all)

@@ -81,6 +81,7 @@ impl<'a> Turns<'a> {
 
     /// Servers at rest do not disturb each other, so all are measured at once.
     pub(super) async fn rest(&mut self) {
+        sleep(STARTED).await;
         for _ in 0..self.plan.rounds {
             let busy = self
                 .servers
@@ -250,5 +251,7 @@ async fn exchange(server: &Server, ends: Ends, mode: Mode, plan: &Plan) -> Resul
     Ok(figures)
 }
 
+/// ejabberd still works for a while after it has opened its ports.
+const STARTED: Duration = Duration::from_secs(3);
 /// A turn that takes so much longer than planned has failed.
 const OVERDUE: Duration = Duration::from_secs(180);

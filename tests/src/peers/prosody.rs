@@ -30,6 +30,8 @@ interfaces = {{ "127.0.0.1" }}
 local_interfaces = {{ "127.0.0.1" }}
 -- The other servers do not delay small packets either.
 network_settings = {{ nagle = false }}
+-- By default Prosody saves memory, and spends more than half of its time on collecting garbage.
+gc = {{ mode = "incremental", threshold = 200, speed = 200 }}
 c2s_ports = {{}}
 c2s_direct_tls_ports = {{ {client} }}
 component_ports = {{ {plain} }}

@@ -55,7 +55,8 @@ fn panel(area: &Area<'_>, record: &Record, figure: Figure) -> Result<()> {
     let Some((least, most)) = powers.clone().min().zip(powers.max()) else {
         return Ok(());
     };
-    let range = 10_f64.powi(least)..10_f64.powi(most + 1);
+    // A little wider, or rounding would drop the labels at the ends.
+    let range = 0.99 * 10_f64.powi(least)..1.01 * 10_f64.powi(most + 1);
     let mut chart = ChartBuilder::on(area)
         .margin_left(20)
         .margin_right(20)
