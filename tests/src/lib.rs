@@ -7,6 +7,7 @@
 //! - [`peers`], [`beside`]: other XMPP servers, and how this one compares with them; `xmpp-bench --beside`.
 //! - [`server`]: what a load needs of a server, be it ours or another one.
 //! - [`scale`]: cost against size; `xmpp-bench --scale`.
+//! - [`trace`]: what the latency of a stanza is made of; `xmpp-bench --trace`.
 //! - [`record`]: the results of comparisons as JSON, tables, plots and a page; `xmpp-bench --keep`.
 //! - [`client`], [`crowd`]: thousands of minimal clients, their cost, and their recovery after the end of their node;
 //!   `xmpp-bench`.
@@ -31,3 +32,4 @@ pub mod report;
 pub mod rooms;
 pub mod scale;
 pub mod server;
+pub mod trace;

@@ -160,3 +160,21 @@ fn what_makes_no_sense_is_refused_by_name() -> Result<()> {
     }
     Ok(())
 }
+
+#[test]
+fn single_stanzas_are_followed_through_all_steps() -> Result<()> {
+    let arguments = ["--trace", "--mode", "rate:100", "--for", "1s", "-o", "json"];
+    let trace = &report(env!("CARGO_BIN_EXE_xmpp-bench"), &arguments)?[0];
+    let median = |step: &str| {
+        let is_it = |span: &&Value| span["name"].as_str().is_some_and(|it| it.starts_with(step));
+        trace["spans"].as_array()?.iter().find(is_it)?["p50_ms"].as_f64()
+    };
+    for step in ["1", "2", "3", "4", "5", "6", "7"] {
+        ensure!(
+            Some(0.0) < median(step) && median(step) < median("="),
+            "{step}: {trace}"
+        );
+    }
+    ensure!(median("8").is_some(), "{trace}");
+    Ok(())
+}

@@ -3,8 +3,9 @@
 //!
 //! Exits with 1 if a message was lost, duplicated or out of order, or if a measurement failed. Missed aims are only printed.
 
+use std::os::unix::process::CommandExt as _;
 use std::path::PathBuf;
-use std::process::ExitCode;
+use std::process::{Command, ExitCode};
 use std::time::{Duration, Instant};
 
 use clap::{Parser, ValueEnum as _};
@@ -18,6 +19,7 @@ use xmpp_tests::report::{Output, conclude, time};
 use xmpp_tests::rooms::Talk;
 use xmpp_tests::scale::{CAUSES, Series};
 use xmpp_tests::server::Transport;
+use xmpp_tests::trace;
 
 /// Measures clusters of real nodes on loopback, with pairs of bridges that use TLS. The nodes run the program that
 /// `XMPP_NODE_BIN` names, or else the `xmpp-node` beside this one.
@@ -77,6 +79,9 @@ struct Arguments {
     /// Measure nothing, but write plots and page again from the JSON in this folder.
     #[arg(long, value_name = "FOLDER", conflicts_with = "comparison")]
     render: Option<PathBuf>,
+    /// Follow single stanzas through three nodes beside each load, and show the time of each step.
+    #[arg(long, conflicts_with_all = ["comparison", "render"])]
+    trace: bool,
     #[arg(long, hide = true, num_args = 4)]
     as_relay: Option<Vec<String>>,
     /// How often each server gets each load in a comparison; medians are shown.
@@ -108,6 +113,17 @@ fn given_or<T: Clone>(given: Vec<T>, usual: &[T]) -> Vec<T> {
     }
 }
 
+/// The nodes inherit the environment, which a program with threads can change safely only by starting anew.
+fn set_log_filter() -> std::io::Result<()> {
+    if std::env::var_os("XMPP_LOG").is_some_and(|filter| filter == trace::LOG_FILTER) {
+        return Ok(());
+    }
+    Err(Command::new(std::env::current_exe()?)
+        .args(std::env::args_os().skip(1))
+        .env("XMPP_LOG", trace::LOG_FILTER)
+        .exec())
+}
+
 #[tokio::main]
 async fn main() -> ExitCode {
     xmpp_node::tls::install_provider();
@@ -132,6 +148,13 @@ async fn main() -> ExitCode {
         None => &[Window(64), Rate(1000), Rate(5000)],
     };
     let modes = given_or(arguments.mode, usual);
+    if arguments.trace {
+        let traces = async {
+            set_log_filter()?;
+            trace::run(&modes, arguments.bytes as usize, arguments.measure).await
+        };
+        return conclude(traces, arguments.output).await;
+    }
     let talks = arguments.talks.into_iter().flatten().collect();
     let (mut parts, peers) = match arguments.beside {
         Some(peers) => (
