@@ -22,6 +22,7 @@ mod bound;
 mod context;
 mod delivery;
 mod ending;
+mod fan_out;
 mod machine;
 mod outgoing;
 mod rate_limit;
@@ -56,6 +57,7 @@ use authentication::{Pending, Question, anonymous};
 pub use context::{Resources, StreamContext, StreamLimits, Welcome};
 use delivery::FILL_BYTES;
 use ending::close;
+pub use fan_out::FAN_OUT;
 use machine::Machine;
 use outgoing::Outgoing;
 pub use rate_limit::Rates;
@@ -216,16 +218,23 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
             connection.heard();
         }
     }
+    let share = match &mut connection.session {
+        ServedSession::Bound(bound) => {
+            Box::pin(bound.last_turn(&connection.context, connection.closed_by_peer)).await
+        }
+        ServedSession::Nothing | ServedSession::Asked(_) => None,
+    };
     let detached = connection.detach();
     drop(unauthenticated);
     connection.tell_end();
     if let Some(request) = detached
-        && connection.closed_by_peer
+        && (connection.closed_by_peer || share.is_some())
     {
         // A peer that closes its stream in order may take our closing tag as a confirmation that everything was
         // accepted.
         let _ = timeout(ACCEPTANCE, connection.context.applied.wait_for(request)).await;
     }
+    drop(share);
     let _ = timeout(CLOSING, close(&mut reader, &mut writer, &mut connection)).await;
 }
 
@@ -424,7 +433,7 @@ impl Connection {
                         stanza.fill_in_relays(&self.context.server.domain, offers);
                     }
                 }
-                self.session.push(&stanza, &to, reject);
+                self.session.push(&self.context, &stanza, &to, reject);
             }
             Action::Lookup { user } => self.ask(Question::User(user)),
             Action::Admitted => self.has_authenticated(),

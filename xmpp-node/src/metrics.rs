@@ -190,7 +190,7 @@ impl Metrics {
         for outcome in [Outcome::Proved, Outcome::Failed, Outcome::Throttled] {
             drop(self.handshakes.get_or_create(&outcome.label()));
         }
-        for kind in [Paced::Bridge, Paced::Client] {
+        for kind in [Paced::Bridge, Paced::Client, Paced::Room] {
             drop(self.paced.get_or_create(&kind.label()));
         }
     }

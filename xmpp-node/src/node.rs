@@ -40,7 +40,7 @@ use crate::admin;
 use crate::admin::requests::forwarding::Answers;
 use crate::admission::Admission;
 use crate::applied_state::AppliedState;
-use crate::connection::{PASSWORDS_AT_ONCE, StreamContext, Welcome};
+use crate::connection::{FAN_OUT, PASSWORDS_AT_ONCE, StreamContext, Welcome};
 use crate::consensus::{Consensus, Local, Parts};
 use crate::events::Event;
 use crate::identity::Identity;
@@ -229,6 +229,7 @@ impl Node {
             origins: settings.clients.websocket_origins.clone(),
             tokens: settings.tokens.clone(),
             relays: Arc::clone(&settings.relays),
+            fan_out: Arc::new(Semaphore::new(FAN_OUT)),
             password_comparisons: Arc::new(Semaphore::new(PASSWORDS_AT_ONCE)),
             welcome: watch::Sender::new(Welcome::Open),
             throttle: Mutex::new(Throttle::new(throttle_policy(&settings))),

@@ -3,21 +3,22 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 use tracing::debug;
 use xmpp_core::error::{StreamCondition, StreamError};
 use xmpp_core::jid::Jid;
 use xmpp_core::router::{Bridge, Command, Router, SessionId, StanzaPacker};
 use xmpp_core::stream::Input;
 use xmpp_core::stream::client_state::{ClientState, Next};
-use xmpp_core::stream::confirmation::Confirmation;
+use xmpp_core::stream::confirmation::{Confirmation, Mode};
 
-use super::StreamContext;
 use super::context::rates;
 use super::delivery;
+use super::fan_out::{Share, Turn};
 use super::outgoing::Outgoing;
 use super::rate_limit::RateLimit;
 use super::window::{Window, shown};
+use super::{ACCEPTANCE, StreamContext};
 use crate::applied_state::Signal;
 use crate::proposals::Proposals;
 use crate::trace::{self, Step};
@@ -38,6 +39,8 @@ pub(super) struct Bound {
     /// When more may be read, if the rate limit says that it is too early.
     pub(super) waits_until: Option<Instant>,
     pub(super) packer: StanzaPacker,
+    /// Whether the stanzas in the packer may be proposed.
+    pub(super) turn: Turn,
     pub(super) scratch: String,
     /// Where our last question to the peer ends, in bytes of the stream, until the socket has taken it.
     pub(super) question_end: Option<u64>,
@@ -131,9 +134,12 @@ impl Bound {
     }
 
     pub(super) fn submit(&mut self, proposals: &Proposals) {
-        if !self.packer.is_empty() {
-            self.window
-                .submit(u64::from(self.packer.count()), self.packer.len() as u64);
+        if !self.packer.is_empty() && !self.turn.is_later() {
+            self.window.submit(
+                u64::from(self.packer.count()),
+                self.packer.len() as u64,
+                self.turn.take(),
+            );
             let (command, raw) = self.packer.finish(self.session, self.stream);
             trace::passed(Step::Checked, [&raw]);
             proposals.push(command, raw);
@@ -178,6 +184,28 @@ impl Bound {
             stream: self.stream,
             written: self.confirmation.written(),
         });
+    }
+
+    /// Waits for the turn of the last commands of a stream: if its session ends with it, all its rooms are told.
+    pub(super) async fn last_turn(&mut self, context: &StreamContext, closed: bool) -> Share {
+        // Nobody looks at the window any more, so the stream could wait for its own shares.
+        self.window = Window::new(0);
+        let lasts = !closed && self.resumable && self.confirmation.mode() == Mode::Managed;
+        let fan_out = match lasts || self.ended {
+            true => 0,
+            false => context.applied.router().fan_out_of_leaving(&self.name),
+        };
+        if let Some(turn) = Turn::ask(&context.fan_out, fan_out) {
+            self.turn = turn;
+        }
+        // Without a quorum, no turn comes.
+        let _ = timeout(ACCEPTANCE, self.turn.come()).await;
+        self.turn.take()
+    }
+
+    /// Whether reading pauses, since the peer is faster than it may be.
+    pub(super) fn is_paced(&self) -> bool {
+        self.waits_until.is_some() || self.turn.is_later()
     }
 
     /// Whether anything may be written now.

@@ -18,6 +18,7 @@ use xmpp_core::text::escape;
 use super::StreamContext;
 use super::bound::{Bound, why_ended};
 use super::context::{detach_seconds, rates};
+use super::fan_out::Turn;
 use super::outgoing::Outgoing;
 use super::rate_limit::RateLimit;
 use super::window::{Window, shown};
@@ -177,11 +178,15 @@ impl ServedSession {
         Self::ask(context, session, name.to_owned(), true, &resume)
     }
 
-    /// Waits for a change of the session. Cancel-safe.
-    pub(super) async fn changed(&self) {
+    /// Waits for a change of the session, or for its turn. Cancel-safe.
+    pub(super) async fn changed(&mut self) {
         match self {
             Self::Nothing => std::future::pending().await,
             Self::Asked(asked) => asked.signal.changed().await,
+            Self::Bound(bound) if bound.turn.is_later() => tokio::select! {
+                () = bound.signal.changed() => {}
+                () = bound.turn.come() => {}
+            },
             Self::Bound(bound) => bound.signal.changed().await,
         }
     }
@@ -249,6 +254,7 @@ impl ServedSession {
                     rate_limit: RateLimit::new(rates, Instant::now()),
                     waits_until: None,
                     packer: StanzaPacker::default(),
+                    turn: Turn::Now(None),
                     scratch: String::new(),
                     question_end: None,
                     acknowledge: None,
@@ -317,7 +323,7 @@ impl ServedSession {
                         None => Paced::Bridge,
                     });
                 }
-                bound.waits_until.is_none()
+                !bound.is_paced()
                     && bound
                         .window
                         .is_open(&context.limits, u64::from(stanzas), bytes)
@@ -327,7 +333,7 @@ impl ServedSession {
 
     /// Whether reading pauses, since the peer was faster than it may be.
     pub(super) fn is_paced(&self) -> bool {
-        matches!(self, Self::Bound(bound) if bound.waits_until.is_some())
+        matches!(self, Self::Bound(bound) if bound.is_paced())
     }
 
     /// So many bytes of the stream were read.
@@ -338,8 +344,22 @@ impl ServedSession {
     }
 
     /// A stanza was read.
-    pub(super) fn push(&mut self, stanza: &Stanza, to: &str, reject: Option<StanzaCondition>) {
+    pub(super) fn push(
+        &mut self,
+        context: &StreamContext,
+        stanza: &Stanza,
+        to: &str,
+        reject: Option<StanzaCondition>,
+    ) {
         if let Self::Bound(bound) = self {
+            let fan_out = context.applied.router().fan_out(stanza);
+            if let Some(turn) = Turn::ask(&context.fan_out, fan_out) {
+                bound.submit(&context.proposals);
+                if turn.is_later() {
+                    context.metrics.paced(Paced::Room);
+                }
+                bound.turn = turn;
+            }
             let before = bound.packer.len();
             bound.packer.push(stanza, to, reject);
             // Its bytes on the stream were counted when they were read. A short stanza from a long address is long in
@@ -433,7 +453,7 @@ impl ServedSession {
             return None;
         };
         // While we do not read, the peer may have answered.
-        let deaf = !out.is_empty() || bound.waits_until.is_some();
+        let deaf = !out.is_empty() || bound.is_paced();
         if bound.confirmation.tick(start.elapsed(), deaf) == Verdict::Unconfirmed {
             info!(
                 name = bound.name.as_str(),

@@ -10,6 +10,7 @@ use tokio::time::Instant;
 use xmpp_core::router::SessionId;
 
 use super::StreamLimits;
+use super::fan_out::Share;
 
 /// Counts of one session, over its life.
 #[derive(Debug)]
@@ -27,6 +28,7 @@ struct Group {
     upto: u64,
     bytes: u64,
     submitted: Instant,
+    _share: Share,
 }
 
 impl Window {
@@ -40,13 +42,14 @@ impl Window {
     }
 
     /// So many stanzas and bytes were proposed together.
-    pub(super) fn submit(&mut self, stanzas: u64, bytes: u64) {
+    pub(super) fn submit(&mut self, stanzas: u64, bytes: u64, share: Share) {
         self.submitted += stanzas;
         self.bytes += bytes;
         self.groups.push_back(Group {
             upto: self.submitted,
             bytes,
             submitted: Instant::now(),
+            _share: share,
         });
     }
 

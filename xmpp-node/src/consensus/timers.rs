@@ -15,6 +15,7 @@ use xmpp_core::router::{Command, SessionId};
 use xmpp_node_api::status::NodeId;
 
 use super::Consensus;
+use crate::connection::FAN_OUT;
 use crate::ticks;
 
 /// How often the leader looks at its timers. It also does so when a link or the leader changes.
@@ -36,6 +37,8 @@ struct Timers {
     detached: HashMap<(SessionId, u32, u32), Instant>,
     /// When to look at them next.
     look_at: Option<Instant>,
+    /// The number of the last request that ends one of them.
+    expiring: u64,
     held: HashMap<(SessionId, u32, SessionId), Instant>,
     /// When a node that is no member is forgotten.
     strays: HashMap<u64, Instant>,
@@ -108,9 +111,22 @@ impl Timers {
             0 => consensus.timing.detach_timeout,
             asked => Duration::from_secs(asked.into()),
         };
-        for (session, epoch, _) in due(&mut self.detached, &detached, now, wait) {
+        // All occupants of a large room may be due at once, and each of them is told of each. So they end a few at a time.
+        let mut left = match consensus.applied.last_request() < self.expiring {
+            true => 0,
+            false => FAN_OUT,
+        };
+        for key @ (session, epoch, _) in due(&mut self.detached, &detached, now, wait) {
+            if left == 0 {
+                self.detached.insert(key, now);
+                continue;
+            }
+            let router = consensus.applied.router();
+            let found = router.session(session);
+            left = left.saturating_sub(found.map_or(0, |it| router.fan_out_of_leaving(&it.name)));
+            drop(router);
             info!(?session, "expires");
-            consensus
+            self.expiring = consensus
                 .proposals
                 .propose(&Command::Expire { session, epoch });
         }

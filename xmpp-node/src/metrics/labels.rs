@@ -66,6 +66,8 @@ pub enum Paced {
     Bridge,
     /// A client, whose limits are in the configuration.
     Client,
+    /// A bridge or a client that waits for its turn in a room.
+    Room,
 }
 
 impl Paced {
@@ -74,6 +76,7 @@ impl Paced {
             kind: match self {
                 Self::Bridge => "bridge",
                 Self::Client => "client",
+                Self::Room => "room",
             },
         }
     }

@@ -10,6 +10,7 @@ use xmpp_node_api::config::{Clients, Limits};
 use xmpp_node_api::version::{COMMIT, NUMBER};
 
 use super::{Metrics, Named, signed, web};
+use crate::connection::FAN_OUT;
 
 impl Metrics {
     /// Gives every metric its name and its help text.
@@ -274,8 +275,9 @@ impl Metrics {
 }
 
 /// Limits that are not in `[limits]`: those of clients, and those of a bridge without limits of its own.
-fn others(limits: &Limits, clients: &Clients) -> [(&'static str, u64); 10] {
+fn others(limits: &Limits, clients: &Clients) -> [(&'static str, u64); 11] {
     [
+        ("room_fan_out", FAN_OUT as u64),
         ("resources", clients.resources.into()),
         ("users", clients.users.into()),
         ("anonymous_users", clients.anonymous_users.into()),

@@ -1,0 +1,146 @@
+"""Rooms at their limits. Two components talk beside them, and no node is held up for so long that it counts as down."""
+
+import asyncio
+import resource
+import threading
+import time
+from collections.abc import AsyncIterator, Callable, Iterator
+from contextlib import asynccontextmanager
+
+import pytest
+from slixmpp.exceptions import PresenceError
+
+from cluster import Cluster, Node, eventually
+from conftest import downs
+from crowd import Guest, connected
+from test_doctor import doctor
+from test_hostile import PATIENCE, Pair
+from test_rooms import PASSWORD, Occupant
+
+pytestmark = [pytest.mark.slow, pytest.mark.harms, pytest.mark.ceiling(600)]
+
+#: The most occupants of a room.
+MOST = 1000
+#: What a node may take: twice `limits.state_bytes`.
+MEMORY = 512 << 20
+
+
+@pytest.fixture(autouse=True)
+def many_guests(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
+    """Nodes that admit many guests, and files and memory for these."""
+
+    def restart(old: str, new: str) -> None:
+        for node in cluster.nodes:
+            path = cluster.directory / f"{node.name}.toml"
+            path.write_text(path.read_text().replace(old, new))
+            cluster.kill(node)
+            asyncio.run(cluster.whole())
+
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+    monkeypatch.setattr("asyncio.sslproto.SSLProtocol.max_size", 32 << 10)
+    usual, many = "anonymous = true", "anonymous = true\nanonymous_users = 20000"
+    restart(usual, many)
+    yield
+    restart(many, usual)
+
+
+@asynccontextmanager
+async def unnoticed(cluster: Cluster, leader: Node, what: str) -> AsyncIterator[None]:
+    """Asserts that others talk all the while, and prints how long they waited."""
+    pair, over = await asyncio.to_thread(Pair, cluster, leader), threading.Event()
+    # In the loop of the crowd, they would wait for that and not for the nodes.
+    talking = asyncio.create_task(asyncio.to_thread(asyncio.run, pair.talk(over)))
+    try:
+        await eventually(lambda: pair.delays, "they talk")
+        before, began = (downs(cluster.directory), cluster.metric(leader, "xmpp_raft_term")), time.monotonic()
+        yield
+    finally:
+        over.set()
+        await talking
+        memory = max(map(cluster.resident, cluster.nodes))
+        print(f"\n{what}: {time.monotonic() - began:.1f} s, others waited {max(pair.delays) * 1000:.0f} ms at most, {memory >> 20} MiB")
+    assert (downs(cluster.directory), cluster.metric(leader, "xmpp_raft_term")) == before, "no node counted as down"
+    assert not pair.ended and max(pair.delays) < PATIENCE and memory < MEMORY
+
+
+async def everybody(guests: list[Guest], condition: Callable[[Guest], bool], what: str) -> None:
+    await eventually(lambda: all(one.reading.done() or condition(one) for one in guests), what, within=90)
+    assert not sum(one.reading.done() or one.errors for one in guests), f"{what}: lost streams or errors"
+
+
+async def test_the_largest_room_is_stormed_flooded_and_left(cluster: Cluster, rooms: str) -> None:
+    leader, (other, victim) = await cluster.whole()
+    room = f"arena@{rooms}"
+    guests = await connected([Guest(cluster, number) for number in range(MOST)], cluster.nodes)
+    guests[0].create(room)
+    await eventually(lambda: guests[0].answers, "the room is open")
+    async with unnoticed(cluster, leader, "999 enter at once"):
+        for one in guests[1:]:
+            one.enter(room)
+        await everybody(guests, lambda one: one.presences == MOST, "all see all")
+
+    late = await Occupant(cluster, f"{cluster.user('late', PASSWORD)}/r", PASSWORD, other).start()
+    with pytest.raises(PresenceError) as refused:
+        await late.enter(room)
+    assert refused.value.condition == "service-unavailable"
+    await late.end()
+    report = await doctor(cluster)
+    report.one("conferences_nearly_full", "limit room_occupants")
+
+    async with unnoticed(cluster, leader, "20 send 50 messages each at once"):
+        for one in guests[:20] * 50:
+            one.say(room, "flood")
+        await everybody(guests, lambda one: one.messages == 1001, "all read the subject and the flood")
+
+    for one in guests[:100]:
+        one.say(room, "meanwhile")
+    cluster.kill(victim)
+    moving = [one for one in guests if one.node == victim.name]
+    await asyncio.gather(*(one.reading for one in moving))
+    await connected(moving, [leader, other])
+    await everybody(guests, lambda one: (one.messages, one.presences) == (1101, MOST), "all read on, and nobody leaves")
+    leader, _ = await cluster.whole()
+
+    async with unnoticed(cluster, leader, "300 close their streams at once"):
+        for one in guests[700:]:
+            one.close()
+        await everybody(guests[:700], lambda one: one.departures == 300, "each leaves once")
+    async with unnoticed(cluster, leader, "697 sessions expire at once"):
+        for one in guests[3:]:
+            one.vanish()
+        await everybody(guests[:3], lambda one: one.departures == MOST - 3, "each leaves once")
+    assert (await eventually(cluster.ledger, "all nodes have the same state"))["unaccounted"] == 0
+
+
+async def test_a_snapshot_of_a_thousand_rooms_of_ten_is_taken_and_sent(cluster: Cluster, rooms: str) -> None:
+    leader, (other, behind) = await cluster.whole()
+    log = cluster.directory / f"{behind.name}.log"
+    installed = log.read_text().count("caught up by a snapshot")
+    presence = f"<status>{'x' * 3000}</status>"  # as long as that of Jitsi Meet
+    guests: list[Guest] = []
+    with cluster.frozen(behind):
+        for first in range(0, 10_000, 200):
+            more = await connected([Guest(cluster, first + number) for number in range(200)], [leader, other])
+            for one in more[::10]:
+                one.create(f"r{one.number // 10}@{rooms}", presence)
+            await everybody(more[::10], lambda one: one.answers == 1, "the rooms are open")
+            for one in more:
+                if one.number % 10:
+                    one.enter(f"r{one.number // 10}@{rooms}", presence)
+            await everybody(more, lambda one: one.presences == 10, "all see all")
+            guests += more
+        async with unnoticed(cluster, leader, "a snapshot is taken"):
+            now = cluster.metric(leader, "xmpp_raft_applied_index")
+            while cluster.metric(leader, "xmpp_raft_snapshot_index") <= now:
+                heard = guests[0].messages
+                guests[0].send(f"<message to='r0@{rooms}/0'><body>{'x' * 200_000}</body></message>")
+                await eventually(lambda: guests[0].messages > heard, "the log grows")
+    async with unnoticed(cluster, leader, "it is sent"):
+        await eventually(lambda: log.read_text().count("caught up by a snapshot") > installed, "it arrives", within=60)
+    await cluster.whole()
+    assert [cluster.metric(behind, name) for name in ("xmpp_rooms", "xmpp_room_occupants")] == [1000, 10_000]
+    async with unnoticed(cluster, leader, "10 000 guests end at once"):
+        for one in guests:
+            one.close()
+        await eventually(lambda: cluster.metric(behind, "xmpp_rooms") == 0, "the rooms end", within=60)
+    assert (await eventually(cluster.ledger, "all nodes have the same state"))["unaccounted"] == 0
