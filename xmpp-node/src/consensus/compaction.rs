@@ -10,10 +10,14 @@ use super::Consensus;
 use crate::ticks;
 
 const PERIOD: Duration = Duration::from_millis(100);
+/// A node that starts applies its log again, and a short entry for a large room takes long. So each stanza that the server
+/// itself has queued counts like so many bytes of log.
+const REPLY_BYTES: u64 = 16;
 
 /// Compacts the log, until the Raft core ends.
 pub(super) async fn run(consensus: Arc<Consensus>) {
     let mut tick = ticks::every(PERIOD);
+    let mut at_snapshot = (None, 0);
     loop {
         tick.tick().await;
         let snapshot = consensus
@@ -28,7 +32,12 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
             .timing
             .snapshot_log_bytes
             .max(consensus.receiver.store().len() / 2);
-        if consensus.log.bytes_since(snapshot) > enough
+        let replies = consensus.applied.router().ledger().replies;
+        if at_snapshot.0 != snapshot {
+            at_snapshot = (snapshot, replies);
+        }
+        let work = replies.saturating_sub(at_snapshot.1) * REPLY_BYTES;
+        if consensus.log.bytes_since(snapshot) + work > enough
             && consensus.raft.trigger().snapshot().await.is_err()
         {
             return;

@@ -27,7 +27,7 @@ use super::space::{fits, share};
 use super::{Context, Item, Level, News, Router, Session, SessionId, services};
 use crate::error::StanzaCondition;
 use crate::jid::Jid;
-use crate::stanza::{Kind, Routed};
+use crate::stanza::{Freshness, Kind, Routed};
 
 /// Of so many presences for a client without a stream, one makes the router look for outdated ones; of more, if more waits.
 const PRESENCES: u64 = 64;
@@ -325,7 +325,9 @@ impl Router {
         let condense = self.level >= Level::DEVICES
             && session.attached.is_none()
             && item.stanza.kind == Kind::Presence
-            && is_turn(session, to, &item);
+            && is_turn(session, to, &item)
+            // Who leaves a room replaces nothing, and hundreds may leave at once.
+            && item.stanza.freshness() != Freshness::Sequel;
         let known = self.copies.add(&item);
         session.queue.push(item);
         self.queued_bytes += cost - known;

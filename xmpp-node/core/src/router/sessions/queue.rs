@@ -7,7 +7,7 @@
 //! `queue_bytes`, and replies of the server may take as much again. `state_bytes` bounds all queues
 //! together. If an accepted stanza finds no space, its sender gets `resource-constraint`.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -175,15 +175,17 @@ impl Queue {
         let skip = usize::try_from(position.saturating_sub(self.confirmed)).unwrap_or(usize::MAX);
         let mut newer = BTreeSet::new();
         let mut replaced = Vec::new();
+        // It takes long to read a whole stanza, and in a large room most senders have only one here.
+        let mut senders: BTreeMap<_, usize> = BTreeMap::new();
+        for from in self.after(position).filter_map(|item| item.stanza.from()) {
+            *senders.entry(from).or_default() += 1;
+        }
+        senders.retain(|_, stanzas| *stanzas > 1);
         for (at, item) in self.items.iter().enumerate().skip(skip).rev() {
-            let freshness = item.stanza.freshness();
-            if freshness == Freshness::Other {
-                continue;
-            }
-            let Some(from) = item.stanza.from() else {
+            let Some(from) = item.stanza.from().filter(|from| senders.contains_key(from)) else {
                 continue;
             };
-            match freshness {
+            match item.stanza.freshness() {
                 Freshness::State => {
                     if !newer.insert(from) {
                         replaced.push(at);
