@@ -5,7 +5,7 @@ export CARGO_BUILD_BUILD_DIR ?= $(HOME)/.cache/xmpp-cluster/build
 export XMPP_CACHE ?= $(HOME)/.cache/xmpp-cluster
 TARGET := $(or $(CARGO_TARGET_DIR),target)
 
-.PHONY: help demo test test-quick verify fix bench bench-failover interop conformance fuzz e2e memory monitoring images packages man
+.PHONY: help demo test test-quick verify fix bench bench-failover interop conformance fuzz e2e e2e-all memory monitoring images packages man
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "make %-15s %s\n", $$1, $$2 }' Makefile
 
@@ -33,6 +33,9 @@ fuzz: ## run each fuzz target for two minutes; ARGS='--for 600 framer' runs one 
 
 e2e: ## run the tests on a real Kubernetes of three nodes; needs root on Linux, or Docker and kind; ARGS go to pytest
 	@scripts/require test && tests/k8s/e2e $(ARGS)
+
+e2e-all: ## the same, and the slow ones with cert-manager, ExternalDNS, Traefik and SeaweedFS; needs Go and micromamba
+	@scripts/require test && XMPP_K8S_ALL=1 tests/k8s/e2e $(ARGS)
 
 memory: ## measure the operator's memory with 50 clusters at a real API server
 	@scripts/require && tests/k8s/memory "$$(scripts/static)/xmpp-operator"

@@ -10,12 +10,25 @@ import time
 from contextlib import contextmanager
 from pathlib import Path
 
+import api
+
 #: Pause between two looks at a condition, seconds.
 LOOK = 0.2
 #: Ceiling of one kubectl command, seconds.
 COMMAND = 60
 SCRIPTS = Path(__file__).resolve().parents[1]
 ROOT = SCRIPTS.parents[1]
+MANUAL = ROOT / "docs/operator.md"
+#: Paths of the kinds that stories wait for. A process of kubectl for each look would keep a processor busy.
+POLLED = {
+    "xmc": "/apis/xmppcluster.dev/v1alpha1/namespaces/{}/xmppclusters",
+    "events.events.k8s.io": "/apis/events.k8s.io/v1/namespaces/{}/events",
+    "pod": "/api/v1/namespaces/{}/pods",
+    "pods": "/api/v1/namespaces/{}/pods",
+    "pvc": "/api/v1/namespaces/{}/persistentvolumeclaims",
+    "secret": "/api/v1/namespaces/{}/secrets",
+    "statefulset": "/apis/apps/v1/namespaces/{}/statefulsets",
+}
 
 
 class Never(AssertionError):
@@ -45,6 +58,12 @@ def run(*command, given=None, within=COMMAND):
     return done.stdout
 
 
+def example(words: str) -> str:
+    """The one block of code in the manual that has these words."""
+    [block] = [block for block in MANUAL.read_text().split("```")[1::2] if words in block]
+    return block.partition("\n")[2]
+
+
 class Bed:
     """The cluster of $KUBECONFIG. `own`: it was made by tests/k8s/up, not by kind."""
 
@@ -65,8 +84,11 @@ class Bed:
 
     def read(self, kind, *name, namespace=None):
         """An object, or with a kind alone the list of them."""
-        where = ["--namespace", namespace] if namespace else []
-        found = json.loads(self.kubectl("get", kind, *name, *where, "-o", "json"))
+        if kind in POLLED:
+            found = api.get("/".join([POLLED[kind].format(namespace), *name]), COMMAND)
+        else:
+            where = ["--namespace", namespace] if namespace else []
+            found = json.loads(self.kubectl("get", kind, *name, *where, "-o", "json"))
         return found if name else found["items"]
 
     def http(self, namespace, pod, port, path):

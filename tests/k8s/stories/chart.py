@@ -1,43 +1,55 @@
 """The operator as its chart installs it."""
 
 import json
+from collections.abc import Iterator
+from contextlib import contextmanager
 
-from bed import ROOT, eventually
+from bed import ROOT, Bed, eventually
 
 CHART = ROOT / "charts/xmpp-operator"
 WAIT = ["--wait", "--timeout", "60s"]
 
 
 class Operator:
-    """The release, in `NAMESPACE`, to serve these namespaces."""
+    """A release with these values, in a namespace of the same name. The one with the default name has the CRD."""
 
-    NAMESPACE = NAME = "xmpp-operator"
-    #: Its service account, as the audit log names it.
-    ACCOUNT = f"{NAMESPACE}:{NAME}"
-    #: A namespace that it is told to serve too, but that does not exist.
+    #: A namespace that further releases are told to serve too, but that does not exist.
     MISSING = "not-there-yet"
 
-    def __init__(self, bed, served):
-        self.bed, self.where = bed, ["--namespace", self.NAMESPACE]
-        self.values = {
+    def __init__(self, bed: Bed, name: str = "xmpp-operator", **values: object) -> None:
+        self.bed, self.name, self.namespace, self.where = bed, name, name, ["--namespace", name]
+        #: Its service account, as the audit log names it.
+        self.account = f"{name}:{name}"
+        self.values = values | {
             "image": {"repository": "localhost/xmpp-operator", "tag": "dev", "pullPolicy": "Never"},
             "nodeImage": "localhost/xmpp-node:dev",
-            "watchNamespaces": [*served, self.MISSING],
             "plugin": {"role": True},
         }
 
+    @classmethod
+    @contextmanager
+    def further(cls, bed: Bed, suffix: str, served: str) -> Iterator["Operator"]:
+        """One more release, which serves one namespace for as long as the block takes."""
+        release = cls(bed, f"xmpp-operator-{suffix}", watchNamespaces=[served, cls.MISSING], crds={"create": False})
+        release.install()
+        try:
+            yield release
+        finally:
+            release.uninstall()
+
     def install(self):
         """Installs it, or what is missing of it, and waits until it is ready."""
-        release = ["upgrade", "--install", self.NAME, CHART, *self.where, *WAIT, "--values", "-"]
+        self.bed.make_namespace(self.namespace)
+        release = ["upgrade", "--install", self.name, CHART, *self.where, *WAIT, "--values", "-"]
         self.bed.helm(*release, given=json.dumps(self.values), within=90)
 
     def uninstall(self):
-        self.bed.helm("uninstall", self.NAME, *self.where, *WAIT, within=90)
+        self.bed.helm("uninstall", self.name, *self.where, *WAIT, within=90)
         eventually(lambda: self.pods() == [], "the operator's pods are gone", within=60)
 
     def pods(self):
         """Names of its pods."""
-        return [pod["metadata"]["name"] for pod in self.bed.read("pods", namespace=self.NAMESPACE)]
+        return [pod["metadata"]["name"] for pod in self.bed.read("pods", namespace=self.namespace)]
 
     def kill(self):
         """Ends its processes without a chance to tidy up; its Deployment brings others."""
@@ -45,14 +57,14 @@ class Operator:
 
     def remove(self):
         """Takes its Deployment away, and waits until nothing of it runs."""
-        self.bed.kubectl("delete", "deployment", self.NAME, *self.where, "--wait")
+        self.bed.kubectl("delete", "deployment", self.name, *self.where, "--wait")
         eventually(lambda: self.pods() == [], "the operator's pods are gone", within=60)
 
     def logs(self):
         """What its pods have said, once all of them run."""
-        self.bed.kubectl("rollout", "status", f"deployment/{self.NAME}", "--timeout=50s", *self.where)
+        self.bed.kubectl("rollout", "status", f"deployment/{self.name}", "--timeout=50s", *self.where)
         return "".join(self.bed.kubectl("logs", *self.where, pod) for pod in self.pods())
 
     def acts(self):
         """The pod that holds the Lease."""
-        return self.bed.read("lease", self.NAME, namespace=self.NAMESPACE)["spec"]["holderIdentity"]
+        return self.bed.read("lease", self.name, namespace=self.namespace)["spec"]["holderIdentity"]

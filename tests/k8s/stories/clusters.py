@@ -15,6 +15,11 @@ class Cluster:
     def __init__(self, bed, namespace, name="xmpp"):
         self.bed, self.namespace, self.name = bed, namespace, name
 
+    def create(self, **spec: object) -> "Cluster":
+        named = {"name": self.name, "namespace": self.namespace}
+        self.bed.apply({"apiVersion": "xmppcluster.dev/v1alpha1", "kind": "XmppCluster", "metadata": named, "spec": spec})
+        return self
+
     def read(self):
         return self.bed.read("xmc", self.name, namespace=self.namespace)
 

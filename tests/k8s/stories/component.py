@@ -31,7 +31,7 @@ class Component:
         # Answers to pings come from another thread than messages.
         self.sending = threading.Lock()
         self.parser, self.root, self.depth = ET.XMLPullParser(("start", "end")), None, 0
-        self.received, self.errors, self.ended = {}, [], None
+        self.received, self.doubled, self.errors, self.ended = {}, 0, [], None
         self.send(f"<stream:stream xmlns='{ACCEPT}' xmlns:stream='{STREAMS}' to='{jid}'>")
         self._until(lambda: self.root is not None)
         digest = hashlib.sha1((self.root.get("id") + secret).encode()).hexdigest()
@@ -91,6 +91,7 @@ class Component:
             self.errors.append(ET.tostring(element, encoding="unicode"))
         elif kind == "message":
             # The side-car repeats what may not have been read; the id makes it one.
+            self.doubled += element.get("id") in self.received
             self.received.setdefault(element.get("id"), time.monotonic())
         elif kind == "iq" and element.get("type") == "get":
             # Pings are how the other side knows what was read.

@@ -3,11 +3,15 @@
 Environment: KUBECONFIG, XMPP_K8S_BED (`own` or `kind`), XMPP_BIN (folder of `callbridge`), kubectl and helm on PATH, the images
 localhost/xmpp-node:dev, localhost/xmpp-operator:dev and localhost/tools:dev on every node. Every wait looks for its condition
 and has a ceiling.
+
+Stories mostly wait, so several files run side by side, each with its own namespace and its own release of the operator.
 """
 
+import fcntl
 import os
 import re
 import sys
+from collections.abc import Iterator
 from contextlib import ExitStack
 from pathlib import Path
 
@@ -20,11 +24,33 @@ from chart import Operator  # noqa: E402
 from component import Component  # noqa: E402
 from outside import Zone, sidecar  # noqa: E402
 
+#: These files take longest. They begin first, so that the others fill the gaps.
+LONGEST = ["test_faults", "test_lasting", "test_bridges", "test_users", "test_operator", "test_updates", "test_restarts"]
+
+
+def pytest_sessionstart(session: pytest.Session) -> None:
+    """Installs the release that has the CRD, before the workers begin."""
+    if hasattr(session.config, "workerinput") or session.config.option.collectonly:
+        return
+    if "XMPP_K8S_BED" not in os.environ:
+        pytest.exit("no Kubernetes: run tests/k8s/e2e", returncode=2)
+    Operator(Bed()).install()
+
+
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    items.sort(key=lambda item: (bool(item.get_closest_marker("alone")), [*LONGEST, item.path.stem].index(item.path.stem)))
+
+
+@pytest.fixture(scope="module", autouse=True)
+def turn(request: pytest.FixtureRequest) -> Iterator[None]:
+    """Lets a file that is marked `alone` wait for the others, and the others for it."""
+    with open(os.environ["KUBECONFIG"]) as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX if request.node.get_closest_marker("alone") else fcntl.LOCK_SH)
+        yield
+
 
 @pytest.fixture(scope="session")
 def bed():
-    if "XMPP_K8S_BED" not in os.environ:
-        pytest.exit("no Kubernetes: run tests/k8s/e2e", returncode=2)
     return Bed()
 
 
@@ -34,11 +60,13 @@ def namespace_of(module):
 
 @pytest.fixture(scope="module")
 def namespace(bed, request):
-    """A namespace for one file of stories, in which only restricted pods are admitted; nothing runs there afterwards."""
+    """A namespace for one file of stories, in which only restricted pods are admitted; it is deleted afterwards."""
     name = namespace_of(request.module)
+    # In a cluster that was kept, that of the last run may still be there.
+    bed.kubectl("delete", "namespace", name, "--ignore-not-found", within=120)
     bed.make_namespace(name)
     yield name
-    bed.kubectl("delete", "statefulsets,deployments,pods,pvc", "--all", "--namespace", name, within=120)
+    bed.kubectl("delete", "namespace", name, "--wait=false")
 
 
 @pytest.fixture(scope="session")
@@ -47,18 +75,11 @@ def examples():
     return ROOT / "deploy/examples"
 
 
-@pytest.fixture(scope="session")
-def operator(bed, request):
-    """The operator, installed by its chart in a namespace of its own to serve those of all stories that want it."""
-    wanting = [item.module for item in request.session.items if "operator" in item.fixturenames]
-    served = sorted({namespace_of(module) for module in wanting})
-    for name in [Operator.NAMESPACE, *served]:
-        bed.make_namespace(name)
-    operator = Operator(bed, served)
-    operator.install()
-    yield operator
-    operator.uninstall()
-    bed.kubectl("delete", "namespace", Operator.NAMESPACE, *served, "--wait", within=120)
+@pytest.fixture(scope="module")
+def operator(bed, namespace):
+    """The operator that serves the namespace, installed by its chart."""
+    with Operator.further(bed, namespace.removesuffix("-e2e"), namespace) as release:
+        yield release
 
 
 @pytest.fixture(scope="module")
@@ -100,7 +121,7 @@ def pytest_runtest_makereport(item, call):
         bed = item.funcargs["bed"]
         report.sections.append(("namespace", bed.portrait(item.funcargs["namespace"])))
         if "operator" in item.funcargs:
-            report.sections.append(("operator", bed.portrait(Operator.NAMESPACE)))
+            report.sections.append(("operator", bed.portrait(item.funcargs["operator"].namespace)))
 
 
 def pytest_terminal_summary(terminalreporter):
@@ -111,5 +132,5 @@ def pytest_terminal_summary(terminalreporter):
             name, (_, seconds) = report.nodeid.split("/")[-1], rows.get(report.nodeid, ("", 0.0))
             rows[report.nodeid] = (f"{name.replace('_', ' '):<90} {outcome:<8}", seconds + report.duration)
     terminalreporter.section("stories")
-    for row, seconds in rows.values():
+    for row, seconds in sorted(rows.values(), key=lambda row: row[0].partition("::")[0]):
         terminalreporter.write_line(f"{row} {seconds:6.1f} s")

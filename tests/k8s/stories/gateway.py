@@ -3,25 +3,17 @@
 Plain HTTP on loopback; behind it the certificates of $KUBECONFIG. Leases and Events are no writes that anybody depends on.
 """
 
-import base64
-import http.client
-import ssl
-import tempfile
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
-from urllib.parse import urlsplit
 
+import api
 from bed import run
 
 WRITES = {"POST", "PUT", "PATCH", "DELETE"}
 #: Parts of paths whose writes do not count.
 UNCOUNTED = ("/leases", "/events", "/selfsubject")
 PIECE = 65536
-
-
-def kubeconfig(path):
-    return run("kubectl", "config", "view", "--raw", "--minify", "-o", f"jsonpath={{{path}}}")
 
 
 class Gateway(ThreadingHTTPServer):
@@ -32,13 +24,6 @@ class Gateway(ThreadingHTTPServer):
     def __init__(self, folder, written):
         super().__init__(("127.0.0.1", 0), Handler)
         self.written = written
-        self.host = urlsplit(kubeconfig(".clusters[0].cluster.server"))
-        self.context = ssl.create_default_context(cadata=self._decoded(".clusters[0].cluster.certificate-authority-data"))
-        with tempfile.NamedTemporaryFile("w", suffix=".pem") as pair:
-            pair.write(self._decoded(".users[0].user.client-certificate-data"))
-            pair.write(self._decoded(".users[0].user.client-key-data"))
-            pair.flush()
-            self.context.load_cert_chain(pair.name)
         self.kubeconfig = Path(folder) / "kubeconfig"
         address = "http://{}:{}".format(*self.server_address)
         for command in (
@@ -48,10 +33,6 @@ class Gateway(ThreadingHTTPServer):
         ):
             run("kubectl", "config", *command, f"--kubeconfig={self.kubeconfig}")
         threading.Thread(target=self.serve_forever, daemon=True).start()
-
-    @staticmethod
-    def _decoded(path):
-        return base64.b64decode(kubeconfig(path)).decode()
 
     def handle_error(self, request, client_address):
         pass  # whoever asked is dead
@@ -63,7 +44,7 @@ class Handler(BaseHTTPRequestHandler):
     def pass_on(self):
         server = self.server
         body = self.rfile.read(int(self.headers.get("Content-Length") or 0))
-        behind = http.client.HTTPSConnection(server.host.hostname, server.host.port, context=server.context)
+        behind = api.connect()
         try:
             headers = {name: value for name, value in self.headers.items() if name.lower() not in ("host", "connection")}
             behind.request(self.command, self.path, body or None, headers)

@@ -2,11 +2,12 @@
 
 import re
 import shlex
+from pathlib import Path
 
 import pytest
 from clusters import Cluster
 
-from bed import eventually
+from bed import Bed, eventually
 
 #: A schedule of each minute, and a Job with its pod, seconds.
 SCHEDULED = 120
@@ -16,7 +17,7 @@ USERS = {"juliet", "romeo"}
 
 
 @pytest.fixture(scope="module")
-def cluster(bed, served, examples):
+def cluster(bed: Bed, served: str, examples: Path) -> Cluster:
     """A cluster with users whom no manifest knows, and a backup each minute."""
     secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"namespace": served, "name": "backup-passphrase"}}
     bed.apply(secret | {"stringData": {"secret": "correct horse battery staple"}})
@@ -28,11 +29,11 @@ def cluster(bed, served, examples):
     return cluster
 
 
-def users(cluster):
+def users(cluster: Cluster) -> set[str]:
     return {user["name"] for user in cluster.xmpp("user", "list")}
 
 
-def test_a_backup_on_a_schedule_begins_a_new_cluster(bed, served, examples, cluster):
+def test_a_backup_on_a_schedule_begins_a_new_cluster(bed: Bed, served: str, examples: Path, cluster: Cluster) -> None:
     cluster.change(backup={"schedule": "* * * * *"})
     eventually(lambda: cluster.status()["backup"]["lastSuccessTime"], "a backup was made", within=SCHEDULED)
     assert cluster.condition("BackupsReady")["status"] == "True"
@@ -53,7 +54,7 @@ def test_a_backup_on_a_schedule_begins_a_new_cluster(bed, served, examples, clus
     bed.kubectl("delete", "xmc", "restored", "--namespace", served, "--wait")
 
 
-def test_a_member_that_is_left_goes_on_when_its_owner_says_so(bed, cluster):
+def test_a_member_that_is_left_goes_on_when_its_owner_says_so(bed: Bed, cluster: Cluster) -> None:
     cluster.becomes_whole(3)
     leader, before = cluster.status()["leader"], cluster.identities()
     lost = sorted(name for name in before if name != leader)
@@ -62,7 +63,7 @@ def test_a_member_that_is_left_goes_on_when_its_owner_says_so(bed, cluster):
     # Both at once: one by one, the cluster would heal itself.
     bed.kubectl("delete", *volumes, *pods, "--namespace", cluster.namespace, "--grace-period=0", "--force", "--wait=false")
 
-    def told():
+    def told() -> str | bool:
         condition = cluster.condition("Degraded")
         return condition["reason"] == "MajorityLost" and condition["message"]
 

@@ -1,15 +1,17 @@
 """Bridges: from outside of the pods' network, added and removed while others talk, with secrets of their owners."""
 
+import os
 import time
 from contextlib import contextmanager
+from pathlib import Path
 
 import pytest
 from clusters import Cluster
 from component import Component, StreamError
-from outside import MACHINE, OUTSIDER, Zone, callbridge
+from outside import MACHINE, OUTSIDER, PROGRAMS, Zone, callbridge
 from traffic import traffic
 
-from bed import eventually, run
+from bed import ROOT, Bed, eventually, example, run
 from pods import lookup
 
 #: Ceiling of what a change of the spec brings about, seconds.
@@ -76,6 +78,13 @@ def test_a_machine_outside_registers_by_the_lines_for_its_zone(bed, cluster, tmp
         assert bridge.process.wait(CHANGE) == 0, bridge.log.read_text()
     cluster.becomes_whole(3)
     zone.close()
+
+
+def test_the_commands_of_the_manual_lead_to_a_bridge_outside(bed: Bed, cluster: Cluster, tmp_path: Path) -> None:
+    (tmp_path / "deploy").symlink_to(ROOT / "deploy")
+    shell = ["env", "-C", tmp_path, f"PATH={PROGRAMS}:{os.environ['PATH']}", "sh", "-ec"]
+    run(*shell, example("examples/exposed.yaml").replace("-n xmpp-operator", f"-n {cluster.namespace}"))
+    run(*(OUTSIDER if bed.own else []), *shell, example("--probe"))
 
 
 def test_a_machine_that_finds_no_srv_record_says_which(cluster, tmp_path):
@@ -148,12 +157,12 @@ def test_restless_bridges_cost_one_write_of_the_status_in_ten_seconds(bed, clust
         eventually(lambda name=name: cluster.bridge(name)["state"] == "Absent", f"{name} is known", within=CHANGE)
     secrets = {name: cluster.binding(name)["secret"] for name in restless}
     cluster.becomes_whole(3)
-    _, start = bed.requests(operator.ACCOUNT)
+    _, start = bed.requests(operator.account)
     began = time.monotonic()
     while time.monotonic() < began + RESTLESS:
         for name, secret in secrets.items():
             with registered(cluster, name, secret):
                 pass
-    entries, _ = bed.requests(operator.ACCOUNT, since=start)
+    entries, _ = bed.requests(operator.account, since=start)
     writes = [entry for entry in entries if entry["objectRef"].get("subresource") == "status"]
     assert 1 <= len(writes) <= 1 + RESTLESS / CALM, [write["requestReceivedTimestamp"] for write in writes]

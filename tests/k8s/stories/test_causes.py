@@ -1,6 +1,7 @@
 """What can be wrong with a cluster: its conditions and an Event name the cause, the object and what to do."""
 
 import base64
+from collections.abc import Callable
 
 import pytest
 from clusters import Cluster
@@ -8,6 +9,7 @@ from component import Component, StreamError
 from pki import Authority
 
 from bed import eventually
+from pods import container
 
 #: From the manifest to the word of what is wrong with it, seconds: a pod may have to be tried first.
 TOLD = 90
@@ -19,10 +21,7 @@ def make(bed, served):
     """Makes a cluster of one member."""
 
     def made(name, **spec):
-        named = {"name": name, "namespace": served}
-        spec = {"domain": DOMAIN, "replicas": 1} | spec
-        bed.apply({"apiVersion": "xmppcluster.dev/v1alpha1", "kind": "XmppCluster", "metadata": named, "spec": spec})
-        return Cluster(bed, served, name)
+        return Cluster(bed, served, name).create(domain=DOMAIN, replicas=1, **spec)
 
     return made
 
@@ -65,6 +64,17 @@ def test_a_storage_class_that_is_not_there(make):
 def test_an_image_that_cannot_be_pulled(make):
     cluster = make("imageless", image="localhost:1/nothing:here", imagePullPolicy="Always")
     names_the_cause(cluster, "Degraded", "True", "ImagePullBackOff", "localhost:1/nothing:here", "spec.image")
+
+
+def test_a_mended_image_is_rolled_out_beside_a_container_of_the_owner(make: Callable[..., Cluster]) -> None:
+    agent = container("tools", ["busybox", "sh", "-c", "trap exit TERM; busybox sleep 3600 & wait"], name="agent")
+    template = {"spec": {"containers": [agent]}}
+    cluster = make("mended", image="localhost/xmpp-node:none", imagePullPolicy="Never", podTemplate=template)
+    eventually(lambda: "xmpp-node:none" in cluster.condition("Degraded")["message"], "the image is named", within=TOLD)
+    cluster.change(image="localhost/xmpp-node:dev")
+    cluster.becomes_whole(1)
+    assert [one["name"] for one in cluster.pod("mended-0")["status"]["containerStatuses"]] == ["agent", "xmpp-node"]
+    assert cluster.xmpp("user", "list") == [], "`kubectl exec` lands in the member"
 
 
 def test_a_certificate_that_is_not_there(make):

@@ -1,17 +1,20 @@
 """Objects that other programs fulfil, against the schemas of these programs: of cert-manager, of ExternalDNS and of the Gateway API.
 
 None of the three runs here. A stand-in for cert-manager, in this file, writes the Secret that a Certificate names.
+The slow stories of test_neighbours.py have the real programs.
 """
 
 import json
 import os
 import shutil
+from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 from clusters import Cluster
 from pki import Authority
 
-from bed import eventually, run
+from bed import Bed, eventually, run
 
 #: Go modules, each with the files of the kinds that the operator makes.
 MODULES = {
@@ -37,7 +40,7 @@ SPEC = {
 
 
 @pytest.fixture(scope="module")
-def kinds(bed, tmp_path_factory):
+def kinds(bed: Bed, tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
     """The kinds of the three projects, from their own files."""
     if not shutil.which("go"):
         pytest.skip("go is missing, by which the projects' files are fetched")
@@ -55,14 +58,12 @@ def kinds(bed, tmp_path_factory):
 
 
 @pytest.fixture(scope="module")
-def cluster(bed, kinds, served):
-    named = {"name": "xmpp", "namespace": served}
-    bed.apply({"apiVersion": "xmppcluster.dev/v1alpha1", "kind": "XmppCluster", "metadata": named, "spec": SPEC})
-    return Cluster(bed, served)
+def cluster(bed: Bed, kinds: None, served: str) -> Cluster:
+    return Cluster(bed, served).create(**SPEC)
 
 
-def test_a_cluster_starts_with_the_certificate_that_cert_manager_issues(bed, cluster, tmp_path):
-    def asked():
+def test_a_cluster_starts_with_the_certificate_that_cert_manager_issues(bed: Bed, cluster: Cluster, tmp_path: Path) -> None:
+    def asked() -> dict:
         return bed.read("certificates.cert-manager.io", "xmpp", namespace=cluster.namespace)["spec"]
 
     wanted = eventually(asked, "there is a Certificate", within=EFFECT)
@@ -78,10 +79,10 @@ def test_a_cluster_starts_with_the_certificate_that_cert_manager_issues(bed, clu
     assert cluster.condition("CertificatesReady")["status"] == "True"
 
 
-def test_external_dns_and_a_gateway_get_what_they_need(bed, cluster):
+def test_external_dns_and_a_gateway_get_what_they_need(bed: Bed, cluster: Cluster) -> None:
     where = {"namespace": cluster.namespace}
 
-    def records():
+    def records() -> dict:
         found = bed.read("dnsendpoints.externaldns.k8s.io", "xmpp", **where)["spec"]["endpoints"]
         return {(one["dnsName"], one["recordType"]): one["targets"] for one in found}
 
@@ -103,7 +104,7 @@ def test_external_dns_and_a_gateway_get_what_they_need(bed, cluster):
     assert "CERTIFICATE" in bed.read("configmap", trusted, **where)["data"]["ca.crt"]
 
 
-def test_what_is_no_longer_asked_for_goes(bed, cluster):
+def test_what_is_no_longer_asked_for_goes(bed: Bed, cluster: Cluster) -> None:
     cluster.change(expose=None)
     eventually(
         lambda: not bed.read("dnsendpoints.externaldns.k8s.io", namespace=cluster.namespace),

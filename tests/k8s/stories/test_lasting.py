@@ -5,7 +5,7 @@ import json
 import pytest
 from clusters import Cluster
 
-from bed import eventually
+from bed import Bed, eventually
 
 #: From a change of an object to its effect, seconds.
 EFFECT = 60
@@ -15,7 +15,7 @@ BRIDGES = [{"name": "cb1"}, {"name": "cb2"}]
 
 
 @pytest.fixture(scope="module")
-def cluster(bed, served):
+def cluster(bed: Bed, served: str) -> Cluster:
     """Three members, which nobody looks up, so that they need not be drained."""
     cluster = Cluster(bed, served)
     cluster.make = lambda **spec: bed.apply(manifest(served, **spec))
@@ -24,40 +24,40 @@ def cluster(bed, served):
     return cluster
 
 
-def manifest(namespace, **spec):
+def manifest(namespace: str, **spec: object) -> dict:
     spec = {"domain": "example.test", "replicas": 3, "bridges": BRIDGES, "drainSeconds": 0} | spec
     named = {"name": "xmpp", "namespace": namespace}
     return {"apiVersion": "xmppcluster.dev/v1alpha1", "kind": "XmppCluster", "metadata": named, "spec": spec}
 
 
-def claims(cluster):
+def claims(cluster: Cluster) -> dict[str, dict]:
     """The claims of the cluster's volumes, by name."""
     found = cluster.bed.read("pvc", namespace=cluster.namespace)
     return {claim["metadata"]["name"]: claim["metadata"] for claim in found}
 
 
-def uids(cluster):
+def uids(cluster: Cluster) -> dict[str, str]:
     return {name: claim["uid"] for name, claim in claims(cluster).items()}
 
 
-def pods(cluster):
+def pods(cluster: Cluster) -> set[str]:
     found = cluster.bed.read("pods", namespace=cluster.namespace)
     return {pod["metadata"]["name"] for pod in found if pod["metadata"]["name"].startswith("xmpp-")}
 
 
-def seen(cluster):
+def seen(cluster: Cluster) -> None:
     """Waits until the operator has made a pass over what was changed last: a new bridge shows it."""
     for bridges in ([*BRIDGES, {"name": "cb3"}], BRIDGES):
         cluster.change(bridges=bridges)
         eventually(lambda names={one["name"] for one in bridges}: set(cluster.bridges()) == names, "a pass", EFFECT)
 
 
-def test_no_volume_goes_when_the_statefulset_is_scaled_or_deleted(bed, cluster):
+def test_no_volume_goes_when_the_statefulset_is_scaled_or_deleted(bed: Bed, cluster: Cluster) -> None:
     identities, volumes = cluster.identities(), uids(cluster)
     where = ["statefulset", cluster.name, "--namespace", cluster.namespace]
     before = cluster.uids()
 
-    def back():
+    def back() -> bool:
         after = cluster.uids()
         return len(after) == 3 and not set(after.values()) & set(before.values()) and cluster.whole(3)
 
@@ -81,12 +81,12 @@ def test_no_volume_goes_when_the_statefulset_is_scaled_or_deleted(bed, cluster):
     assert (cluster.identities(), uids(cluster)) == (identities, volumes)
 
 
-def test_a_hibernated_cluster_keeps_all_that_it_has_and_is_back_within_a_minute(bed, cluster):
+def test_a_hibernated_cluster_keeps_all_that_it_has_and_is_back_within_a_minute(bed: Bed, cluster: Cluster) -> None:
     identities, volumes, before = cluster.identities(), uids(cluster), cluster.uids()
     known = len(cluster.told("Hibernated"))
     cluster.change(hibernated=True)
 
-    def sleeps():
+    def sleeps() -> bool:
         reasons = {cluster.condition(kind)["reason"] for kind in ("Available", "Progressing", "Ready")}
         return not pods(cluster) and reasons == {"Hibernated"}
 
@@ -99,7 +99,7 @@ def test_a_hibernated_cluster_keeps_all_that_it_has_and_is_back_within_a_minute(
     assert not set(cluster.uids().values()) & set(before.values())
 
 
-def test_a_service_that_somebody_made_of_a_pod_stays(bed, cluster):
+def test_a_service_that_somebody_made_of_a_pod_stays(bed: Bed, cluster: Cluster) -> None:
     where = ["--namespace", cluster.namespace]
     bed.kubectl("expose", "pod", "xmpp-0", "--name=debug", "--port=9090", *where)
     seen(cluster)
@@ -108,7 +108,7 @@ def test_a_service_that_somebody_made_of_a_pod_stays(bed, cluster):
     bed.kubectl("delete", "service", "debug", *where)
 
 
-def test_what_somebody_adds_to_the_statefulset_stops_no_step(bed, cluster):
+def test_what_somebody_adds_to_the_statefulset_stops_no_step(bed: Bed, cluster: Cluster) -> None:
     where = ["--namespace", cluster.namespace]
     bed.kubectl("set", "env", "statefulset/xmpp", "ADDED=1", *where)
     cluster.change(replicas=5)
@@ -122,10 +122,10 @@ def test_what_somebody_adds_to_the_statefulset_stops_no_step(bed, cluster):
     eventually(lambda: set(claims(cluster)) == three, "the volumes of the others are gone", within=EFFECT)
 
 
-def test_a_resource_that_cannot_be_fulfilled_is_not_ready(bed, cluster):
+def test_a_resource_that_cannot_be_fulfilled_is_not_ready(bed: Bed, cluster: Cluster) -> None:
     cluster.change(podTemplate={"spec": {"restartPolicy": "Never"}})
 
-    def told():
+    def told() -> bool:
         found = cluster.condition("Reconciled")
         return found["status"] == "False" and "spec.podTemplate.spec.restartPolicy" in found["message"]
 
@@ -138,11 +138,11 @@ def test_a_resource_that_cannot_be_fulfilled_is_not_ready(bed, cluster):
         cluster.change(storage={"storageClassName": "other"})
 
 
-def test_a_cluster_that_is_created_anew_has_its_data_and_its_secrets(bed, cluster):
+def test_a_cluster_that_is_created_anew_has_its_data_and_its_secrets(bed: Bed, cluster: Cluster) -> None:
     identities, volumes = cluster.identities(), uids(cluster)
     known, secrets = cluster.status()["clusterId"], {name: cluster.binding(name) for name in ("cb1", "cb2")}
 
-    def belong(expected):
+    def belong(expected: tuple[str, ...]) -> bool:
         owners = {name: [one["kind"] for one in claim.get("ownerReferences", [])] for name, claim in claims(cluster).items()}
         return set(map(tuple, owners.values())) == {expected}
 
@@ -170,7 +170,7 @@ def test_a_cluster_that_is_created_anew_has_its_data_and_its_secrets(bed, cluste
     assert {name: cluster.binding(name) for name in secrets} == secrets
 
 
-def test_a_resource_that_is_restored_without_its_data_waits_for_consent(bed, cluster):
+def test_a_resource_that_is_restored_without_its_data_waits_for_consent(bed: Bed, cluster: Cluster) -> None:
     cluster.change(storage={"whenDeleted": "Delete"})
     eventually(lambda: all("ownerReferences" in one for one in claims(cluster).values()), "it owns them", within=EFFECT)
     saved = cluster.read()
@@ -181,7 +181,7 @@ def test_a_resource_that_is_restored_without_its_data_waits_for_consent(bed, clu
     bed.kubectl("create", "-f", "-", given=json.dumps(saved))
     known = saved["status"]["clusterId"]
 
-    def told():
+    def told() -> bool:
         found = cluster.condition("Ready")
         return found["reason"] == "AllVolumesEmpty" and known in found["message"]
 

@@ -6,8 +6,8 @@ import os
 
 import pytest
 
-from bed import ROOT, eventually, run
-from chart import Operator
+from bed import ROOT, Bed, eventually, run
+from chart import CHART, Operator
 
 GOOD = {
     "domain": "example.test",
@@ -130,8 +130,14 @@ def test_the_manifest_for_those_without_helm_is_what_the_chart_renders(tmp_path)
     assert (tmp_path / "operator.yaml").read_text() == (ROOT / "deploy/operator.yaml").read_text()
 
 
+def test_no_pod_of_the_chart_has_a_fixed_user_on_openshift(bed: Bed) -> None:
+    render = ["template", CHART, "--kube-version", "1.34.0"]
+    assert "65532" in bed.helm(*render)
+    assert "65532" not in bed.helm(*render, "--api-versions", "security.openshift.io/v1")
+
+
 def test_a_namespace_that_does_not_exist_is_left_out_and_named(bed, operator, served):
-    notes = bed.helm("get", "notes", Operator.NAME, *operator.where)
+    notes = bed.helm("get", "notes", operator.name, *operator.where)
     first, missing = notes.partition("NOTES:\n")[2].splitlines()[:2]
     assert first.startswith("The operator serves XmppClusters in: ") and served in first
     assert missing.startswith(f"Not served, because they do not exist: {Operator.MISSING}. ")

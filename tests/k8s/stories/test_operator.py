@@ -160,5 +160,5 @@ def test_deleting_the_resource_leaves_only_what_the_policy_keeps(bed, namespace,
 
 
 def test_helm_test_speaks_xmpp(bed, operator, served):
-    said = bed.helm("test", operator.NAME, *operator.where, "--timeout", "3m", within=200)
+    said = bed.helm("test", operator.name, *operator.where, "--timeout", "3m", within=200)
     assert "Phase:          Succeeded" in said

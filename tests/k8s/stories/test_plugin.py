@@ -7,7 +7,6 @@ import tarfile
 from pathlib import Path
 
 import pytest
-from chart import Operator
 from clusters import Cluster
 
 from bed import COMMAND, eventually
@@ -128,8 +127,8 @@ def test_what_is_wrong_is_found_with_its_fix(bed, plugin, cluster):
     cluster.becomes_whole(3)
 
 
-def test_the_role_of_the_chart_is_enough(plugin, cluster, person, tmp_path):
-    kubeconfig = person("helper", "clusterrole", f"{Operator.NAME}-plugin")
+def test_the_role_of_the_chart_is_enough(operator, plugin, cluster, person, tmp_path):
+    kubeconfig = person("helper", "clusterrole", f"{operator.name}-plugin")
     said = answer(plugin("status", "-o", "json", kubeconfig=kubeconfig))
     assert "unseen" not in said and all("says" in member for member in said["members"])
     assert answer(plugin("plan", "-o", "json", kubeconfig=kubeconfig))["now"]["step"] == "Rest"

@@ -10,7 +10,7 @@ from clusters import Cluster
 from gateway import Gateway
 from outside import PROGRAMS
 
-from bed import ROOT, eventually
+from bed import eventually
 
 #: Pause between two looks at whether all is done, seconds.
 LOOK = 0.3
@@ -66,8 +66,6 @@ def mortal(bed, namespace, tmp_path_factory):
     """The operator of the chart, which may be there too, does not serve this namespace."""
     if not bed.own:
         pytest.skip("kind's pods are not reached from this machine")
-    if not bed.read("crd", "--field-selector=metadata.name=xmppclusters.xmppcluster.dev")["items"]:
-        bed.kubectl("apply", "--server-side", "-f", ROOT / "charts/xmpp-operator/files/crd.yaml")
     mortal = Mortal(namespace, tmp_path_factory.mktemp("mortal"))
     yield mortal
     mortal.gateway.shutdown()
@@ -94,7 +92,7 @@ def test_a_cluster_is_made_grown_shrunk_and_deleted_though_its_operator_dies_aft
     assert len(set(before.values())) == 3 and cluster.group() == set(before.values())
     bindings = {name: cluster.binding(name) for name in ("cb1", "cb2")}
     for replicas in (5, 3):
-        cluster.change(replicas=replicas)
+        cluster.change(replicas=replicas, drainSeconds=2)
         mortal.until(whole(cluster, replicas), f"{replicas} members")
     assert mortal.deaths > made + 5
     assert cluster.identities() == before

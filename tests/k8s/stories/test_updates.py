@@ -4,15 +4,17 @@ import os
 import re
 import shlex
 import subprocess
+from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
 from clusters import Cluster
+from component import Component
 from outside import PROGRAMS
 from traffic import traffic
 
-from bed import ROOT, eventually
+from bed import Bed, eventually
 
 #: Programs of the last release.
 RELEASED = Path(os.environ.get("XMPP_RELEASES", "")) / "751e93e"
@@ -23,9 +25,9 @@ RATE = 200
 
 
 @contextmanager
-def operator(programs, image, namespace, log, served=None):
-    """The operator as a process of this machine, which serves its namespace or `served`, with the default image of its release."""
-    command = [programs / "xmpp-operator", "--namespaces", served or namespace, "--namespace", namespace, "--name", image]
+def operator(programs: Path, image: str, namespace: str, log: Path) -> Iterator[None]:
+    """The operator as a process of this machine, which serves its namespace, with the default image of its release."""
+    command = [programs / "xmpp-operator", "--namespaces", namespace, "--namespace", namespace, "--name", image]
     command += ["--lease", "updates", "--metrics", "127.0.0.1:0", "--node-image", f"localhost/xmpp-node:{image}"]
     with log.open("ab") as output, subprocess.Popen(command, stderr=output) as process:
         try:
@@ -35,11 +37,10 @@ def operator(programs, image, namespace, log, served=None):
 
 
 @pytest.fixture(scope="module")
-def cluster(bed, namespace, examples, tmp_path_factory):
+def cluster(bed: Bed, namespace: str, examples: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
     """A cluster that the last release's operator has made, of the last release's members."""
     if not bed.own:
         pytest.skip("kind's pods are not reached from this machine")
-    bed.kubectl("apply", "--server-side", "--force-conflicts", "-f", ROOT / "charts/xmpp-operator/files/crd.yaml")
     cluster = Cluster(bed, namespace)
     cluster.log = tmp_path_factory.mktemp("operators") / "log"
     with operator(RELEASED, "released", namespace, cluster.log):
@@ -50,17 +51,18 @@ def cluster(bed, namespace, examples, tmp_path_factory):
     bed.kubectl("delete", "xmc", "--all", "--namespace", namespace, "--wait", within=120)
 
 
-def versions(cluster):
+def versions(cluster: Cluster) -> set[str]:
     """The releases that members run, without their commits."""
     return {member["version"].partition(" ")[0] for member in cluster.members().values()}
 
 
-def test_a_new_operator_waits_for_the_owner_and_then_replaces_members_under_traffic(bed, namespace, cluster, ends):
+def test_a_new_operator_waits_for_the_owner_and_then_replaces_members_under_traffic(
+    bed: Bed, namespace: str, cluster: Cluster, ends: list[Component]
+) -> None:
     before, identities = cluster.uids(), cluster.identities()
-    # No other story has a cluster now, so that this operator may serve those of all namespaces.
-    with operator(PROGRAMS, "dev", namespace, cluster.log, served="*"), traffic(*ends, RATE):
+    with operator(PROGRAMS, "dev", namespace, cluster.log), traffic(*ends, RATE):
 
-        def waits():
+        def waits() -> bool:
             return cluster.condition("UpdateAvailable")["status"] == "True" and cluster.whole(3)
 
         eventually(waits, "the update waits for the owner", within=60)
@@ -76,4 +78,16 @@ def test_a_new_operator_waits_for_the_owner_and_then_replaces_members_under_traf
 
         cluster.change(image="localhost/xmpp-node:released")
         eventually(lambda: versions(cluster) == {"0.1.0"} and cluster.whole(3), "all are back", within=ROLL)
+    assert cluster.identities() == identities
+
+
+@pytest.mark.slow
+def test_members_go_forward_back_and_forward_under_1000_messages_a_second(cluster: Cluster, ends: list[Component]) -> None:
+    identities = cluster.identities()
+    with operator(PROGRAMS, "dev", cluster.namespace, cluster.log), traffic(*ends, 1000) as flow:
+        for tag, version in (("dev", "0.2.0"), ("released", "0.1.0"), ("dev", "0.2.0")):
+            cluster.change(image=f"localhost/xmpp-node:{tag}", drainSeconds=2)
+            eventually(lambda version=version: versions(cluster) == {version} and cluster.whole(3), version, within=ROLL)
+    print(f"{flow.sent} messages, longest gap {flow.longest_gap():.2f} s")
+    assert ends[1].doubled == 0
     assert cluster.identities() == identities

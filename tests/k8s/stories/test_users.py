@@ -147,11 +147,11 @@ def test_an_operator_that_begins_anew_finds_all_as_it_should_be_and_writes_nothi
     if not bed.own:
         pytest.skip("kind's API server keeps no audit log")
     cluster.becomes_whole(3)
-    _, start = bed.requests(operator.ACCOUNT)
+    _, start = bed.requests(operator.account)
     operator.kill()
 
     def asked(verbs):
-        entries, _ = bed.requests(operator.ACCOUNT, since=start)
+        entries, _ = bed.requests(operator.account, since=start)
         here = (entry for entry in entries if entry.get("objectRef", {}).get("namespace") == cluster.namespace)
         return [entry["requestURI"] for entry in here if entry["verb"] in verbs]
 

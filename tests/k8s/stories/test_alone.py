@@ -1,0 +1,121 @@
+"""What needs all of Kubernetes for itself: an operator of all namespaces, a rest without writes, and the loss of a machine."""
+
+import re
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from chart import Operator
+from clusters import CHANGE, Cluster
+from component import Component
+from traffic import traffic
+
+from bed import Bed, eventually
+
+pytestmark = pytest.mark.alone
+
+#: Messages a second while something is done to the cluster.
+RATE = 200
+#: Messages a second, and how long, while the operator must leave the API server alone: it asks members each 5 s, and may write each 10 s.
+BUSY, QUIET = 500, 30
+#: A longest time between two messages, seconds, that shows that members did not run; and tries at a time without one.
+STALL, TRIES = 0.25, 3
+
+
+@pytest.fixture(scope="module")
+def operator(bed: Bed) -> Iterator[Operator]:
+    """The release that has the CRD, which serves all namespaces meanwhile."""
+    release = Operator(bed, watchAllNamespaces=True)
+    release.install()
+    yield release
+    Operator(bed).install()
+
+
+@pytest.fixture(scope="module")
+def cluster(bed: Bed, served: str, examples: Path) -> Cluster:
+    """The example for bridges that are machines outside."""
+    cluster = Cluster(bed, served)
+    bed.kubectl("apply", "--namespace", served, "-f", examples / "exposed.yaml")
+    cluster.becomes_whole(3)
+    return cluster
+
+
+@pytest.fixture(autouse=True)
+def whole(cluster: Cluster) -> None:
+    """Each story begins with all members, also after one that failed half-way."""
+    cluster.becomes_whole(3)
+
+
+def writes_counted(bed: Bed, operator: Operator) -> int:
+    """What the acting operator counts as written, Leases and Events apart."""
+    figures = bed.http(operator.namespace, operator.acts(), 9090, "/metrics")
+    return int(re.search(r"^xmpp_operator_api_writes_total (\d+)", figures, re.MULTILINE)[1])
+
+
+def test_a_cluster_at_rest_causes_no_writes_but_the_lease(
+    bed: Bed, operator: Operator, cluster: Cluster, ends: list[Component]
+) -> None:
+    for _ in range(TRIES):
+        eventually(lambda: cluster.whole(3) and cluster.status()["registered"] == "2/2", "all is as it should be", CHANGE)
+        with traffic(*ends, BUSY) as flow:
+            counted, actor = writes_counted(bed, operator), operator.acts()
+            _, start = bed.requests(operator.account) if bed.own else ([], 0)
+            goal = flow.sent + BUSY * QUIET
+            eventually(lambda goal=goal: flow.sent >= goal, f"{BUSY * QUIET} messages are sent", within=2 * QUIET)
+            same = (writes_counted(bed, operator), operator.acts()) == (counted, actor)
+            entries, _ = bed.requests(operator.account, since=start) if bed.own else ([], 0)
+        writes = {entry["objectRef"]["resource"] for entry in entries if entry["verb"] not in ("get", "list", "watch")}
+        if same and writes <= {"leases"}:
+            return
+        # A machine that stood still made members and bridges change, which the status tells of.
+        assert flow.longest_gap() > STALL, f"written without a cause: {writes}"
+    pytest.fail(f"this machine stood still in each of {TRIES} tries")
+
+
+def test_a_lost_node_is_named_and_the_others_go_on_until_it_is_back(
+    bed: Bed, cluster: Cluster, ends: list[Component]
+) -> None:
+    if not bed.own:
+        pytest.skip("only the nodes of our own bed can be harmed")
+    before, lost = cluster.identities(), cluster.status()["leader"]
+    node = cluster.pod(lost)["spec"]["nodeName"]
+    number = int(node.removeprefix("node"))
+
+    def told() -> bool:
+        found = cluster.condition("Degraded")
+        return found["status"] == "True" and lost in found["message"] and node in found["message"]
+
+    with traffic(*ends, RATE) as flow:
+        try:
+            bed.node("cut", number)
+            flow.flows()
+            bed.node("kill", number)
+            flow.flows()
+            # Its volume is on that machine, so no other can run it.
+            eventually(told, "the condition says which machine holds the member", within=CHANGE)
+            assert cluster.condition("Available")["status"] == "True"
+            assert cluster.status()["leader"] != lost
+        finally:
+            bed.node("start", number)
+        eventually(lambda: cluster.whole(3), "the member is back", within=2 * CHANGE)
+        flow.flows()
+        eventually(cluster.tells_what_members_say, "the status says what the members say", within=CHANGE)
+    assert cluster.identities() == before
+    assert cluster.group() == set(before.values()), "there is no ghost"
+
+
+def test_helm_uninstall_leaves_clusters_alone_and_the_next_release_takes_them_over(
+    bed: Bed, operator: Operator, cluster: Cluster, ends: list[Component]
+) -> None:
+    before, uids = cluster.identities(), cluster.uids()
+    with traffic(*ends, RATE) as flow:
+        operator.uninstall()
+        bridges = [{"name": name} for name in ("cb1", "cb2", "cb3")]
+        cluster.change(bridges=bridges)
+        flow.flows()
+        assert cluster.uids() == uids
+        operator.install()
+        eventually(lambda: cluster.bridge("cb3")["state"] == "Absent", "what was asked for meanwhile is done", CHANGE)
+        cluster.becomes_whole(3)
+        flow.flows()
+    assert (cluster.identities(), cluster.uids()) == (before, uids)
