@@ -48,7 +48,9 @@ pub(super) fn all(
             "the last pass ended without an error",
         ),
     }
-    match found.conflicts.first() {
+    // A second operator explains the other conflicts, which look like those of a webhook.
+    let of_operator = found.conflicts.iter().find(|one| one.operator.is_some());
+    match of_operator.or_else(|| found.conflicts.first()) {
         Some(conflict) => {
             conditions.set("Conflict", Some(true), "ChangedByOthers", &conflict.message);
         }
