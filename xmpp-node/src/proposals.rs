@@ -35,6 +35,8 @@ pub const CHUNKS_IN_FLIGHT: usize = 4;
 pub const CHUNKS_AT_ONCE: usize = 2;
 /// Bytes that must wait for a further chunk.
 pub const WORTH_BYTES: usize = 16 * 1024;
+/// The fan-out in rooms that one node may have under way. A command with a greater one is under way alone.
+pub const FAN_OUT: usize = 4096;
 
 /// The queue of this node's commands. See the module documentation.
 #[derive(Debug)]

@@ -131,7 +131,7 @@ pub struct StreamContext {
     pub relays: Arc<Relays>,
     /// Places for passwords that are compared at the same time.
     pub password_comparisons: Arc<Semaphore>,
-    /// What is left of [`FAN_OUT`](super::FAN_OUT).
+    /// What is left of [`FAN_OUT`](crate::proposals::FAN_OUT).
     pub fan_out: Arc<Semaphore>,
     /// Whether this node serves streams.
     pub welcome: watch::Sender<Welcome>,

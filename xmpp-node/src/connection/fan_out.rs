@@ -11,8 +11,8 @@ use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// The fan-out that one node may have under way. A command with a greater one is under way alone.
-pub const FAN_OUT: usize = 4096;
+use crate::proposals::FAN_OUT;
+
 /// A command with this fan-out or less needs no turn: the size of an entry bounds it well enough.
 const SMALL: usize = 32;
 

@@ -15,7 +15,7 @@ use xmpp_core::router::{Command, SessionId};
 use xmpp_node_api::status::NodeId;
 
 use super::Consensus;
-use crate::connection::FAN_OUT;
+use crate::proposals::FAN_OUT;
 use crate::ticks;
 
 /// How often the leader looks at its timers. It also does so when a link or the leader changes.

@@ -10,7 +10,7 @@ use xmpp_node_api::config::{Clients, Limits};
 use xmpp_node_api::version::{COMMIT, NUMBER};
 
 use super::{Metrics, Named, signed, web};
-use crate::connection::FAN_OUT;
+use crate::proposals::FAN_OUT;
 
 impl Metrics {
     /// Gives every metric its name and its help text.
