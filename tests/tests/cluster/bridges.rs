@@ -122,6 +122,7 @@ async fn a_detached_queue_becomes_one_error_a_stanza() -> Result<()> {
         config.timing.detach_timeout = Duration::from_millis(1500);
     })
     .await?;
+    let leader = lab.leader().await?;
     let (sender, mut answers) = lab.bridge("cb1").await?;
     let (recipient, _incoming) = lab.bridge("cb2").await?;
     ensure!(recipient.stop().await == 0);
@@ -131,7 +132,7 @@ async fn a_detached_queue_becomes_one_error_a_stanza() -> Result<()> {
     let stanzas: Vec<_> = (0..SENT).map(|id| stanza("cb1", "cb2", id)).collect();
     let answerable = stanzas.iter().filter(|(answerable, _)| *answerable).count();
     submit(&sender, stanzas.iter().map(|(_, text)| text.clone())).await?;
-    ensure!(lab.status(0).await?.ledger.queued as usize == SENT);
+    ensure!(lab.status(leader).await?.ledger.queued as usize == SENT);
 
     let mut errors: BTreeMap<usize, usize> = BTreeMap::new();
     for _ in 0..answerable {

@@ -6,7 +6,7 @@
 //!
 //! | What | Is sent |
 //! |---|---|
-//! | anything, if nothing was sent for [`HOLD`] | at once: light traffic never waits |
+//! | anything, until appends have come for [`STEADY`] without a pause of [`HOLD`] | at once: light traffic never waits |
 //! | new entries, to a member that was in the quickest majority last time | at once |
 //! | new entries, to the other members | if they are not committed after [`HEDGE`] |
 //! | committed entries and the commit index | as soon as an entry concerns the member |
@@ -29,6 +29,8 @@ use crate::peer::MAX_BODY_BYTES;
 
 /// Nothing is held back for longer.
 const HOLD: Duration = Duration::from_millis(20);
+/// A shorter burst is not worth the delay.
+const STEADY: Duration = Duration::from_millis(100);
 /// How long the quickest majority has for an entry before all members get it.
 const HEDGE: Duration = Duration::from_millis(1);
 /// So many entries, or bytes of them, are worth a message.
@@ -43,6 +45,8 @@ type Append = AppendEntriesRequest<TypeConfig>;
 #[derive(Debug, Default)]
 pub(super) struct Pacing {
     held: Option<Append>,
+    /// When the first append after the last pause came, and when the latest one.
+    busy: Option<(Instant, Instant)>,
     /// Since when new entries are held back without anything being committed.
     stalled: Option<Instant>,
     /// When nothing was held back for the last time.
@@ -63,6 +67,8 @@ pub(super) struct Urgency {
 impl Pacing {
     /// Takes the next append of the stream, which continues the one before it. [`Self::due`] must follow.
     pub(super) fn push(&mut self, next: Append, now: Instant) {
+        let unbroken = self.busy.filter(|(_, latest)| now < *latest + HOLD);
+        self.busy = Some((unbroken.map_or(now, |(first, _)| first), now));
         let held = match &mut self.held {
             None => self.held.insert(next),
             Some(held) => {
@@ -83,7 +89,8 @@ impl Pacing {
     pub(super) fn due(&mut self, urgency: Urgency, now: Instant) -> Option<Append> {
         let late = self.deadline().is_none_or(|deadline| deadline <= now);
         let held = self.held.as_mut()?;
-        if late || is_much(held) || (urgency.quick && !held.entries.is_empty()) {
+        let light = self.busy.is_none_or(|(first, _)| now < first + STEADY);
+        if light || late || is_much(held) || (urgency.quick && !held.entries.is_empty()) {
             self.told = applicable(held);
             (self.stalled, self.emptied) = (None, Some(now));
             return self.held.take();

@@ -81,7 +81,7 @@ impl Timers {
     fn sessions(&mut self, consensus: &Consensus) {
         let now = Instant::now();
         if self.look_at.is_none_or(|at| at <= now) {
-            self.look_at = Some(now + DETACHED_PERIOD);
+            self.look_at = Some(ticks::last_before(now + DETACHED_PERIOD, PERIOD));
             self.expire(consensus, now);
         }
         let held: Vec<_> = consensus.applied.router().contested().collect();

@@ -21,7 +21,7 @@ fn id(index: u64) -> LogId {
 }
 
 impl Stream {
-    /// The member has just got the first entry.
+    /// The member has just got the first entry, amid steady traffic.
     fn busy(quick: bool) -> Self {
         let mut stream = Self {
             pacing: Pacing::default(),
@@ -35,6 +35,7 @@ impl Stream {
             messages: 0,
         };
         assert_eq!(stream.append(10), (1, 0), "the first one never waits");
+        stream.pacing.busy = Some((stream.now - STEADY, stream.now));
         stream
     }
 
@@ -86,7 +87,12 @@ impl Stream {
 fn light_traffic_never_waits() {
     let mut stream = Stream::busy(false);
     stream.after(HOLD);
-    assert_eq!(stream.append(10), (2, 0));
+    for index in 2..12 {
+        assert_eq!(stream.append(10).0, index);
+        assert_eq!(stream.commit(index), (index, index));
+        stream.after(STEADY / 10);
+    }
+    assert_eq!(stream.append(10), (11, 11), "now it is steady");
 }
 
 #[test]
