@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::time::{Instant, timeout};
+use tokio::time::Instant;
 use tracing::debug;
 use xmpp_core::error::{StreamCondition, StreamError};
 use xmpp_core::jid::Jid;
@@ -18,7 +18,7 @@ use super::fan_out::{Share, Turn};
 use super::outgoing::Outgoing;
 use super::rate_limit::RateLimit;
 use super::window::{Window, shown};
-use super::{ACCEPTANCE, StreamContext};
+use super::{StreamContext, Welcome};
 use crate::applied_state::Signal;
 use crate::proposals::Proposals;
 use crate::trace::{self, Step};
@@ -135,14 +135,12 @@ impl Bound {
 
     pub(super) fn submit(&mut self, proposals: &Proposals) {
         if !self.packer.is_empty() && !self.turn.is_later() {
-            self.window.submit(
-                u64::from(self.packer.count()),
-                self.packer.len() as u64,
-                self.turn.take(),
-            );
+            let (stanzas, bytes) = (u64::from(self.packer.count()), self.packer.len() as u64);
             let (command, raw) = self.packer.finish(self.session, self.stream);
             trace::passed(Step::Checked, [&raw]);
-            proposals.push(command, raw);
+            let request = proposals.push(command, raw);
+            self.window
+                .submit(stanzas, bytes, request, self.turn.take());
         }
         if std::mem::take(&mut self.answers_again) {
             let (session, stream) = (self.session, self.stream);
@@ -188,18 +186,28 @@ impl Bound {
 
     /// Waits for the turn of the last commands of a stream: if its session ends with it, all its rooms are told.
     pub(super) async fn last_turn(&mut self, context: &StreamContext, closed: bool) -> Share {
-        // Nobody looks at the window any more, so the stream could wait for its own shares.
-        self.window = Window::new(0);
         let lasts = !closed && self.resumable && self.confirmation.mode() == Mode::Managed;
-        let fan_out = match lasts || self.ended {
-            true => 0,
-            false => context.applied.router().fan_out_of_leaving(&self.name),
+        let turns = async {
+            // The stream could otherwise wait for its own shares.
+            self.window.release(&context.applied).await;
+            self.turn.come().await;
+            self.submit(&context.proposals);
+            self.window.release(&context.applied).await;
+            let fan_out = match lasts || self.ended {
+                true => 0,
+                false => context.applied.router().fan_out_of_leaving(&self.name),
+            };
+            if let Some(turn) = Turn::ask(&context.fan_out, fan_out) {
+                self.turn = turn;
+                self.turn.come().await;
+            }
         };
-        if let Some(turn) = Turn::ask(&context.fan_out, fan_out) {
-            self.turn = turn;
+        let mut welcome = context.welcome.subscribe();
+        tokio::select! {
+            () = turns => {}
+            // The node stops, or has no quorum, without which no turn comes.
+            _ = welcome.wait_for(|now| *now == Welcome::Shut) => {}
         }
-        // Without a quorum, no turn comes.
-        let _ = timeout(ACCEPTANCE, self.turn.come()).await;
         self.turn.take()
     }
 

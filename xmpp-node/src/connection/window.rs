@@ -11,6 +11,7 @@ use xmpp_core::router::SessionId;
 
 use super::StreamLimits;
 use super::fan_out::Share;
+use crate::applied_state::AppliedState;
 
 /// Counts of one session, over its life.
 #[derive(Debug)]
@@ -28,7 +29,9 @@ struct Group {
     upto: u64,
     bytes: u64,
     submitted: Instant,
-    _share: Share,
+    /// The number of its request.
+    request: u64,
+    share: Share,
 }
 
 impl Window {
@@ -42,14 +45,15 @@ impl Window {
     }
 
     /// So many stanzas and bytes were proposed together.
-    pub(super) fn submit(&mut self, stanzas: u64, bytes: u64, share: Share) {
+    pub(super) fn submit(&mut self, stanzas: u64, bytes: u64, request: u64, share: Share) {
         self.submitted += stanzas;
         self.bytes += bytes;
         self.groups.push_back(Group {
             upto: self.submitted,
             bytes,
             submitted: Instant::now(),
-            _share: share,
+            request,
+            share,
         });
     }
 
@@ -63,6 +67,14 @@ impl Window {
             observe(group.submitted.elapsed());
         }
         news
+    }
+
+    /// Gives up each share when its stanzas are applied. This is for a stream that has ended, and is not told of that any more.
+    pub(super) async fn release(&mut self, applied: &AppliedState) {
+        for group in self.groups.iter_mut().filter(|group| group.share.is_some()) {
+            applied.wait_for(group.request).await;
+            group.share = None;
+        }
     }
 
     pub(super) fn is_open(
