@@ -5,7 +5,7 @@ export CARGO_BUILD_BUILD_DIR ?= $(HOME)/.cache/xmpp-cluster/build
 export XMPP_CACHE ?= $(HOME)/.cache/xmpp-cluster
 TARGET := $(or $(CARGO_TARGET_DIR),target)
 
-.PHONY: help demo test test-quick verify fix bench bench-failover interop conformance fuzz e2e e2e-all memory monitoring images packages man
+.PHONY: help demo test test-quick verify fix bench bench-failover interop interop-slow conformance fuzz e2e e2e-all memory monitoring images packages man
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "make %-15s %s\n", $$1, $$2 }' Makefile
 
@@ -24,9 +24,14 @@ test-quick: ## run the tests that need no cluster and no foreign software
 interop: ## run only the tests with foreign software
 	@scripts/require test && scripts/claim && scripts/test interop
 
-conformance: ## compare component streams of this server, Prosody and ejabberd, and write docs/conformance.md
+interop-slow: ## run the slow tests: crowded rooms, proxies, an upgrade with clients; needs nginx and traefik
+	@scripts/require test && scripts/claim && XMPP_RELEASES=$$(scripts/releases) PYTEST_ADDOPTS='-m slow -s' scripts/test interop
+
+conformance: ## compare component streams and rooms of this server, Prosody and ejabberd, and write docs/conformance.md
 	@scripts/require test && scripts/claim && scripts/build
 	python3 tests/conformance/compare.py $(TARGET)/debug
+	XMPP_BIN=$(abspath $(TARGET))/debug PYTHONDONTWRITEBYTECODE=1 $$(scripts/venv tests/interop/requirements.txt)/bin/python \
+		-m pytest -p no:cacheprovider -q --tb=no tests/interop --prosody
 
 fuzz: ## run each fuzz target for two minutes; ARGS='--for 600 framer' runs one for longer; needs rustup
 	@scripts/require && scripts/fuzz $(ARGS)
@@ -60,7 +65,7 @@ verify: ## check format, lints, documentation, dependencies and files; changes n
 fix: ## correct what `make verify` can correct, and write the generated documents
 	@scripts/require && scripts/claim && scripts/fix
 
-bench: dist ## measure throughput, latency, CPU time and memory of one node and of three; ARGS='--for 30s'
+bench: dist ## measure throughput, latency, CPU time and memory of one node and of three; ARGS=--beside compares with other servers
 	$(TARGET)/dist/xmpp-bench $(ARGS)
 
 bench-failover: dist ## measure the gaps of 100 kills and 50 freezes under 1000 messages/s; ARGS='--kind leader'
