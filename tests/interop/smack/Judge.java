@@ -18,14 +18,19 @@ import org.igniterealtime.smack.inttest.SmackIntegrationTestFramework;
  * `VERDICT class.method reason`, where VERDICT is passed, failed or impossible.
  */
 public final class Judge {
-    /** Its clean-up does not wait until the accounts' subscriptions are gone, so the next class may find them and rely on them. */
-    private static final String LEAVES_SUBSCRIPTIONS = "EntityCapsTest";
+    /**
+     * Their clean-up may leave a subscription, on which the next class relies, or a pending request, which is not delivered a
+     * second time (RFC 6121, A.3.1). So each gets a run, and with it accounts, of its own.
+     */
+    private static final String[] LEAVE_SUBSCRIPTIONS = {"EntityCapsTest", "RosterIntegrationTest"};
 
     public static void main(String[] arguments) throws Exception {
-        for (String selection : new String[] {"disabledTests", "enabledTests"}) {
-            System.setProperty("sinttest." + selection, LEAVES_SUBSCRIPTIONS);
+        System.setProperty("sinttest.disabledTests", String.join(",", LEAVE_SUBSCRIPTIONS));
+        run(arguments);
+        System.clearProperty("sinttest.disabledTests");
+        for (String alone : LEAVE_SUBSCRIPTIONS) {
+            System.setProperty("sinttest.enabledTests", alone);
             run(arguments);
-            System.clearProperty("sinttest." + selection);
         }
         System.exit(0); // threads of connections may be left
     }
