@@ -22,6 +22,16 @@
 //! differ, levels that rise too early. Hardly ever does a member skip a snapshot because it has all entries, while its
 //! disk still lacks some of them. Not simulated are TLS failures, damaged disks, and several old copies at the same time.
 //!
+//! To test the simulation itself, put one of these faults into the node:
+//!
+//! | Fault | Found by |
+//! |---|---|
+//! | `standing` ignores later runs and longer logs, so a restored disk votes | seed 1 |
+//! | `standing` ignores only longer logs, so a copy of a running node votes | seed 8 |
+//! | `moving` keeps the address with which a member joined | seed 5 |
+//! | `levels` raises the level although a member does not support it | seed 8 |
+//! | `lagging` keeps the log for a slow member without a bound | `slow` |
+//!
 //! # What a seed repeats
 //! The seed decides which faults happen and when, how long bytes and syncs take, and what bridges send. Not from the seed
 //! are openraft's election timeouts, the order in which `tokio::select!` and hash maps look at things, the threads that
