@@ -4,7 +4,7 @@ import asyncio
 import resource
 import threading
 import time
-from collections.abc import AsyncIterator, Callable, Iterator
+from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 
 import pytest
@@ -12,7 +12,8 @@ from slixmpp.exceptions import PresenceError
 
 from cluster import Cluster, Node, eventually
 from conftest import downs
-from crowd import Guest, connected
+from crowd import MUC, Guest, connected
+from stream import Stream
 from test_doctor import doctor
 from test_hostile import PATIENCE, Pair
 from test_rooms import PASSWORD, Occupant
@@ -26,22 +27,10 @@ MEMORY = 512 << 20
 
 
 @pytest.fixture(autouse=True)
-def many_guests(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
-    """Nodes that admit many guests, and files and memory for these."""
-
-    def restart(old: str, new: str) -> None:
-        for node in cluster.nodes:
-            path = cluster.directory / f"{node.name}.toml"
-            path.write_text(path.read_text().replace(old, new))
-            cluster.kill(node)
-            asyncio.run(cluster.whole())
-
+def many_guests(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Files and memory for as many guests as a cluster admits by default."""
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     monkeypatch.setattr("asyncio.sslproto.SSLProtocol.max_size", 32 << 10)
-    usual, many = "anonymous = true", "anonymous = true\nanonymous_users = 20000"
-    restart(usual, many)
-    yield
-    restart(many, usual)
 
 
 @asynccontextmanager
@@ -109,6 +98,9 @@ async def test_the_largest_room_is_stormed_flooded_and_left(cluster: Cluster, ro
         for one in guests[3:]:
             one.vanish()
         await everybody(guests[:3], lambda one: one.departures == MOST - 3, "each leaves once")
+    for one in guests[:3]:
+        one.close()
+        await one.reading
     assert (await eventually(cluster.ledger, "all nodes have the same state"))["unaccounted"] == 0
 
 
@@ -117,30 +109,36 @@ async def test_a_snapshot_of_a_thousand_rooms_of_ten_is_taken_and_sent(cluster: 
     log = cluster.directory / f"{behind.name}.log"
     installed = log.read_text().count("caught up by a snapshot")
     presence = f"<status>{'x' * 3000}</status>"  # as long as that of Jitsi Meet
-    guests: list[Guest] = []
     with cluster.frozen(behind):
-        for first in range(0, 10_000, 200):
-            more = await connected([Guest(cluster, first + number) for number in range(200)], [leader, other])
-            for one in more[::10]:
-                one.create(f"r{one.number // 10}@{rooms}", presence)
-            await everybody(more[::10], lambda one: one.answers == 1, "the rooms are open")
-            for one in more:
-                if one.number % 10:
-                    one.enter(f"r{one.number // 10}@{rooms}", presence)
-            await everybody(more, lambda one: one.presences == 10, "all see all")
-            guests += more
+        guests = await connected([Guest(cluster, number) for number in range(1000)], [leader, other])
+        bridge = cluster.bridge(leader)
+        stream = await Stream.component(cluster, leader, bridge)
+        # A guest may be in eight rooms. So each room gets eight guests, and two addresses of a bridge.
+        for each in range(1, 9):
+            names = [f"r{each}-{one.number // 8}@{rooms}" for one in guests]
+            for one in guests[::8]:
+                one.create(names[one.number], presence)
+            await everybody(guests[::8], lambda one, each=each: one.answers == each, "the rooms are open")
+            for number, one in enumerate(guests):
+                if number % 8:
+                    one.enter(names[number], presence)
+                if number % 8 < 2:
+                    addresses = f"from='{number}@{bridge.jid}/r' to='{names[number]}/b{number}'"
+                    stream.send(f"<presence {addresses}><x xmlns='{MUC}'/>{presence}</presence>")
+            await everybody(guests, lambda one, each=each: one.presences == 10 * each, "all see all")
         async with unnoticed(cluster, leader, "a snapshot is taken"):
             now = cluster.metric(leader, "xmpp_raft_applied_index")
             while cluster.metric(leader, "xmpp_raft_snapshot_index") <= now:
                 heard = guests[0].messages
-                guests[0].send(f"<message to='r0@{rooms}/0'><body>{'x' * 200_000}</body></message>")
+                guests[0].send(f"<message to='r1-0@{rooms}/0'><body>{'x' * 200_000}</body></message>")
                 await eventually(lambda: guests[0].messages > heard, "the log grows")
     async with unnoticed(cluster, leader, "it is sent"):
         await eventually(lambda: log.read_text().count("caught up by a snapshot") > installed, "it arrives", within=60)
     await cluster.whole()
     assert [cluster.metric(behind, name) for name in ("xmpp_rooms", "xmpp_room_occupants")] == [1000, 10_000]
-    async with unnoticed(cluster, leader, "10 000 guests end at once"):
+    async with unnoticed(cluster, leader, "8000 occupants leave at once"):
         for one in guests:
             one.close()
-        await eventually(lambda: cluster.metric(behind, "xmpp_rooms") == 0, "the rooms end", within=60)
+        await eventually(lambda: cluster.metric(behind, "xmpp_room_occupants") == 2000, "the guests are gone", within=60)
+    stream.abort()
     assert (await eventually(cluster.ledger, "all nodes have the same state"))["unaccounted"] == 0
