@@ -15,7 +15,7 @@ demo: ## run three nodes and three bridges on loopback for a minute; ARGS='--fau
 	cargo build --locked --profile demo --package xmpp-demo --package xmpp-node --bin xmpp-demo --bin xmpp-node
 	$(TARGET)/demo/xmpp-demo --for 60s $(ARGS)
 
-test: ## run every test, also those on a real Kubernetes, and print a table of what ran
+test: ## run all but the slow tests, also those on a real Kubernetes, and print a table of what ran
 	@scripts/require test && scripts/claim && scripts/test
 
 test-quick: ## run the tests that need no cluster and no foreign software
