@@ -5,6 +5,7 @@ Knows Kubernetes; knows nothing of XMPP.
 
 import json
 import os
+import socket
 import subprocess
 import time
 from contextlib import contextmanager
@@ -48,6 +49,11 @@ def eventually(condition, what, within):
         if time.monotonic() > deadline:
             raise Never(f"{what}: not within {within} s" + (f" ({reason})" if reason else ""))
         time.sleep(LOOK)
+
+
+def dial(address: tuple[str, int]) -> socket.socket:
+    """A connection, by as many attempts as a bridge makes: kube-proxy opens the port of a node only after its pod is ready."""
+    return eventually(lambda: socket.create_connection(address, timeout=2), f"{address} accepts", within=30)
 
 
 def run(*command, given=None, within=COMMAND):

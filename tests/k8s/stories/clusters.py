@@ -2,6 +2,7 @@
 
 import base64
 import json
+import re
 
 from bed import eventually, ready
 
@@ -34,8 +35,8 @@ class Cluster:
         return {member["name"]: member for member in self.status()["members"]}
 
     def identities(self):
-        """The Raft identity of each member, by the name of its pod."""
-        return {name: member.get("id") for name, member in self.members().items()}
+        """The Raft identity of each member, by the name of its pod. The status lacks that of one whose answer came too late."""
+        return eventually(lambda: {name: member["id"] for name, member in self.members().items()}, "all answer", CHANGE)
 
     def xmpp(self, *arguments, given=None, pod=None):
         """What the command line says in the pod of a member, by default of the one that leads, as JSON."""
@@ -45,7 +46,8 @@ class Cluster:
 
     def group(self):
         """The identities of all members, as the leader itself knows them: itself and its peers."""
-        said = self.xmpp("status")
+        # The command fails until the links to members that have just started are up.
+        said = eventually(lambda: self.xmpp("status"), "nothing is wrong with the leader", within=CHANGE)
         return {said["id"], *(peer["id"] for peer in said["peers"])}
 
     def tells_what_members_say(self):
@@ -76,7 +78,13 @@ class Cluster:
         return self.bridges()[name]
 
     def whole(self, replicas):
-        """Whether it is ready with so many voters, and what was just asked for has been seen."""
+        """Whether it is ready with so many voters, and what was just asked for has been seen.
+
+        The status may be older than the deletion of a pod, so the pods must say the same.
+        """
+        pods = self.pods()
+        if len(pods) != replicas or any("deletionTimestamp" in pod["metadata"] or not ready(pod) for pod in pods):
+            return False
         found = self.read()
         seen = found["status"]["observedGeneration"] == found["metadata"]["generation"]
         return seen and ready(found) and found["status"]["votes"] == f"{replicas}/{replicas}"
@@ -87,11 +95,14 @@ class Cluster:
     def pod(self, name):
         return self.bed.read("pod", name, namespace=self.namespace)
 
+    def pods(self) -> list[dict]:
+        """The pods of its members, also those that are terminating."""
+        found = self.bed.read("pods", namespace=self.namespace)
+        return [pod for pod in found if re.fullmatch(rf"{self.name}-\d+", pod["metadata"]["name"])]
+
     def uids(self):
         """The unique id of each of its pods, by name."""
-        pods = self.bed.read("pods", namespace=self.namespace)
-        mine = (pod["metadata"] for pod in pods if pod["metadata"]["name"] in self.members())
-        return {pod["name"]: pod["uid"] for pod in mine}
+        return {pod["metadata"]["name"]: pod["metadata"]["uid"] for pod in self.pods()}
 
     def binding(self, bridge):
         """What the Secret of a bridge holds, in plain text."""

@@ -7,6 +7,8 @@ import threading
 import time
 import xml.etree.ElementTree as ET
 
+from bed import dial
+
 ACCEPT = "jabber:component:accept"
 STREAMS = "http://etherx.jabber.org/streams"
 STREAM_ERRORS = "urn:ietf:params:xml:ns:xmpp-streams"
@@ -24,7 +26,8 @@ class Component:
     def __init__(self, address, jid, secret, trusted=None):
         """`address`: host and port. `trusted`: CAs in PEM; with them it is TLS, for the domain that `jid` is of."""
         self.jid = jid
-        self.socket = socket.create_connection(address, timeout=STEP)
+        self.socket = dial(address)
+        self.socket.settimeout(STEP)
         if trusted:
             context = ssl.create_default_context(cadata=trusted)
             self.socket = context.wrap_socket(self.socket, server_hostname=jid.partition(".")[2])

@@ -7,7 +7,7 @@ import socket
 import subprocess
 import threading
 import time
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import dns.flags
@@ -54,7 +54,9 @@ class Zone:
         self.asked.add(str(asked.name).lower())
         # To read them is slow on a busy machine, and a resolver asks many questions at once.
         if self.read is None or time.monotonic() - self.read > 1:
-            self.text, self.read = "\n".join(self.lines()), time.monotonic()
+            # A status has no lines while there is no pod. Then the zone stays as it was published.
+            with suppress(KeyError):
+                self.text, self.read = "\n".join(self.lines()), time.monotonic()
         zone = dns.zone.from_text(self.text, origin=dns.name.root, relativize=False, check_origin=False)
         found = zone.get_rrset(asked.name, asked.rdtype)
         if found:

@@ -47,10 +47,11 @@ def test_a_backup_on_a_schedule_begins_a_new_cluster(bed: Bed, served: str, exam
     assert restored.status()["clusterId"] != cluster.status()["clusterId"]
 
     # A cluster with data is never overwritten.
-    claim = {"claimName": "xmpp-backups"}
+    claim, identities = {"claimName": "xmpp-backups"}, cluster.identities()
     cluster.change(restoreFrom={"volume": claim, "passphraseRef": {"name": "backup-passphrase"}})
     eventually(lambda: cluster.condition("Restored")["reason"] == "HasData", "the field has no effect", within=30)
-    assert cluster.whole(3)
+    cluster.becomes_whole(3)
+    assert cluster.identities() == identities
     bed.kubectl("delete", "xmc", "restored", "--namespace", served, "--wait")
 
 

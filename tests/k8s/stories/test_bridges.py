@@ -11,7 +11,7 @@ from component import Component, StreamError
 from outside import MACHINE, OUTSIDER, PROGRAMS, Zone, callbridge
 from traffic import traffic
 
-from bed import ROOT, Bed, eventually, example, run
+from bed import ROOT, Bed, dial, eventually, example, run
 from pods import lookup
 
 #: Ceiling of what a change of the spec brings about, seconds.
@@ -131,7 +131,7 @@ def test_a_secret_of_its_owner_is_used_and_never_touched(bed, cluster):
 
 
 def test_clients_are_served_where_the_resource_asks_for_it(bed, cluster, tmp_path):
-    cluster.change(clients={"enabled": True}, drainSeconds=5)
+    cluster.change(clients={"enabled": True}, drainSeconds=1)
     # Each member is restarted with its new configuration, one at a time.
     cluster.becomes_whole(3)
     said = lookup(bed, cluster.namespace, cluster.status()["dns"]["srv"].replace("component", "client"), 3)
@@ -143,6 +143,7 @@ def test_clients_are_served_where_the_resource_asks_for_it(bed, cluster, tmp_pat
     trusted.write_text(cluster.binding("cb1")["ca.crt"])
     command = ["openssl", "s_client", "-connect", f"{host}:{port}", "-starttls", "xmpp", "-xmpphost", "example.test"]
     command += ["-CAfile", trusted, "-verify_return_error", "-verify_hostname", "example.test", "-brief"]
+    dial((host, int(port))).close()
     run(*command, given="")
     cluster.xmpp("user", "add", "juliet", given="correct horse")
     assert [user["jid"] for user in cluster.xmpp("user", "list")] == ["juliet@example.test"]

@@ -83,6 +83,8 @@ def test_without_the_operator_the_data_path_goes_on_and_pods_come_back(operator,
             eventually(lambda uids=uids: all_ready(cluster, uids), f"{victim} is back", within=CHANGE)
         flow.flows()
         uids = cluster.uids()
+        # With a new generation, the status that the last operator left no longer counts.
+        cluster.change(drainSeconds=2)
         operator.install()
         cluster.becomes_whole(3)
         assert cluster.uids() == uids, "nothing was restarted"
@@ -93,7 +95,7 @@ def test_an_operator_killed_while_members_come_and_go_is_followed_by_one_that_go
     before = cluster.identities()
     with traffic(*ends, RATE):
         for replicas, step in ((5, "Join"), (3, "RemoveMember")):
-            cluster.change(replicas=replicas, drainSeconds=5)
+            cluster.change(replicas=replicas, drainSeconds=2)
             eventually(lambda step=step: cluster.status()["plan"]["step"] == step, f"the step {step}", within=CHANGE)
             operator.kill()
             cluster.becomes_whole(replicas)

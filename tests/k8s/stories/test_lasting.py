@@ -40,11 +40,6 @@ def uids(cluster: Cluster) -> dict[str, str]:
     return {name: claim["uid"] for name, claim in claims(cluster).items()}
 
 
-def pods(cluster: Cluster) -> set[str]:
-    found = cluster.bed.read("pods", namespace=cluster.namespace)
-    return {pod["metadata"]["name"] for pod in found if pod["metadata"]["name"].startswith("xmpp-")}
-
-
 def seen(cluster: Cluster) -> None:
     """Waits until the operator has made a pass over what was changed last: a new bridge shows it."""
     for bridges in ([*BRIDGES, {"name": "cb3"}], BRIDGES):
@@ -74,7 +69,7 @@ def test_no_volume_goes_when_the_statefulset_is_scaled_or_deleted(bed: Bed, clus
     eventually(lambda: cluster.condition("Progressing")["reason"] == "Paused", "it is paused", within=EFFECT)
     before = cluster.uids()
     bed.kubectl("scale", *where, "--replicas=0")
-    eventually(lambda: not pods(cluster), "no pod is left", within=EFFECT)
+    eventually(lambda: not cluster.pods(), "no pod is left", within=EFFECT)
     assert uids(cluster) == volumes
     cluster.change(paused=False)
     eventually(back, "all members are back", within=CHANGE)
@@ -88,7 +83,7 @@ def test_a_hibernated_cluster_keeps_all_that_it_has_and_is_back_within_a_minute(
 
     def sleeps() -> bool:
         reasons = {cluster.condition(kind)["reason"] for kind in ("Available", "Progressing", "Ready")}
-        return not pods(cluster) and reasons == {"Hibernated"}
+        return not cluster.pods() and reasons == {"Hibernated"}
 
     eventually(sleeps, "no pod is left", within=EFFECT)
     assert cluster.condition("Degraded")["status"] == "False"
@@ -154,7 +149,7 @@ def test_a_cluster_that_is_created_anew_has_its_data_and_its_secrets(bed: Bed, c
 
     delete = ["delete", "xmc", cluster.name, "--namespace", cluster.namespace, "--wait"]
     bed.kubectl(*delete)
-    eventually(lambda: not pods(cluster), "no pod is left", within=EFFECT)
+    eventually(lambda: not cluster.pods(), "no pod is left", within=EFFECT)
     cluster.make(domain="other.test")
     eventually(lambda: cluster.condition("Ready")["reason"] == "OtherDomain", "the domain is told of", within=EFFECT)
     assert "example.test" in cluster.condition("Ready")["message"]

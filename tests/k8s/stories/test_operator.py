@@ -44,6 +44,9 @@ def bridges(bed, namespace, cluster, examples):
         bed.kubectl("apply", "--namespace", namespace, "-f", "-", given=text.replace("cb1", name))
     for name in ("cb1", "cb2"):
         bed.kubectl("rollout", "status", "--namespace", namespace, f"deployment/{name}", "--timeout=50s")
+        # Without a probe, the pod is ready before it listens.
+        logs = ["logs", "--namespace", namespace, f"deployment/{name}"]
+        eventually(lambda: "waiting for the component" in bed.kubectl(*logs), "the side-car listens", within=START)
 
 
 @pytest.fixture(scope="module")
@@ -119,6 +122,7 @@ def test_a_deleted_pod_loses_no_message_and_no_member(cluster, ends, role):
 
 def test_scaled_to_five_and_back_to_three_under_traffic(bed, namespace, cluster, ends):
     before = cluster.identities()
+    cluster.change(drainSeconds=5)
     with traffic(*ends, RATE):
         for replicas in (5, 3):
             bed.kubectl("scale", "xmc", cluster.name, f"--replicas={replicas}", "--namespace", namespace)

@@ -66,9 +66,9 @@ def test_a_new_operator_waits_for_the_owner_and_then_replaces_members_under_traf
             return cluster.condition("UpdateAvailable")["status"] == "True" and cluster.whole(3)
 
         eventually(waits, "the update waits for the owner", within=60)
-        cluster.change(bridges=[{"name": name} for name in ("cb1", "cb2", "cb3")], drainSeconds=5)
-        eventually(lambda: "cb3" in cluster.bridges(), "the new operator looks after the cluster", within=30)
-        assert cluster.uids() == before and waits(), "no pod was replaced"
+        cluster.change(bridges=[{"name": name} for name in ("cb1", "cb2", "cb3")], drainSeconds=2)
+        eventually(lambda: "cb3" in cluster.bridges() and waits(), "the new operator looks after the cluster", within=30)
+        assert cluster.uids() == before, "no pod was replaced"
 
         command = re.search("`(.+)`", cluster.condition("UpdateAvailable")["message"])[1]
         bed.kubectl(*shlex.split(command)[1:])
