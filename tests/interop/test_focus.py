@@ -62,6 +62,7 @@ async def test_a_conference_outlives_the_node_of_its_focus_and_the_focus_itself(
     service = await bridge.plugin["xep_0030"].get_info(rooms, timeout=CEILING)
     assert "http://jabber.org/protocol/muc" in service["disco_info"]["features"]
     await bridge.open(brewery)
+    await bridge.configure(brewery, persistentroom="1", membersonly="1")
     bridge.make_presence(pto=f"{brewery}/jvb").append(ET.Element(STATS, stress="0.1")).send()
     focus = await Party(cluster, f"{jicofo}/focus", leader).start()
     await focus.plugin["xep_0030"].get_info(cluster.domain, timeout=CEILING)
@@ -91,9 +92,10 @@ async def test_a_conference_outlives_the_node_of_its_focus_and_the_focus_itself(
     focus = await Party(cluster, f"{jicofo}/focus", two).start()
     await focus.open(room)
     await focus.ask(room, guest.nick, JINGLE)
-    with pytest.raises(PresenceError) as refused:
-        await guest.enter(f"another@{rooms}")
-    assert refused.value.condition == "not-allowed"
+    for closed, condition in ((f"another@{rooms}", "not-allowed"), (brewery, "registration-required")):
+        with pytest.raises(PresenceError) as refused:
+            await guest.enter(closed)
+        assert refused.value.condition == condition
     await end(bridge, focus, guest)
     await cluster.whole()
 
