@@ -27,12 +27,17 @@ class Never(AssertionError):
 async def eventually(condition, what, within=CEILING):
     """Waits until `condition()` is true and returns its value; it may raise until then."""
     deadline = time.monotonic() + within
-    while True:
+
+    def look():
         try:
-            # In a thread of its own: meanwhile components answer pings.
-            value, reason = await asyncio.to_thread(condition), None
-        except (OSError, KeyError, ValueError, subprocess.SubprocessError, AssertionError) as error:
-            value, reason = None, error
+            return condition(), None
+        # A future cannot carry the StopIteration of a `next` that finds nothing yet: it would never be done.
+        except (OSError, LookupError, StopIteration, ValueError, subprocess.SubprocessError, AssertionError) as error:
+            return None, error
+
+    while True:
+        # In a thread of its own: meanwhile components answer pings.
+        value, reason = await asyncio.to_thread(look)
         if value:
             return value
         if time.monotonic() > deadline:

@@ -27,6 +27,7 @@ from stream import Stream  # noqa: E402
 #: Ceiling of one test, seconds.
 TEST_CEILING = 120
 #: How far from the usual ports the demo of these tests is at least, so that another may run beside it.
+#: Ports must stay below 32768, from where Linux gives them to outgoing connections at any time.
 PORT_OFFSET = int(os.environ.get("XMPP_INTEROP_PORT_OFFSET", "20000"))
 
 
@@ -63,7 +64,7 @@ def few_files():
 @pytest.fixture
 def free_ports():
     """The first of a hundred ports on loopback that nobody uses."""
-    return 5000 + free_offset(PORT_OFFSET + 10_000)
+    return 5000 + free_offset(PORT_OFFSET - 10_000)
 
 
 @pytest.fixture(scope="session")

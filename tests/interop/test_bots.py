@@ -16,7 +16,7 @@ import pytest
 import foreign
 from clients import Client
 from cluster import CEILING, eventually
-from test_sidecar import free_port, running
+from test_sidecar import attached, free_port, running
 
 BOTS = Path(__file__).parent / "bots"
 PASSWORD = "correct horse"
@@ -149,13 +149,8 @@ async def test_a_component_by_xmppjs_behind_the_side_car_outlives_its_node(clust
     with running(sidecar, tmp_path / "sidecar.log"):
         async with bot(["node", scripts / "component.mjs", json.dumps(spec)], cluster.ca, tmp_path / "bot.log") as run:
             await eventually(lambda: run.said("online"), "the component is online")
-
-            def attached():
-                bridges = cluster.status(one)["bridges"]
-                return next(found for found in bridges if found["name"] == bridge.name)["attached"]["node"]
-
             # She may lose nothing herself, so she is at another node.
-            victim = await eventually(attached, "the component is registered")
+            victim = (await eventually(lambda: attached(cluster, one, bridge), "the component is registered"))["node"]
             home = next(node for node in cluster.nodes if node.name != victim)
             juliet = await Client(cluster, jid, PASSWORD, home).start()
             for text in TEXTS:

@@ -26,7 +26,8 @@ def refusal(cluster, node, bridge):
 
 
 async def test_a_wrong_secret_is_told_of_until_the_bridge_registers(cluster):
-    node, bridge, source = cluster.nodes[1], cluster.bridge(), next(ADDRESSES)
+    node, source = cluster.nodes[1], next(ADDRESSES)
+    bridge = cluster.bridge(node)
     assert refusal(cluster, node, bridge) is None
     for count in (1, 2):
         assert await refused(cluster, node, bridge.jid, "wrong", source) == "not-authorized"
@@ -64,8 +65,9 @@ async def test_a_second_stream_of_a_bridge_that_lives_is_told_of(cluster):
 
 
 async def test_a_name_that_no_bridge_has_is_told_of_until_one_has_it(cluster):
-    node, bridge, source = cluster.nodes[1], cluster.bridge(), next(ADDRESSES)
-    cluster.remove(bridge)
+    node, source = cluster.nodes[1], next(ADDRESSES)
+    bridge = cluster.bridge(node)
+    cluster.remove(bridge, node)
     assert await refused(cluster, node, bridge.jid, bridge.secret, source) == "not-authorized"
 
     def told():

@@ -66,7 +66,7 @@ async def test_replicas_of_a_bridge_keep_conversations_in_order_while_the_leader
     leader, followers = await cluster.whole()
     bridge = cluster.bridge(shared=True)
     replicas, common = await replicas_of(cluster, bridge, [leader, *followers])
-    assert sorted(connections(cluster, bridge)) == sorted(node.name for node in cluster.nodes)
+    await eventually(lambda: sorted(connections(cluster, bridge)) == sorted(node.name for node in cluster.nodes), "one is at each node")
     sender = await Component(cluster, cluster.bridge(), followers[0]).start()
 
     # Each gets the answers to its own requests, which no other would understand.

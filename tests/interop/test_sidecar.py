@@ -62,6 +62,8 @@ def gateway(cluster, tmp_path):
         "identd_port=0\nca_file=\npersistent_by_default=false\n"
     )
     with running(sidecar, tmp_path / "sidecar.log") as first:
+        # biboumi gives up if its first connection is refused.
+        asyncio.run(eventually(lambda: "waiting for the component" in (tmp_path / "sidecar.log").read_text(), "the side-car listens"))
         with running(["biboumi", config], tmp_path / "biboumi.log") as second:
             yield bridge, first, second
 

@@ -28,7 +28,7 @@ def released() -> Path:
 async def test_nothing_is_lost_in_an_upgrade_and_a_downgrade(cluster: Cluster, released: Path, tmp_path: Path) -> None:
     moving = Cluster(tmp_path / "run", cluster.binaries)
     command = [cluster.binaries / "xmpp", "demo", "--dir", moving.directory, "--upgrade-from", released, "-o", "json"]
-    command += ["--rate", "1000", "--every", "1s", "--port-offset", str(free_offset(25_000))]
+    command += ["--rate", "1000", "--every", "1s", "--port-offset", str(free_offset())]
     with (tmp_path / "demo.log").open("wb") as log:
         demo = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=log)
     try:

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
 use tokio::time::{sleep, timeout};
-use xmpp_node_api::status::{MemberRole, NodeRole, NodeStatus};
+use xmpp_node_api::status::{MemberRole, NodeRole, NodeStatus, PeerStatus};
 use xmpp_tests::lab::{Lab, PATIENCE, progress, until};
 use xmpp_tests::measure::resident;
 
@@ -262,7 +262,9 @@ async fn a_node_restarted_while_it_learns_goes_on_until_it_votes() -> Result<()>
         until("it learns", learns).await?;
         let role = lab.status(node).await?.role;
         lab.cluster.restart(node).await?;
-        no_ghosts(&lab.all().await?)?;
+        // Followers learn of its vote later than the leader.
+        let votes = |peer: &PeerStatus| peer.role == MemberRole::Voter;
+        no_ghosts(&lab.agree(|status| status.peers.iter().all(votes)).await?)?;
         if role == NodeRole::Learner {
             return Ok(());
         }

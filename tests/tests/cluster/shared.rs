@@ -137,8 +137,11 @@ async fn three_connections_share_a_bridge_through_the_death_of_the_leader() -> R
         .collect();
     ensure!(status.shared && nodes.len() == 3, "{status:?}");
     let series = "xmpp_bridge_connections{bridge=\"cb2\"} 3";
-    let (_, metrics) = lab.page(0, "/metrics").await?;
-    ensure!(metrics.lines().any(|line| line == series), "no {series}");
+    let counted = async || {
+        let page = lab.page(0, "/metrics").await;
+        page.is_ok_and(|(_, metrics)| metrics.lines().any(|line| line == series))
+    };
+    until(series, counted).await?;
 
     for (at, connection) in connections.iter().enumerate() {
         for request in 0..REQUESTS {
