@@ -163,9 +163,6 @@ listen = "off"
         await eventually(lambda: node.xmpp("status")["ready"]["ok"], "the node is ready")
         yield node
     finally:
-        process.terminate()
-        try:
-            process.wait(timeout=CEILING)
-        except subprocess.TimeoutExpired:
-            process.kill()
-            process.wait()
+        # A planned stop would wait for the streams that a test leaves open.
+        process.kill()
+        process.wait()

@@ -50,10 +50,13 @@ async def test_whoever_asks_and_does_not_listen_is_not_listened_to(cluster):
     grown = cluster.resident(node) - before
     assert grown < (8 << 20), f"{grown >> 20} MiB for answers that nobody reads"
     # Once it listens, it is listened to.
-    deaf.listen()
     deaf.send(f"<iq type='get' id='last' to='{cluster.domain}'><ping xmlns='urn:xmpp:ping'/></iq>")
-    while (await deaf.next(within=60)).get("id") != "last":
-        pass
+    heard = b""
+    # To parse all those answers would take longer than the rest of the test.
+    while b"id='last'" not in heard:
+        more = await deaf.reader.read(1 << 20)
+        assert more, "the stream ended"
+        heard = heard[-16:] + more
 
 
 async def test_limits_are_told_and_an_idle_client_is_asked_whether_it_lives(cluster, tmp_path, free_ports):

@@ -19,6 +19,8 @@ from hosts import eventually
 
 SCRIPTS = Path(__file__).resolve().parents[2] / "scripts"
 UNIT = "xmpp-node@var-lib-xmpp.service"
+#: The trigger of man-db would index all manual pages of the machine.
+DPKG = "dpkg --no-triggers"
 CERTIFICATE = "selfsigned abhi CN:tptac9.com subjectAltName:xmpp1.tptac9.com"
 
 pytestmark = pytest.mark.skipif(MISSING is not None, reason=str(MISSING))
@@ -52,7 +54,7 @@ def host(package):
         host.install(package("1.1"), "/root/second.deb")
         boot(host)
         for line in (
-            "dpkg --install /root/first.deb",
+            f"{DPKG} --install /root/first.deb",
             f"pki {CERTIFICATE}",
             "xmpp domain tptac9.com --name xmpp1",
             "xmpp listen lo",
@@ -140,17 +142,17 @@ def test_what_keeps_the_service_from_starting_is_told(host):
 
 def test_a_new_package_leaves_the_node_alone_until_somebody_restarts_it(host):
     pid = shown(host, "MainPID")
-    assert "Restart one after the other" in do(host, "dpkg --install /root/second.deb")
+    assert "Restart one after the other" in do(host, f"{DPKG} --install /root/second.deb")
     assert shown(host, "MainPID") == pid
     do(host, f"systemctl restart {UNIT}")
     eventually(lambda: leads(host), "the new program leads")
 
 
 def test_without_the_package_no_node_runs_and_its_data_stays(host):
-    do(host, "dpkg --purge xmpp-node")
+    do(host, f"{DPKG} --purge xmpp-node")
     assert shown(host, "ActiveState") == "inactive"
     assert host.run("test", "-e", "/usr/bin/xmpp-node").returncode == 1
-    do(host, "dpkg --install /root/second.deb")
+    do(host, f"{DPKG} --install /root/second.deb")
     do(host, "xmpp enable")
     eventually(lambda: leads(host), "it is there again")
     assert "Callbridge : cb1" in do(host, "xmpp callbridge list")

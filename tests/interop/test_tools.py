@@ -84,7 +84,8 @@ async def test_xmpp_dns_finds_every_node_and_connects_both_ways(cluster, tmp_pat
 async def test_sslscan_finds_nothing_old_on_either_port(cluster, tmp_path):
     node = cluster.nodes[0]
     (tmp_path / "hosts").write_text(f"{node.client[0]} {cluster.domain}\n")
-    command = [*seeing({"/etc/hosts": tmp_path / "hosts"}), "sslscan", "--no-colour"]
+    # Probes whose results are not looked at here take most of its time.
+    command = [*seeing({"/etc/hosts": tmp_path / "hosts"}), "sslscan", "--no-colour", "--no-heartbleed", "--no-groups"]
     ports = (["--starttls-xmpp"], node.client[1]), ([], node.client_direct[1])
     for text in await asyncio.gather(*(answer(*command, *how, f"{cluster.domain}:{port}") for how, port in ports)):
         enabled = {line.split()[0] for line in text.splitlines() if line.startswith(("SSL", "TLSv1.")) and line.endswith("enabled")}

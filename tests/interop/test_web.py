@@ -11,7 +11,7 @@ from playwright.async_api import expect
 
 from cluster import CEILING, eventually
 from stream import Ended, Stream
-from web import DESK, NAME, PASSWORD, PHONE, ask, browser, log_in, of_node, token
+from web import LOOKS, NAME, PASSWORD, ask, browser, log_in, of_node, token
 
 ROWS = ("Uptime", "Build version", "XMPP connection", "Authentication service", "Ledger")
 CARDS = ("Fault conditions", "Recent errors and warnings", "Cluster members", "Call Bridges", "Traffic and gaps")
@@ -303,22 +303,20 @@ async def test_everybody_can_use_the_pages_on_a_desk_and_on_a_phone(cluster):
     await cluster.whole()
     base = of_node(cluster, cluster.nodes[2])
     async with browser(cluster) as visit:
-        for size, where in ((DESK, "desk"), (PHONE, "phone")):
-            for dark in (False, True):
-                at = await visit(base, size, dark)
-                name = f"{where}-{'dark' if dark else 'light'}"
-                page = await at.to("/login")
+        for look, (size, dark) in LOOKS.items():
+            at = await visit(base, size, dark)
+            page = await at.to("/login")
+            await at.fits()
+            await at.accessible()
+            await at.shot(f"login-{look}")
+            await at.log_in()
+            for path in ("/status", "/logs", "/nowhere"):
+                await at.to(path)
+                if path != "/nowhere":
+                    await at.live()
                 await at.fits()
                 await at.accessible()
-                await at.shot(f"login-{name}")
-                await at.log_in()
-                for path in ("/status", "/logs", "/nowhere"):
-                    await at.to(path)
-                    if path != "/nowhere":
-                        await at.live()
-                    await at.fits()
-                    await at.accessible()
-                    await at.shot(f"{path.strip('/')}-{name}")
+                await at.shot(f"{path.strip('/')}-{look}")
         # With the keyboard alone: the first stop leads past the navigation.
         await at.to("/status")
         await page.keyboard.press("Tab")

@@ -10,7 +10,7 @@ from playwright.async_api import expect
 
 from cluster import CEILING, eventually
 from test_sidecar import free_port, running
-from web import DESK, PHONE, ask, browser, passwd
+from web import LOOKS, ask, browser, passwd
 
 pytestmark = pytest.mark.judge("Chromium")
 FORM = "/configuration/general"
@@ -157,13 +157,12 @@ async def test_everybody_can_use_the_form_on_a_desk_and_on_a_phone(cluster, tmp_
         host, port = base.removeprefix("https://").split(":")
         assert await eventually(lambda: ask((host, int(port)), FORM)[0] == 303, "nobody without a session")
         async with browser(cluster) as visit:
-            for size, where in ((DESK, "desk"), (PHONE, "phone")):
-                for dark in (False, True):
-                    at = await visit(base, size, dark)
-                    await at.log_in()
-                    for path, name in (("/status", "status"), (FORM, "form"), ("/logs", "logs")):
-                        await at.to(path)
-                        await at.live()
-                        await at.fits()
-                        await at.accessible()
-                        await at.shot(f"callbridge-{name}-{where}-{'dark' if dark else 'light'}")
+            for look, (size, dark) in LOOKS.items():
+                at = await visit(base, size, dark)
+                await at.log_in()
+                for path, name in (("/status", "status"), (FORM, "form"), ("/logs", "logs")):
+                    await at.to(path)
+                    await at.live()
+                    await at.fits()
+                    await at.accessible()
+                    await at.shot(f"callbridge-{name}-{look}")

@@ -22,8 +22,12 @@ from cluster import CEILING
 NAME, PASSWORD = "admin", "correct horse battery"
 PHONE = {"width": 360, "height": 740}
 DESK = {"width": 1280, "height": 900}
+#: Size of the window, and whether it is dark. The one changes only the layout and the other only the colours, so two looks show all.
+LOOKS = {"desk-light": (DESK, False), "phone-dark": (PHONE, True)}
 #: Rules of axe-core that must hold.
 RULES = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa", "best-practice"]
+#: Features by which Chromium loads pages of its own for each window. They cost more processor time than ours.
+UNSEEN = "WebUIOmniboxPopup,WebUIOmniboxAimPopup,PreloadTopChromeWebUI,SpareRendererForSitePerProcess"
 
 expect.set_options(timeout=CEILING * 1000)
 
@@ -120,7 +124,7 @@ async def browser(cluster, *options):
     async with async_playwright() as playwright:
         # In a container nobody may make the namespaces of its sandbox. Pages that a test makes up come from no address, so Chromium
         # would not let them connect to loopback.
-        arguments = ["--no-sandbox", "--disable-features=LocalNetworkAccessChecks", *options]
+        arguments = ["--no-sandbox", f"--disable-features=LocalNetworkAccessChecks,{UNSEEN}", *options]
         chromium = await playwright.chromium.launch(executable_path=program, args=arguments)
 
         async def visit(base, size=DESK, dark=False, scripts=True):
