@@ -1,4 +1,4 @@
-"""lib-jitsi-meet, the library under Jitsi Meet's web page, in two pages of a browser whose node is killed.
+"""lib-jitsi-meet, the library under Jitsi Meet's web page, in two pages of a browser whose nodes are killed and stopped.
 
 The published build is of December 2021. It asks no focus (`disableFocus`), so the two pages call each other directly, with the
 microphone and camera that Chromium pretends to have.
@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 import foreign
-from cluster import Cluster
+from cluster import Cluster, eventually
 from front import Front
 from web import browser
 
@@ -98,8 +98,14 @@ async def test_a_call_survives_the_node_of_one_partner(cluster: Cluster, rooms: 
         await ann.wait_for_function("seen.said.includes('meanwhile')")
         await ann.evaluate("say('after')")
         await bob.wait_for_function("seen.said.includes('after')")
+        await cluster.whole()
+        cluster.stop(two)
+        await eventually(lambda: not Path(f"/proc/{two.pid}").exists(), "the other node has stopped, as for an upgrade")
+        await ann.evaluate("say('upgraded')")
+        for page in pages:
+            await page.wait_for_function("seen.said.includes('upgraded')")
         for page, partner in ((ann, "bob"), (bob, "ann")):
             seen = await page.evaluate("seen")
             assert (seen["joined"], seen["left"], seen["errors"]) == ([partner], [], [])
-            assert seen["said"] == ["before", "meanwhile", "after"]
+            assert seen["said"] == ["before", "meanwhile", "after", "upgraded"]
     await cluster.whole()

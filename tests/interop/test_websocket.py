@@ -53,6 +53,7 @@ async def test_messages_may_come_in_fragments_of_one_character(cluster: Cluster)
     socket = await logged_in(cluster, cluster.nodes[0].websocket, cut=list)
     await asyncio.wait_for(await socket.ping(), CEILING)
     await socket.close()
+    assert socket.close_code == 1000, "the closing frame is answered"
 
 
 @pytest.mark.reference

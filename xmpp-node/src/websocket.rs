@@ -43,7 +43,7 @@ use tokio_tungstenite::tungstenite::{Bytes, Error, Message};
 use xmpp_core::framer::{Frame, Framer, Limits};
 use xmpp_core::ns;
 use xmpp_core::scram::Channel;
-use xmpp_core::stream::websocket::{from_stream, to_stream};
+use xmpp_core::stream::websocket::{from_stream, is_shutdown, offers_resumption, to_stream};
 use xmpp_core::text::escape;
 
 use crate::admission::Unauthenticated;
@@ -321,9 +321,13 @@ async fn translate(
     };
     let outgoing = async {
         let mut framer = Framer::new(OWN);
+        let mut resumable = false;
         let code = loop {
             match framer.next_frame() {
+                // After any stream error, strophe.js and Jitsi Meet give their session up.
+                Ok(Some(frame)) if resumable && is_shutdown(&frame) => break Some(CloseCode::Away),
                 Ok(Some(frame)) => {
+                    resumable |= offers_resumption(&frame);
                     let succeeds = matches!(&frame, Frame::Element(element) if element.is("success", ns::SASL));
                     if succeeds {
                         authenticated();
@@ -364,6 +368,8 @@ async fn translate(
             };
             let _ = timeout(CLOSING, sink.send(Message::Close(Some(frame)))).await;
         }
+        // If the browser has closed first, the library has an answer ready instead.
+        let _ = timeout(CLOSING, sink.flush()).await;
     };
     let (mut incoming, mut outgoing) = (Box::pin(incoming), Box::pin(outgoing));
     tokio::select! {

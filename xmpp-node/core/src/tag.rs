@@ -216,20 +216,25 @@ pub(crate) fn namespace_of<'a>(
     parent: &'a str,
     prefix: &str,
 ) -> Option<Cow<'a, str>> {
-    if prefix == "xml" {
-        return Some(Cow::Borrowed(ns::XML));
-    }
+    let declared = namespace_in(child, prefix).or_else(|| namespace_in(parent, prefix));
+    declared.or_else(|| implied_namespace(prefix).map(Cow::Borrowed))
+}
+
+/// The namespace that a start tag declares for a prefix, which may be empty.
+pub(crate) fn namespace_in<'a>(tag: &'a str, prefix: &str) -> Option<Cow<'a, str>> {
     let declares = |name: Name<'_>| match prefix {
         "" => name.is("xmlns"),
         _ => name.prefix == "xmlns" && name.local == prefix,
     };
-    let found = [child, parent]
-        .into_iter()
-        .find_map(|tag| TagReader::new(tag).ok()?.find(declares));
-    match found {
-        Some(attribute) => Some(attribute.value()),
-        None if prefix == "stream" => Some(Cow::Borrowed(ns::STREAMS)),
-        None => None,
+    Some(TagReader::new(tag).ok()?.find(declares)?.value())
+}
+
+/// The namespace of a prefix that needs no declaration in a stanza.
+fn implied_namespace(prefix: &str) -> Option<&'static str> {
+    match prefix {
+        "xml" => Some(ns::XML),
+        "stream" => Some(ns::STREAMS),
+        _ => None,
     }
 }
 

@@ -14,7 +14,7 @@ use std::fmt::Write as _;
 
 use crate::framer::{Element, Frame, StreamHeader};
 use crate::ns;
-use crate::tag::{TagReader, checked, first_tag};
+use crate::tag::{TagReader, checked, first_tag, namespace_in};
 use crate::text::escape;
 
 /// The text on a stream for a message of a client.
@@ -71,6 +71,20 @@ pub fn from_stream(frame: &Frame) -> String {
     }
 }
 
+/// Whether the server says by this part of its stream that the session can be resumed (XEP-0198).
+#[must_use]
+pub fn offers_resumption(frame: &Frame) -> bool {
+    matches!(frame, Frame::Element(element)
+        if element.is("resumed", ns::SM) || element.is("enabled", ns::SM) && element.attribute("id").is_some())
+}
+
+/// Whether the server says by it that this node stops.
+#[must_use]
+pub fn is_shutdown(frame: &Frame) -> bool {
+    matches!(frame, Frame::Element(element)
+        if element.is("error", ns::STREAMS) && element.children().any(|(name, _)| name == "system-shutdown"))
+}
+
 fn open(header: &StreamHeader) -> String {
     let mut text = format!("<open xmlns='{}'", ns::FRAMING);
     let attributes = [
@@ -89,15 +103,18 @@ fn open(header: &StreamHeader) -> String {
     text
 }
 
-/// The element with the namespace declaration that it had from the header (RFC 7395, 3.3.3).
+/// The element with the namespace declarations that it had from the header (RFC 7395, 3.3.3).
 fn declared(element: &Element) -> String {
     let text = checked(element.bytes());
-    let declaration = match (element.has_prefix(), element.attribute("xmlns")) {
-        // The server uses no other prefix than `stream`, for features and errors.
-        (true, _) => format!(" xmlns:stream='{}'", ns::STREAMS),
-        (false, None) => format!(" xmlns='{}'", ns::CLIENT),
-        (false, Some(_)) => String::new(),
-    };
+    let lacks = |prefix| namespace_in(element.start_tag(), prefix).is_none();
+    let mut declaration = String::new();
+    if !element.has_prefix() && lacks("") {
+        let _ = write!(declaration, " xmlns='{}'", ns::CLIENT);
+    }
+    // Senders may use this prefix too, and a browser gives up at one that is not declared.
+    if text.contains("stream:") && lacks("stream") {
+        let _ = write!(declaration, " xmlns:stream='{}'", ns::STREAMS);
+    }
     let name_end = text
         .find([' ', '/', '>', '\t', '\r', '\n'])
         .unwrap_or(text.len());
@@ -150,7 +167,8 @@ mod tests {
         let stream = "<?xml version='1.0'?><stream:stream xmlns='jabber:client' xmlns:stream='http://etherx.jabber.org/streams' \
                       from='a.test' id='&lt;7' version='1.0' xml:lang='en'>\
                       <stream:features><bind xmlns='urn:ietf:params:xml:ns:xmpp-bind'/></stream:features>\
-                      <success xmlns='urn:ietf:params:xml:ns:xmpp-sasl'/><presence/><iq id='1'/></stream:stream>";
+                      <success xmlns='urn:ietf:params:xml:ns:xmpp-sasl'/><presence/><iq id='1'/>\
+                      <message><stream:x/></message></stream:stream>";
         let messages: Vec<String> = frames(stream).iter().map(from_stream).collect();
         assert_eq!(
             messages,
@@ -161,6 +179,7 @@ mod tests {
                 "<success xmlns='urn:ietf:params:xml:ns:xmpp-sasl'/>",
                 "<presence xmlns='jabber:client'/>",
                 "<iq xmlns='jabber:client' id='1'/>",
+                "<message xmlns='jabber:client' xmlns:stream='http://etherx.jabber.org/streams'><stream:x/></message>",
                 CLOSE,
             ]
         );

@@ -1,10 +1,13 @@
 //! The child elements of a checked element.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::ops::Range;
+use std::rc::Rc;
 
 use super::{
-    Attribute, Name, Piece, Pieces, TagReader, declares_prefix, is_empty_tag, namespace_of, text_at,
+    Attribute, Name, Piece, Pieces, TagReader, declares_prefix, implied_namespace, is_empty_tag,
+    namespace_in, text_at,
 };
 use crate::ns;
 
@@ -14,7 +17,7 @@ pub(crate) struct Child<'a> {
     /// The name without its prefix.
     pub(crate) name: &'a str,
     /// `None` if neither the child nor its parent declares the namespace.
-    namespace: Option<Cow<'a, str>>,
+    namespace: Option<Rc<str>>,
     tag: &'a str,
     /// Everything after the start tag, end tag included; empty for an empty element.
     content: &'a str,
@@ -81,7 +84,8 @@ impl<'a> Child<'a> {
 /// The child elements of a checked element, in order.
 #[derive(Debug, Clone)]
 pub(crate) struct Children<'a> {
-    parent: &'a str,
+    /// The namespaces that the parent declares, by prefix. A long tag must not be read again for each of many children.
+    declared: BTreeMap<&'a str, Rc<str>>,
     content: &'a str,
     pieces: Pieces<'a>,
 }
@@ -89,8 +93,18 @@ pub(crate) struct Children<'a> {
 impl<'a> Children<'a> {
     /// `parent` is the start tag of the element, and `content` everything after it.
     pub(crate) fn new(parent: &'a str, content: &'a str) -> Self {
+        let mut declared = BTreeMap::new();
+        if let Ok(mut reader) = TagReader::new(parent) {
+            while let Ok(Some(attribute)) = reader.next_attribute() {
+                if let ("xmlns", prefix) | (prefix @ "", "xmlns") =
+                    (attribute.name.prefix, attribute.name.local)
+                {
+                    declared.insert(prefix, attribute.value().into());
+                }
+            }
+        }
         Self {
-            parent,
+            declared,
             content,
             pieces: Pieces::new(content),
         }
@@ -124,9 +138,13 @@ impl<'a> Iterator for Children<'a> {
         }
         let at = start..self.consumed();
         let Name { prefix, local } = TagReader::new(tag).ok()?.name();
+        let inherited = || self.declared.get(prefix).cloned();
         Some(Child {
             name: local,
-            namespace: namespace_of(tag, self.parent, prefix),
+            namespace: namespace_in(tag, prefix)
+                .map(Rc::from)
+                .or_else(inherited)
+                .or_else(|| implied_namespace(prefix).map(Rc::from)),
             tag,
             content: &self.content[start + tag.len()..at.end],
             whole: &self.content[at.clone()],
@@ -168,5 +186,12 @@ mod tests {
         let child = Children::new("<m>", &text[3..]).next().expect("there");
         assert_eq!(child.text(), "a<&");
         assert_eq!(child.text_of("b").as_deref(), Some("c"));
+    }
+
+    #[test]
+    fn the_tag_of_the_parent_is_read_once_for_all_children() {
+        let children: Vec<_> = Children::new("<p xmlns='a&amp;b'>", "<c/><c/></p>").collect();
+        let [one, other] = [0, 1].map(|at| children[at].namespace().expect("inherited"));
+        assert_eq!((one, one.as_ptr()), ("a&b", other.as_ptr()));
     }
 }
