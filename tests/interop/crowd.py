@@ -17,13 +17,13 @@ context = functools.cache(trusting)
 
 
 class Guest:
-    """A client without a password and with XEP-0198."""
+    """A client without a password and, if it is `managed`, with XEP-0198."""
 
-    def __init__(self, cluster: Cluster, number: int) -> None:
+    def __init__(self, cluster: Cluster, number: int, managed: bool = True) -> None:
         self.domain, self.ca, self.number = cluster.domain, cluster.ca, number
         self.presences = self.messages = self.answers = self.departures = self.errors = 0
         self.sent: list[str] = []
-        self.session = ""
+        self.session, self.managed = "", managed
 
     async def connect(self, node: Node) -> Self:
         """Begins its session, or resumes it."""
@@ -40,7 +40,8 @@ class Guest:
             self.writer.write("".join(self.sent[int(re.findall(r"<resumed .*\bh='(\d+)'", resumed)[0]) :]).encode())
         else:
             await self._ask("<iq type='set' id='b'><bind xmlns='urn:ietf:params:xml:ns:xmpp-bind'/></iq>", "</iq>")
-            (self.session,) = re.findall("<enabled .*id='([^']+)'", await self._ask(f"<enable {SM} resume='true'/>", "/>"))
+            if self.managed:
+                (self.session,) = re.findall("<enabled .*id='([^']+)'", await self._ask(f"<enable {SM} resume='true'/>", "/>"))
         self.reading = asyncio.create_task(self._read())
         return self
 
@@ -81,6 +82,8 @@ class Guest:
                 self.presences += tags.count(b"</presence>")
                 self.messages += tags.count(b"</message>")
                 self.answers += tags.count(b"<iq ")
+                for ping in [] if self.managed else re.findall(rb"<iq [^>]*\bid='([^']+)'", tags):
+                    self.send(f"<iq type='result' id='{ping.decode()}' to='{self.domain}'/>")
                 self.departures += tags.count(b"type='unavailable'")
                 self.errors += tags.count(b"type='error'")
                 if b"<r xmlns" in tags:

@@ -34,21 +34,21 @@ def many_guests(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @asynccontextmanager
-async def unnoticed(cluster: Cluster, leader: Node, what: str) -> AsyncIterator[None]:
+async def unnoticed(cluster: Cluster, leader: Node, what: str, killed: int = 0) -> AsyncIterator[None]:
     """Asserts that others talk all the while, and prints how long they waited."""
     pair, over = await asyncio.to_thread(Pair, cluster, leader), threading.Event()
     # In the loop of the crowd, they would wait for that and not for the nodes.
     talking = asyncio.create_task(asyncio.to_thread(asyncio.run, pair.talk(over)))
     try:
         await eventually(lambda: pair.delays, "they talk")
-        before, began = (downs(cluster.directory), cluster.metric(leader, "xmpp_raft_term")), time.monotonic()
+        before, began = (downs(cluster.directory) + killed, cluster.metric(leader, "xmpp_raft_term")), time.monotonic()
         yield
     finally:
         over.set()
         await talking
         memory = max(map(cluster.resident, cluster.nodes))
         print(f"\n{what}: {time.monotonic() - began:.1f} s, others waited {max(pair.delays) * 1000:.0f} ms at most, {memory >> 20} MiB")
-    assert (downs(cluster.directory), cluster.metric(leader, "xmpp_raft_term")) == before, "no node counted as down"
+    assert (downs(cluster.directory), cluster.metric(leader, "xmpp_raft_term")) == before, "no living node counted as down"
     assert not pair.ended and max(pair.delays) < PATIENCE and memory < MEMORY
 
 
@@ -101,6 +101,27 @@ async def test_the_largest_room_is_stormed_flooded_and_left(cluster: Cluster, ro
     for one in guests[:3]:
         one.close()
         await one.reading
+    assert (await eventually(cluster.ledger, "all nodes have the same state"))["unaccounted"] == 0
+
+
+async def test_half_of_the_largest_room_dies_with_its_node(cluster: Cluster, rooms: str) -> None:
+    leader, followers = await cluster.whole()
+    other, victim = sorted(followers, key=lambda node: node.name)
+    room, half = f"stadium@{rooms}", MOST // 2
+    staying = await connected([Guest(cluster, number) for number in range(half)], [leader, other])
+    dying = await connected([Guest(cluster, number, managed=False) for number in range(half, MOST)], [victim])
+    staying[0].create(room)
+    await eventually(lambda: staying[0].answers, "the room is open")
+    for one in staying[1:] + dying:
+        one.enter(room)
+    await everybody(staying + dying, lambda one: one.presences == MOST, "all see all")
+    async with unnoticed(cluster, leader, "500 without XEP-0198 die with their node", killed=1):
+        cluster.kill(victim)
+        await everybody(staying, lambda one: one.departures == half, "each leaves once")
+        await cluster.whole()
+    for one in staying:
+        one.close()
+    await eventually(lambda: not cluster.metric(leader, "xmpp_room_occupants"), "the room is empty", within=60)
     assert (await eventually(cluster.ledger, "all nodes have the same state"))["unaccounted"] == 0
 
 

@@ -12,6 +12,8 @@ use std::process::{Child, Command, Stdio};
 use anyhow::{Context as _, Result, bail, ensure};
 use serde_json::Value;
 use tempfile::TempDir;
+use xmpp_core::router::Level;
+use xmpp_operator::release::Release;
 
 use crate::node::soon;
 use crate::{printed, program};
@@ -26,6 +28,13 @@ for node in xmpp1 xmpp2 xmpp3 xmpp4; do
         -addext "subjectAltName=DNS:example.test,URI:xmpp-cluster:node/$node" -keyout $node/own.key -out $node/own.crt
 done
 "#;
+
+/// Otherwise the operator would refuse this release for the clusters that it has made.
+#[test]
+fn the_operator_knows_the_highest_level_of_this_release() {
+    let known = Release::of_version(env!("CARGO_PKG_VERSION")).and_then(Release::most_level);
+    assert_eq!(known, Some(Level::NEWEST.0.into()));
+}
 
 #[test]
 fn members_of_two_releases_decide_alike_until_all_are_upgraded() -> Result<()> {
@@ -75,17 +84,19 @@ fn members_of_two_releases_decide_alike_until_all_are_upgraded() -> Result<()> {
     site.alike(&[&first, &second, &third], 0)?;
     first.stop()?;
     first = site.start(1, new)?;
-    site.alike(&[&first, &second, &third], 1)?;
+    let newest = Level::NEWEST.0.into();
+    site.alike(&[&first, &second, &third], newest)?;
     site.traffic(&first, &third, "cb4")?;
 
     // A released node cannot join any more, and learns why.
     let fourth = site.start(4, &old)?;
     let join = format!("cluster join {}", first.peer());
-    let reasons = ["xmpp4 runs a release before 0.2.0", "cluster has level 1"];
+    let level = format!("cluster has level {newest}");
+    let reasons = ["xmpp4 runs a release before 0.2.0", &level];
     fourth.refuses(&join, &reasons)?;
     second.stop()?;
     second = site.start(2, new)?;
-    site.alike(&[&first, &second, &third], 1)
+    site.alike(&[&first, &second, &third], newest)
 }
 
 /// The folder of all nodes, and the loopback network that they share.

@@ -172,7 +172,8 @@ fn summary(room: &Room) -> String {
         "***\nRoom      : {}\nAddress   : {}\nTitle     : {}\nKind      : {}\nCreated   : {}\nOccupants : {}\n",
         room.name,
         room.jid,
-        room.title,
+        // Any client can choose it, and must not steer the terminal by that.
+        room.title.replace(char::is_control, "\u{fffd}"),
         kinds.join(", "),
         room.created.shown(),
         room.occupants

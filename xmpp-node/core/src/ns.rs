@@ -88,6 +88,8 @@ pub const MUC_CONFIG: &str = "http://jabber.org/protocol/muc#roomconfig";
 pub const MUC_INFO: &str = "http://jabber.org/protocol/muc#roominfo";
 /// Chat rooms: messages keep the `id` that their sender gave them.
 pub const MUC_STABLE_ID: &str = "http://jabber.org/protocol/muc#stable_id";
+/// Chat rooms: the room itself answers an occupant that pings its own nick (XEP-0410).
+pub const MUC_SELF_PING: &str = "http://jabber.org/protocol/muc#self-ping-optimization";
 /// Ids of occupants that stay the same when they change their nicks (XEP-0421).
 pub const OCCUPANT_ID: &str = "urn:xmpp:occupant-id:0";
 /// Chat rooms: the form by which a user registers with a room.

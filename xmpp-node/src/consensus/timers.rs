@@ -1,5 +1,5 @@
 //! Decisions that the leader makes by its clock, and proposes to the cluster: a session expires, the holder of a name
-//! does not answer, a node is gone.
+//! does not answer, a node is gone, rooms are told of further departures.
 //!
 //! `apply` has no clock, so time enters the replicated state only by these commands. A new leader starts all timers
 //! anew, so no session expires because of an outage. There are as many timers as sessions and members.
@@ -39,6 +39,8 @@ struct Timers {
     look_at: Option<Instant>,
     /// The number of the last request that ends one of them.
     expiring: u64,
+    /// The number of the last request that tells rooms of departures.
+    telling: u64,
     held: HashMap<(SessionId, u32, SessionId), Instant>,
     /// When a node that is no member is forgotten.
     strays: HashMap<u64, Instant>,
@@ -72,6 +74,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
             continue;
         }
         timers.sessions(&consensus);
+        timers.departures(&consensus);
         timers.nodes(&consensus);
         timers.strays(&consensus);
     }
@@ -129,6 +132,14 @@ impl Timers {
             self.expiring = consensus
                 .proposals
                 .propose(&Command::Expire { session, epoch });
+        }
+    }
+
+    /// Lets rooms be told of departures that were put off, by one command at a time.
+    fn departures(&mut self, consensus: &Consensus) {
+        let untold = consensus.applied.router().untold_departures();
+        if untold > 0 && consensus.applied.last_request() >= self.telling {
+            self.telling = consensus.proposals.propose(&Command::TellDepartures);
         }
     }
 

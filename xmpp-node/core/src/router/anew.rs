@@ -60,6 +60,7 @@ impl Router {
             offset: 0,
             stamp,
             from_shared: false,
+            departures_told: 0,
             news: &mut Vec::new(),
         };
         for id in std::mem::take(&mut self.contested) {

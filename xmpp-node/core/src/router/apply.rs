@@ -80,6 +80,8 @@ pub(crate) struct Context<'a> {
     pub(crate) stamp: u64,
     /// Whether the stanzas being routed come from a shared bridge, whose requests are remembered.
     pub(crate) from_shared: bool,
+    /// The stanzas by which the current command has told rooms of departures.
+    pub(crate) departures_told: usize,
     pub(crate) news: &'a mut Vec<News>,
 }
 
@@ -124,6 +126,7 @@ impl Router {
             offset: 0,
             stamp,
             from_shared: false,
+            departures_told: 0,
             news,
         };
         while !chunks.is_empty() {
@@ -198,6 +201,7 @@ impl Router {
         raw: &[u8],
         context: &mut Context<'_>,
     ) -> Result<(), Malformed> {
+        context.departures_told = 0;
         match *command {
             Command::Stanzas {
                 session,
@@ -363,6 +367,7 @@ impl Router {
                     context.news.push(News::Session(session));
                 }
             }
+            Command::TellDepartures => self.tell_departures(context),
             Command::NodeUp => {}
             Command::NodeDown { node, run } => self.detach_node(NodeRun { node, run }, context),
             Command::ForgetNode { node } => {

@@ -124,6 +124,9 @@ impl Router {
                 digest.add(&(name, room.checksum()));
             }
         }
+        if *level >= Level::DEPARTURES {
+            digest.add(&rooms.departed.checksum());
+        }
         digest.finish()
     }
 

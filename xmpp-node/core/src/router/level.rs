@@ -10,6 +10,8 @@
 //! - **2**: version 7 of the state. What several devices of a user need: copies of messages (XEP-0280), blocked addresses
 //!   (XEP-0191), private storage (XEP-0049), sessions that wait as long as their clients ask for, and messages that are not
 //!   stored for users who are away. `node` in discovery, chat rooms, temporary users (ANONYMOUS), relays (XEP-0215).
+//! - **3**: version 8 of the state. Rooms are told of many departures little by little. They protect their owners and
+//!   occupants (`rooms::guards`), and tell everything to a client that enters again.
 
 use serde::{Deserialize, Serialize};
 
@@ -25,7 +27,7 @@ impl Level {
     /// The lowest level that this build supports.
     pub const OLDEST: Self = Self(0);
     /// The highest level that this build supports.
-    pub const NEWEST: Self = Self(2);
+    pub const NEWEST: Self = Self(3);
     /// From this level on, the rules for several devices of a user are in force.
     pub const DEVICES: Self = Self(2);
     /// The first level with chat rooms.
@@ -34,6 +36,10 @@ impl Level {
     pub const RELAYS: Self = Self(2);
     /// The first level with temporary users.
     pub const ANONYMOUS: Self = Self(2);
+    /// From this level on, one command tells rooms of a limited number of departures.
+    pub const DEPARTURES: Self = Self(3);
+    /// From this level on, the stricter rules of rooms are in force.
+    pub const GUARDS: Self = Self(3);
 
     /// The next higher level.
     #[must_use]

@@ -12,15 +12,18 @@
 //! | `ranks` | roles and affiliations, and who may change them |
 //! | `settings` | the settings of a room, and the form for them |
 //! | `history` | the last messages |
-//! | `presence` | entering, leaving, and other changes of presence |
+//! | `presence` | leaving, and other changes of presence |
+//! | `entering` | who enters under which nick, and what a newcomer is told |
 //! | `telling` | what occupants are told |
 //! | `departures` | how they leave, also if one has no space for what it is told |
+//! | `departed` | departures of which a room is told later, because there are many |
 //! | `messages` | what is said in a room, or passes through it to one occupant |
 //! | `invitations` | invitations, and requests for the right to speak |
 //! | `lists` | roles and affiliations are read and changed |
 //! | `registration` | users become members, and reserve their nicks |
 //! | `owners` | rooms are configured and destroyed |
 //! | `discovery` | what a room, and the domain of the rooms, say of themselves |
+//! | `guards` | what is refused to protect occupants and owners |
 //! | `cost` | the limits, and how many stanzas a command causes |
 //!
 //! # One stanza for all
@@ -39,8 +42,11 @@
 //! [`Limits::state_bytes`](super::Limits::state_bytes) that contacts and presences have.
 
 pub(super) mod cost;
+pub(super) mod departed;
 mod departures;
 mod discovery;
+mod entering;
+mod guards;
 pub(super) mod history;
 mod invitations;
 mod lists;
@@ -66,6 +72,8 @@ use crate::error::StanzaCondition;
 use crate::jid::Jid;
 use crate::ns;
 use crate::stanza::{Kind, Routed};
+use departed::Departed;
+use room::Counted;
 
 /// Rooms in all.
 pub(crate) const ROOMS: usize = 10_000;
@@ -99,6 +107,8 @@ pub(super) struct Rooms {
     pub(super) service: Option<RoomService>,
     /// Clones share the rooms until they change, so a clone for a snapshot copies none.
     pub(super) map: BTreeMap<String, Arc<Room>>,
+    /// Departures that were put off, by `room/nick`.
+    pub(super) departed: Counted<Departed>,
     /// The nick of each real address in each room where it is. Follows from the rooms.
     places: BTreeMap<Jid, BTreeMap<String, String>>,
     /// Each bare address with each room in which it has an affiliation. Follows from the rooms.
@@ -106,7 +116,11 @@ pub(super) struct Rooms {
 }
 
 impl Rooms {
-    pub(super) fn new(service: Option<RoomService>, map: BTreeMap<String, Arc<Room>>) -> Self {
+    pub(super) fn new(
+        service: Option<RoomService>,
+        map: BTreeMap<String, Arc<Room>>,
+        departed: Counted<Departed>,
+    ) -> Self {
         let mut places: BTreeMap<Jid, BTreeMap<String, String>> = BTreeMap::new();
         let mut affiliated = BTreeSet::new();
         for (name, room) in &map {
@@ -120,6 +134,7 @@ impl Rooms {
         Self {
             service,
             map,
+            departed,
             places,
             affiliated,
         }
@@ -144,7 +159,7 @@ impl Rooms {
 
     /// The bytes that all rooms count for.
     pub(super) fn bytes(&self) -> u64 {
-        self.map.values().map(|room| room.bytes()).sum()
+        self.map.values().map(|room| room.bytes()).sum::<u64>() + self.departed.bytes()
     }
 
     /// The nick of an address in a room.
@@ -363,6 +378,7 @@ impl Router {
     fn forget_room(&mut self, name: &str) {
         if let Some(room) = self.rooms.map.remove(name) {
             self.kept_bytes -= room.bytes();
+            self.forget_departed(name);
             for address in room.affiliations.keys() {
                 let key = (address.clone(), name.to_owned());
                 self.rooms.affiliated.remove(&key);

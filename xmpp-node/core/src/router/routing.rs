@@ -50,8 +50,14 @@ impl Router {
             && let Some(client) = self.sessions.get(&sender)
             && client.is_client()
         {
+            let leaves_room = || {
+                to_room
+                    && stanza.kind == Kind::Presence
+                    && stanza.stanza_type().as_deref() == Some("unavailable")
+            };
             if let Some(to) = stanza.to()
                 && self.has_blocked(client.name.as_str(), &to)
+                && !(self.has_guards() && leaves_room())
             {
                 return self.refuse_blocked(sender, &stanza, context);
             }

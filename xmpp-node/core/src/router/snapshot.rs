@@ -5,7 +5,7 @@
 //! ```
 //! Integers are little-endian. The first build reads only version 5, which is written as long as the level is 0. Version 6
 //! has the [`Level`] in front of the outline. Version 7 also has [`Additions`] behind it, and contains a text that several
-//! queues share only where it occurs first.
+//! queues share only where it occurs first. Version 8 has the departures that were put off behind the additions.
 //!
 //! A snapshot is written and read piece by piece. It is written from a clone of the state that
 //! shares the queues and contact lists with the original. So even a full state does not double in
@@ -34,7 +34,7 @@ use super::{
 use crate::stanza::{Kind, Routed};
 use devices::Devices;
 use outline::Outline;
-use rooms::RoomsOutline;
+use rooms::{DepartedOutline, RoomsOutline};
 use storage::StorageOutline;
 use temporary::TemporaryUsers;
 
@@ -42,7 +42,9 @@ use temporary::TemporaryUsers;
 const WITHOUT_LEVEL: u8 = 5;
 /// The version without additions, for level 1.
 const WITHOUT_ADDITIONS: u8 = 6;
-const VERSION: u8 = 7;
+/// The version without departures, for level 2.
+const WITHOUT_DEPARTURES: u8 = 7;
+const VERSION: u8 = 8;
 /// No stanza is longer. The bound protects a reader from damaged lengths.
 const TEXT_BYTES: usize = 16 << 20;
 
@@ -94,7 +96,14 @@ impl Router {
                     temporary: TemporaryUsers::new(self),
                     storage: StorageOutline::new(self),
                 };
-                (VERSION, postcard::to_stdvec(&(level, outline, additions)))
+                let all = (level, outline, additions);
+                match level < Level::DEPARTURES {
+                    true => (WITHOUT_DEPARTURES, postcard::to_stdvec(&all)),
+                    false => (
+                        VERSION,
+                        postcard::to_stdvec(&(all, DepartedOutline::new(&self.rooms))),
+                    ),
+                }
             }
         };
         let outline = outline.expect("the outline can be encoded");
@@ -102,7 +111,7 @@ impl Router {
         out.write_all(&(outline.len() as u64).to_le_bytes())?;
         out.write_all(&outline)?;
         let offline = self.users.values().flat_map(|user| user.offline.items());
-        let first = |item: &&Item| version < VERSION || written.take(item);
+        let first = |item: &&Item| version < WITHOUT_DEPARTURES || written.take(item);
         items()
             .chain(offline)
             .filter(first)
@@ -115,8 +124,8 @@ impl Router {
     /// Any error of `input`, and [`io::ErrorKind::InvalidData`] with a [`Malformed`] if the
     /// snapshot is incomplete, or with a [`Newer`] if only a newer build can read it.
     pub fn read_snapshot(input: &mut dyn Read) -> io::Result<Self> {
-        let (level, outline, additions) = read_outline(input)?;
-        let rooms = additions.rooms.restored();
+        let (level, outline, (additions, departed)) = read_outline(input)?;
+        let rooms = additions.rooms.restored(departed);
         let mut bridges = outline.bridges;
         let mut texts = Texts::default();
         let mut sessions = BTreeMap::new();
@@ -228,7 +237,9 @@ impl Router {
     }
 }
 
-fn read_outline(input: &mut dyn Read) -> io::Result<(Level, Outline, Additions)> {
+fn read_outline(
+    input: &mut dyn Read,
+) -> io::Result<(Level, Outline, (Additions, DepartedOutline))> {
     let (mut version, mut len) = ([0], [0; 8]);
     input.read_exact(&mut version)?;
     if version > [VERSION] {
@@ -239,15 +250,19 @@ fn read_outline(input: &mut dyn Read) -> io::Result<(Level, Outline, Additions)>
     let mut outline = Vec::new();
     Read::take(&mut *input, u64::from_le_bytes(len)).read_to_end(&mut outline)?;
     match version {
-        [WITHOUT_LEVEL] => Ok((Level::default(), decode(&outline)?, Additions::default())),
-        [WITHOUT_ADDITIONS | VERSION] => {
+        [WITHOUT_LEVEL] => Ok((Level::default(), decode(&outline)?, Default::default())),
+        [WITHOUT_ADDITIONS..=VERSION] => {
             // The outline of an unknown level may have another form, so the level is read by itself.
             let (level, outline) = postcard::take_from_bytes::<Level>(&outline)
                 .map_err(|_| malformed("unreadable snapshot"))?;
             let level = level.supported().map_err(invalid)?;
             let (outline, additions) = match version {
                 [VERSION] => decode(outline)?,
-                _ => (decode(outline)?, Additions::default()),
+                [WITHOUT_DEPARTURES] => {
+                    let (outline, additions) = decode(outline)?;
+                    (outline, (additions, DepartedOutline::default()))
+                }
+                _ => (decode(outline)?, Default::default()),
             };
             Ok((level, outline, additions))
         }

@@ -332,7 +332,14 @@ pub(super) fn short(item: &Item) -> String {
 /// Checks that everything derived from rooms follows from them, and returns the bytes that they count for.
 fn check_rooms(router: &Router) -> u64 {
     let rooms = &router.rooms;
-    assert_eq!(*rooms, Rooms::new(rooms.service.clone(), rooms.map.clone()));
+    assert_eq!(
+        *rooms,
+        Rooms::new(
+            rooms.service.clone(),
+            rooms.map.clone(),
+            rooms.departed.clone()
+        )
+    );
     for (name, room) in router.rooms() {
         let Room {
             occupants,

@@ -1,5 +1,7 @@
 //! What the content of a stanza says about its handling: whether it is copied, stored, or can wait.
 
+use memchr::memmem;
+
 use super::{Kind, Routed};
 use crate::ns;
 use crate::tag::Children;
@@ -89,6 +91,19 @@ impl Routed {
             }
             (Kind::Message, _) if room().is_some() => Freshness::Sequel,
             (Kind::Presence | Kind::Message | Kind::Iq, _) => Freshness::Other,
+        }
+    }
+
+    /// Like [`Self::freshness`], but takes nothing apart that a peer has written: a queue can hold megabytes of that, and is
+    /// judged again and again. In a presence `from_room`, the first child is the server's own.
+    pub(crate) fn quick_freshness(&self, from_room: bool) -> Freshness {
+        let is_sequel = match from_room {
+            true => self.kind != Kind::Presence,
+            false => memmem::find(&self.bytes, ns::ROOM_USER.as_bytes()).is_some(),
+        };
+        match is_sequel {
+            true => Freshness::Sequel,
+            false => self.freshness(),
         }
     }
 }
@@ -233,5 +248,13 @@ mod tests {
         let expected = format!("<message type='chat'>a{BODY}<x>{private}</x></message>");
         assert_eq!(less.bytes, expected);
         assert_eq!(less.clone().without_child("private", ns::CARBONS), less);
+    }
+
+    #[test]
+    fn only_presences_of_own_rooms_are_taken_apart_for_their_freshness() {
+        let x = format!("<x xmlns='{}'><item/></x>", ns::ROOM_USER);
+        let presence = Routed::made(Kind::Presence, &[], &x);
+        assert_eq!(presence.quick_freshness(true), Freshness::State);
+        assert_eq!(presence.quick_freshness(false), Freshness::Sequel);
     }
 }

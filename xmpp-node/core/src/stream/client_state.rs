@@ -81,7 +81,7 @@ mod tests {
 
     /// Condenses the queue as the router does, and returns the senders of what is left.
     fn condensed(queue: &mut Queue, cursor: u64) -> Vec<String> {
-        queue.condense(cursor);
+        queue.condense(cursor, |stanza, _| stanza.freshness());
         let left = queue.after(cursor);
         left.map(|item| item.stanza.from().unwrap_or_default().into_owned())
             .collect()

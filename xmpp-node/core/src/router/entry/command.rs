@@ -262,6 +262,8 @@ pub enum Command<'a> {
         /// The maximum number of them from one address.
         most_of_origin: u32,
     },
+    /// Tells rooms of some of the departures that earlier commands have put off. Needs level 3.
+    TellDepartures,
 }
 
 /// What the node knows of a client that wants to be a temporary user.
@@ -276,8 +278,8 @@ pub struct Visitor<'a> {
     pub identity: &'a str,
 }
 
-/// The place of the last command, [`Command::BindTemporary`], in the enum.
-const LAST: u32 = 28;
+/// The place of the last command, [`Command::TellDepartures`], in the enum.
+const LAST: u32 = 29;
 
 /// The choices for a resource that is bound already (RFC 6120, 7.7.2.2).
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]

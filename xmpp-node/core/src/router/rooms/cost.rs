@@ -69,7 +69,7 @@ impl Router {
         places.map(|(room, _)| self.size_of_room(room)).sum()
     }
 
-    fn size_of_room(&self, name: &str) -> usize {
+    pub(super) fn size_of_room(&self, name: &str) -> usize {
         self.room(name).map_or(0, |room| room.occupants.len())
     }
 }

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use super::departed::Departed;
 use super::room::Occupant;
 use super::telling::Notice;
 use crate::jid::Jid;
@@ -103,6 +104,10 @@ impl Router {
             let full = full.into_iter().map(Departure::overflowed);
             gone.extend(self.take_occupants(room, full));
         }
+        self.end_if_empty(room);
+    }
+
+    pub(super) fn end_if_empty(&mut self, room: &str) {
         let over = self.rooms.map.get(room).is_some_and(|room| {
             room.occupants.is_empty() && (room.locked || !room.settings.persistent)
         });
@@ -111,8 +116,8 @@ impl Router {
         }
     }
 
-    /// Tells an occupant that it has left a room, and all others who are in it. Returns the nicks of those who have no space
-    /// for that.
+    /// Tells an occupant that it has left a room, and all others who are in it, now or later. Returns the nicks of those who
+    /// have no space for that.
     fn tell_departure(
         &mut self,
         room: &str,
@@ -145,6 +150,14 @@ impl Router {
             let sees = sees.is_some_and(|room| room.shows_addresses_to(occupant.role));
             self.tell_finally(occupant, &notice.seen(sees, true), context);
         }
+        if self.must_put_off(context) {
+            if occupant.shown {
+                let forms = [false, true].map(|with_address| notice.seen(with_address, false));
+                self.put_off(room, nick, Departed(forms));
+            }
+            return Vec::new();
+        }
+        context.departures_told += self.size_of_room(room);
         self.tell_notice(room, &notice, context)
     }
 

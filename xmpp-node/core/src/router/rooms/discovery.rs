@@ -32,18 +32,21 @@ impl Router {
             ns::PING => String::new(),
             ns::DISCO_INFO => {
                 let known = [ns::DISCO_INFO, ns::DISCO_ITEMS, ns::MUC, ns::PING];
-                let known = known
-                    .map(|name| format!("<feature var='{name}'/>"))
-                    .concat();
+                let more = self.has_guards().then_some(ns::OCCUPANT_ID);
+                let known = features(known.into_iter().chain(more));
                 format!(
                     "<query xmlns='{}'><identity category='conference' type='text' name='Chat rooms'/>{known}</query>",
                     ns::DISCO_INFO
                 )
             }
             ns::DISCO_ITEMS => {
+                // Among guests, the name of a conference is often all that protects it.
+                let user = self.user_of_address(from.bare_str());
+                let guest = self.has_guards() && user.is_some_and(|user| user.temporary.is_some());
                 // A hidden room is shown to those who are in it.
                 let shown = |name: &str, room: &Room| {
-                    !room.locked && room.settings.public || self.rooms.nick(from, name).is_some()
+                    !guest && !room.locked && room.settings.public
+                        || self.rooms.nick(from, name).is_some()
                 };
                 let only = self.only_room_of(from);
                 let rooms = self
@@ -116,10 +119,8 @@ impl Router {
             ns::STANZA_ID,
             ns::PING,
         ];
-        let features = known.into_iter().chain(kinds);
-        let features: String = features
-            .map(|name| format!("<feature var='{name}'/>"))
-            .collect();
+        let more = self.has_guards().then_some(ns::MUC_SELF_PING);
+        let features = features(known.into_iter().chain(more).chain(kinds));
         // Only those who could enter the room may know what is spoken about.
         let subject = room
             .subject
@@ -189,7 +190,9 @@ impl Router {
         let address = self.rooms.address(visit.room);
         let mut items = String::new();
         if self.may_look_into(visit, room) {
-            for nick in room.occupants.keys().take(LISTED) {
+            let all = room.occupants.iter();
+            let shown = all.filter(|(_, one)| one.shown || !self.has_guards());
+            for (nick, _) in shown.take(LISTED) {
                 items += &format!("<item jid='{}'/>", escape(&format!("{address}/{nick}")));
             }
         }
@@ -210,6 +213,12 @@ impl Router {
         let room = self.room(visit.room).filter(|room| !room.locked || inside);
         room.ok_or(StanzaCondition::ItemNotFound)
     }
+}
+
+fn features(names: impl Iterator<Item = &'static str>) -> String {
+    names
+        .map(|name| format!("<feature var='{name}'/>"))
+        .collect()
 }
 
 /// The name of a room for people.

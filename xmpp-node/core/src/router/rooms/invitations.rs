@@ -22,6 +22,7 @@ impl Router {
         visit: &Visit<'_>,
         context: &mut Context<'_>,
     ) -> Result<Outcome, StanzaCondition> {
+        self.guard_request(visit)?;
         let x = |namespace| {
             let mut children = visit.stanza.children();
             children.find(|child| child.is("x", namespace))
@@ -55,7 +56,7 @@ impl Router {
             return Err(StanzaCondition::BadRequest);
         }
         let address_in = |invite: &Child<'_>| {
-            let to = invite.value("to").and_then(|to| bare_address(&to));
+            let to = invite.value("to").and_then(|to| self.invitee(&to));
             to.filter(|to| !self.rooms.serves(to.domain()))
         };
         let invited: Option<Vec<Jid>> = invitations.iter().map(address_in).collect();
@@ -86,8 +87,8 @@ impl Router {
         };
         let payloads: Vec<String> = invitations.iter().map(payload).collect();
         if settings.members_only {
-            let new = |to: &&Jid| self.affiliation(visit.room, to.as_str()) == Affiliation::None;
-            let new: Vec<Jid> = invited.iter().filter(new).cloned().collect();
+            let new = |to: &&Jid| self.affiliation(visit.room, to.bare_str()) == Affiliation::None;
+            let new: Vec<Jid> = invited.iter().filter(new).map(Jid::bare).collect();
             let member = Affiliation::Member;
             for to in &new {
                 self.check_space_for_affiliation(visit.room, to.as_str(), member)?;
@@ -115,6 +116,19 @@ impl Router {
         Ok(Outcome::PassedOn)
     }
 
+    /// Where an invitation goes: to the client that it names, if that is there, and else to the bare address.
+    fn invitee(&self, to: &str) -> Option<Jid> {
+        let bare = bare_address(to)?;
+        let user = self.user_of_address(bare.as_str());
+        let is_there = |resource| user.is_none_or(|user| user.sessions.contains_key(resource));
+        match to.split_once('/') {
+            Some((_, resource)) if self.has_guards() && is_there(resource) => {
+                Jid::from_normalized(&format!("{}/{resource}", bare.as_str())).ok()
+            }
+            _ => Some(bare),
+        }
+    }
+
     /// Tells the occupant who sent an invitation that it was declined.
     fn decline(
         &mut self,
@@ -134,6 +148,7 @@ impl Router {
         let Some(host) = host else {
             return Ok(Outcome::Discarded);
         };
+        self.guard_queue(&host)?;
         let reason = decline.text_of("reason").unwrap_or_default();
         let reason = escape(&reason);
         let payload = format!(

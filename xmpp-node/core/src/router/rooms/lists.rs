@@ -17,7 +17,7 @@ use crate::text::escape;
 pub(super) const CHANGES: usize = 100;
 
 /// A change that somebody asks for.
-enum Change {
+pub(super) enum Change {
     /// An occupant, by its nick, gets another role.
     Role(String, Role),
     /// A bare address gets another affiliation.
@@ -98,12 +98,14 @@ impl Router {
             .iter()
             .map(|item| self.permitted(visit, item))
             .collect();
+        let changes = changes?;
+        self.guard_changes(visit, &changes)?;
         let actor = self
             .rooms
             .nick(&visit.from, visit.room)
             .unwrap_or_default()
             .to_owned();
-        for (change, item) in changes?.into_iter().zip(items) {
+        for (change, item) in changes.into_iter().zip(items) {
             let reason = item.text_of("reason").unwrap_or_default();
             let why = (actor.as_str(), reason.as_str());
             match change {
@@ -237,7 +239,10 @@ impl Router {
         };
         let (moderated, members_only) = (room.settings.moderated, room.settings.members_only);
         let occupants = room.occupants.iter();
-        let theirs = occupants.filter(|(_, occupant)| occupant.address.bare_str() == address);
+        let theirs = occupants.filter(|(_, one)| {
+            let of_domain = self.has_guards() && one.address.domain() == address;
+            one.address.bare_str() == address || of_domain && self.is_banned(name, &one.address)
+        });
         let theirs: Vec<(String, Role)> = theirs
             .map(|(nick, occupant)| (nick.clone(), occupant.role))
             .collect();

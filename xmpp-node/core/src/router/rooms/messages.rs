@@ -47,6 +47,7 @@ impl Router {
             .and_then(|(_, namespace)| namespace)
             .unwrap_or_default();
         let Some(nick) = visit.nick else {
+            self.guard_request(visit)?;
             return match (stanza.stanza_type().as_deref(), &*namespace) {
                 (Some("get"), ns::PING) => Ok(Outcome::Answer(String::new())),
                 (Some("get"), ns::DISCO_INFO) => self.describe_room(visit),
@@ -164,6 +165,9 @@ impl Router {
         }
         let target = found.occupants.get(nick).cloned();
         let target = target.ok_or(StanzaCondition::ItemNotFound)?;
+        if self.has_guards() && self.has_blocked(target.address.as_str(), &from) {
+            return Err(StanzaCondition::ServiceUnavailable);
+        }
         // An IQ has exactly one child (RFC 6120, 8.2.3).
         let insert = match message {
             true => format!(

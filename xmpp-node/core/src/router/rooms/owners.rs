@@ -111,6 +111,9 @@ impl Router {
             let strangers = strangers(self).unwrap_or_default();
             self.remove_occupants(name, strangers, context);
         }
+        if self.has_guards() {
+            self.end_if_empty(name);
+        }
         // The first configuration is no change.
         if locked == Some(false) && !codes.is_empty() {
             let codes: String = codes

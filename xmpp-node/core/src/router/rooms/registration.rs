@@ -94,10 +94,12 @@ impl Router {
     fn room_for_registration(&self, visit: &Visit<'_>) -> Result<&Room, StanzaCondition> {
         let room = self.known_room(visit)?;
         let open = !room.settings.members_only && !room.settings.moderated;
+        let inside = self.rooms.nick(&visit.from, visit.room).is_some();
+        let lacks_password = self.has_guards() && !inside && !room.settings.password.is_empty();
         match self.affiliation(visit.room, visit.bare()) {
             Affiliation::Outcast => Err(StanzaCondition::Forbidden),
             _ if self.is_temporary(visit.sender) => Err(StanzaCondition::NotAllowed),
-            Affiliation::None if !open => Err(StanzaCondition::NotAllowed),
+            Affiliation::None if !open || lacks_password => Err(StanzaCondition::NotAllowed),
             _ => Ok(room),
         }
     }

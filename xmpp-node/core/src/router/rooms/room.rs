@@ -166,6 +166,10 @@ impl<V: Counts + ChecksumInput> Counted<V> {
         self.bytes
     }
 
+    pub(crate) fn checksum(&self) -> u64 {
+        self.map.checksum()
+    }
+
     pub(crate) fn insert(&mut self, key: &str, value: V) {
         self.remove(key);
         self.bytes += cost(key, &value);
@@ -226,9 +230,9 @@ impl Room {
             checksum(settings),
             u64::from(*locked),
             *created,
-            occupants.map.checksum(),
-            affiliations.map.checksum(),
-            reserved_nicks.map.checksum(),
+            occupants.checksum(),
+            affiliations.checksum(),
+            reserved_nicks.checksum(),
             subject.as_ref().map_or(0, Said::checksum),
             history.checksum(),
         ])
@@ -282,15 +286,17 @@ impl Room {
         if !known && affiliation < Affiliation::Owner {
             return Err(StanzaCondition::NotAuthorized);
         }
-        let most = settings.most_occupants.min(OCCUPANTS) as usize;
+        Ok(())
+    }
+
+    /// Whether one more occupant of this affiliation fits into the room (XEP-0045, 7.2.9).
+    pub(super) fn has_place_for(&self, affiliation: Affiliation) -> bool {
+        let most = self.settings.most_occupants.min(OCCUPANTS) as usize;
         let most = match affiliation >= Affiliation::Admin {
             true => most + RESERVED,
             false => most,
         };
-        match self.occupants.len() < most {
-            true => Ok(()),
-            false => Err(StanzaCondition::ServiceUnavailable),
-        }
+        self.occupants.len() < most
     }
 
     /// Whether an occupant sees the real addresses of others.

@@ -178,11 +178,16 @@ impl Router {
     /// Removes presences after `written` from the queue of a client, if later ones replace them. The
     /// counters of XEP-0198 stay right, as nothing after `written` was sent to the client.
     pub(crate) fn condense(&mut self, id: SessionId, written: u64) {
+        let (quick, rooms) = (self.has_guards(), &self.rooms);
         let session = self.sessions.get_mut(&id);
         let Some(session) = session.filter(|session| session.is_client()) else {
             return;
         };
-        for item in session.queue.condense(written) {
+        let replaced = session.queue.condense(written, |stanza, from| match quick {
+            true => stanza.quick_freshness(rooms.contain(from)),
+            false => stanza.freshness(),
+        });
+        for item in replaced {
             // Other clients in a room may still have the text.
             let elsewhere = self.copies.remove(item.shared_text().as_slice());
             self.queued_bytes = self.queued_bytes + elsewhere - item.cost();

@@ -170,8 +170,13 @@ impl Queue {
         Some(item)
     }
 
-    /// Removes each presence after `position` that a later one replaces, and returns them. See [`Routed::freshness`].
-    pub(crate) fn condense(&mut self, position: u64) -> Vec<Item> {
+    /// Removes each presence after `position` that a later one replaces, and returns them. `freshness` judges a stanza
+    /// and its sender.
+    pub(crate) fn condense(
+        &mut self,
+        position: u64,
+        freshness: impl Fn(&Routed, &str) -> Freshness,
+    ) -> Vec<Item> {
         let skip = usize::try_from(position.saturating_sub(self.confirmed)).unwrap_or(usize::MAX);
         let mut newer = BTreeSet::new();
         let mut replaced = Vec::new();
@@ -185,7 +190,7 @@ impl Queue {
             let Some(from) = item.stanza.from().filter(|from| senders.contains_key(from)) else {
                 continue;
             };
-            match item.stanza.freshness() {
+            match freshness(&item.stanza, &from) {
                 Freshness::State => {
                     if !newer.insert(from) {
                         replaced.push(at);

@@ -1,4 +1,4 @@
-//! The chat rooms, as version 7 of the snapshot contains them.
+//! The chat rooms, as the snapshot contains them from version 7 on.
 //!
 //! Every later build reads these bytes, so neither the types below nor those of their fields may change; see `outline`.
 
@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::jid::Jid;
 use crate::router::rooms::Rooms;
+use crate::router::rooms::departed::Departed;
 use crate::router::rooms::history::{History, Said};
 use crate::router::rooms::room::Introduction;
 use crate::router::{Affiliation, Occupant, Role, Room, RoomService, RoomSettings, SessionId};
@@ -46,6 +47,17 @@ struct SaidOutline {
     message: Text,
     stamp: u64,
     place: (u64, u32),
+}
+
+/// The departures that were put off, from version 8 on.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(super) struct DepartedOutline(Vec<(String, [Text; 2])>);
+
+impl DepartedOutline {
+    pub(super) fn new(rooms: &Rooms) -> Self {
+        let one = |(key, it): (&String, &Departed)| (key.clone(), it.0.each_ref().map(Text::new));
+        Self(rooms.departed.iter().map(one).collect())
+    }
 }
 
 /// A stanza: the length of its start tag, and all bytes.
@@ -127,7 +139,7 @@ impl RoomsOutline {
         }
     }
 
-    pub(super) fn restored(self) -> Rooms {
+    pub(super) fn restored(self, departed: DepartedOutline) -> Rooms {
         let occupant = |(nick, outline): (String, OccupantOutline)| {
             let occupant = Occupant {
                 address: outline.address,
@@ -158,6 +170,10 @@ impl RoomsOutline {
             };
             (name, room.into())
         };
-        Rooms::new(self.service, self.rooms.into_iter().map(room).collect())
+        let presence = |text: Text| text.restored(Kind::Presence);
+        let departed = departed.0.into_iter();
+        let departed = departed.map(|(key, forms)| (key, Departed(forms.map(presence))));
+        let rooms = self.rooms.into_iter().map(room);
+        Rooms::new(self.service, rooms.collect(), departed.collect())
     }
 }

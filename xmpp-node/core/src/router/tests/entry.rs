@@ -305,6 +305,7 @@ fn commands_keep_their_places_in_the_log() {
             },
             28,
         ),
+        (Command::TellDepartures, 29),
     ] {
         assert_eq!(command.encode()[0], place, "{command:?}");
     }

@@ -6,9 +6,11 @@
 use super::rooms::state::everything as rooms;
 use super::snapshots::everything;
 use super::*;
+use crate::router::rooms::departed::Departed;
+use crate::stanza::{Kind, Routed};
 
 /// The newest version, if it is not released yet.
-const UNRELEASED: Option<u8> = Some(7);
+const UNRELEASED: Option<u8> = Some(8);
 
 /// Every build must read and write these bytes. If this test fails, a type that the snapshot contains has changed. If
 /// its version is released, the state needs a new version, see ARCHITECTURE.md.
@@ -20,6 +22,7 @@ fn a_snapshot_keeps_its_bytes() {
         (5, everything()),
         (6, leveled),
         (7, with_rooms_and_devices()),
+        (8, with_departures()),
     ] {
         let bytes = snapshot(&state);
         assert_eq!(bytes[0], version);
@@ -53,6 +56,15 @@ fn with_rooms_and_devices() -> Router {
     }
     router.users = users.into();
     router.rooms = other.rooms;
+    restored(&snapshot(&router)).expect("readable")
+}
+
+/// The same with what version 8 adds.
+fn with_departures() -> Router {
+    let mut router = with_rooms_and_devices();
+    router.level = Level(3);
+    let forms = ["", "<x/>"].map(|content| Routed::made(Kind::Presence, &[], content));
+    router.rooms.departed.insert("hall/cat", Departed(forms));
     restored(&snapshot(&router)).expect("readable")
 }
 

@@ -42,7 +42,7 @@ fn the_digest_shows_the_level_from_1_on() {
 fn a_snapshot_has_the_level_and_level_0_keeps_version_5() {
     let mut router = Harness::new().router;
     assert_eq!(snapshot(&router)[0], 5);
-    for (level, version) in [(1, 6), (2, 7)] {
+    for (level, version) in [(1, 6), (2, 7), (3, 8)] {
         assert_eq!(router.raise(Level(level)), Ok(()));
         let bytes = snapshot(&router);
         assert_eq!(bytes[0], version);
@@ -69,20 +69,13 @@ fn what_a_newer_release_wrote_is_called_that() {
     batch[0] += 1;
     let batch = Router::new().apply(1, &batch.into(), &mut Vec::new());
     let mut version = snapshot(&Router::new()).to_vec();
-    version[0] = 8;
+    version[0] = 9;
     let mut level = Router::new();
     level.level = Level::NEWEST.next();
     let raise = Command::Raise {
         to: Level::NEWEST.next(),
     };
-    let last = Command::BindTemporary {
-        session: id(1),
-        username: "",
-        visitor: Visitor::default(),
-        most: 0,
-        most_of_origin: 0,
-    };
-    let command = last.encode()[0] + 1;
+    let command = Command::TellDepartures.encode()[0] + 1;
     for text in [
         batch.expect_err("is refused").to_string(),
         restored(&version).expect_err("is refused").to_string(),
@@ -104,7 +97,7 @@ fn what_a_newer_release_wrote_is_called_that() {
 proptest! {
     /// Members that restart from a snapshot, at whatever place, follow the others through every raise.
     #[test]
-    fn members_with_and_without_a_snapshot_agree(steps in prop::collection::vec(0_u16..=2, 1..8), at in any::<prop::sample::Index>()) {
+    fn members_with_and_without_a_snapshot_agree(steps in prop::collection::vec(0..=Level::NEWEST.0, 1..8), at in any::<prop::sample::Index>()) {
         let mut cluster = Harness::new();
         let mut restarted = None;
         let at = at.index(steps.len());

@@ -3,7 +3,9 @@
 //! Length: the place in which all of them happen.
 
 mod crowds;
+mod departed;
 mod discovery;
+mod guards;
 mod guests;
 mod histories;
 mod invitations;
@@ -82,6 +84,8 @@ impl Place {
     pub(super) fn with_limits(limits: Limits) -> Self {
         let mut harness = Harness::with_limits(limits);
         raise(&mut harness, 2);
+        // Further entries would move the places in the log, which the frozen snapshots contain.
+        harness.router.level = Level::NEWEST;
         harness.propose(1, &serve(ROOMS));
         let bridge = harness.bind(1, BRIDGE, "a", true);
         let mut streams = Vec::new();

@@ -96,3 +96,18 @@ fn newcomers_share_what_they_are_told_of_the_others() {
     let again = restored(&snapshot(router)).expect("whole");
     assert_eq!(again, *router);
 }
+
+#[test]
+fn a_request_of_a_newcomer_never_comes_before_its_first_presence() {
+    let mut place = Place::with_room(&["ann"]);
+    place.enter("bob");
+    place.ask(
+        "bob",
+        "set",
+        &format!("{ROOM}/ann"),
+        "<call xmlns='urn:x'/>",
+    );
+    place.presence("bob", &format!("{ROOM}/bob"), "");
+    place.harness.router.condense(id(session("ann")), 0);
+    assert_eq!(place.heard("ann")[1], "bob set");
+}

@@ -76,7 +76,7 @@ fn a_guest_of_one_room_learns_nothing_of_others() {
         let mut place = Place::with_room(&["ann"]);
         let guest = Guest::come(&mut place, number, only, "");
         let rooms = guest.ask(&mut place, "get", ROOMS, &items);
-        assert_eq!(rooms.contains(ROOM), knows, "{rooms}");
+        assert!(!rooms.contains(ROOM), "no guest can list rooms: {rooms}");
         let people = guest.ask(&mut place, "get", ROOM, &items);
         assert_eq!(people.contains(&format!("{ROOM}/ann")), knows, "{people}");
         assert_eq!(people.contains("<not-allowed "), !knows, "{people}");

@@ -1,0 +1,127 @@
+//! What a room refuses so that nobody can harm its occupants, or take it from those who manage it.
+//!
+//! These rules are in force from [`Level::GUARDS`] on.
+
+use std::collections::BTreeSet;
+
+use super::Visit;
+use super::lists::Change;
+use super::room::Occupant;
+use crate::error::StanzaCondition;
+use crate::jid::Jid;
+use crate::ns;
+use crate::router::{Affiliation, Level, Role, Room, Router};
+
+/// The longest reason for a kick, an invitation or the like. Escaped, it can be six times as long.
+const REASON_BYTES: usize = 1023;
+/// The most stanzas that one request to change lists may cause.
+const TOLD: usize = 128 * 1024;
+/// Somebody outside of a room may fill this part of an occupant's queue: a full one would push the occupant out.
+const OUTSIDERS_PART: u64 = 16;
+
+impl Router {
+    pub(in crate::router) fn has_guards(&self) -> bool {
+        self.level >= Level::GUARDS
+    }
+
+    /// Whether an address is banned: itself, or its domain if it has no affiliation of its own (XEP-0045, 9.2).
+    pub(super) fn is_banned(&self, room: &str, address: &Jid) -> bool {
+        let own = match self.affiliation(room, address.bare_str()) {
+            Affiliation::None if self.has_guards() => self.affiliation(room, address.domain()),
+            own => own,
+        };
+        own == Affiliation::Outcast
+    }
+
+    /// Checks a request to the room itself, which may also be a message.
+    pub(super) fn guard_request(&self, visit: &Visit<'_>) -> Result<(), StanzaCondition> {
+        if !self.has_guards() {
+            return Ok(());
+        }
+        if self.is_banned(visit.room, &visit.from) {
+            return Err(StanzaCondition::Forbidden);
+        }
+        let read = [ns::MUC_USER, ns::MUC_ADMIN, ns::MUC_OWNER].map(Some);
+        let payloads = visit.stanza.children();
+        let too_long = payloads
+            .filter(|payload| read.contains(&payload.namespace()))
+            .flat_map(|payload| payload.children())
+            .flat_map(|item| item.children())
+            .any(|it| matches!(it.name, "reason" | "password") && it.text().len() > REASON_BYTES);
+        match too_long {
+            true => Err(StanzaCondition::NotAcceptable),
+            false => Ok(()),
+        }
+    }
+
+    /// Checks all changes of one request together.
+    pub(super) fn guard_changes(
+        &self,
+        visit: &Visit<'_>,
+        changes: &[Change],
+    ) -> Result<(), StanzaCondition> {
+        let Some(room) = self.room(visit.room).filter(|_| self.has_guards()) else {
+            return Ok(());
+        };
+        let lowers_owner_of_all = |change: &Change| match change {
+            Change::Role(nick, role) => {
+                let owns_all = |one: &Occupant| self.rooms.owns_all(one.address.bare_str());
+                *role < Role::Moderator && room.occupants.get(nick).is_some_and(owns_all)
+            }
+            Change::Affiliation(address, new) => {
+                *new < Affiliation::Owner && self.rooms.owns_all(address)
+            }
+        };
+        if changes.iter().any(lowers_owner_of_all) {
+            Err(StanzaCondition::NotAllowed)
+        } else if has_owner_after(room, &[]) && !has_owner_after(room, changes) {
+            Err(StanzaCondition::Conflict)
+        } else if fan_out(room, changes) > TOLD {
+            Err(StanzaCondition::ResourceConstraint)
+        } else {
+            Ok(())
+        }
+    }
+
+    /// Checks that an occupant has space to spare for a message from outside.
+    pub(super) fn guard_queue(&self, occupant: &Occupant) -> Result<(), StanzaCondition> {
+        let of_bridge = || self.bridges.get(occupant.address.domain())?.session;
+        let session = occupant.session.or_else(of_bridge);
+        let filled = session.and_then(|id| self.session(id)).is_some_and(|it| {
+            it.queue.cost() > self.limits.queue_bytes / OUTSIDERS_PART
+                || it.queue.len() as u64 > u64::from(self.limits.queue_stanzas) / OUTSIDERS_PART
+        });
+        match filled && self.has_guards() {
+            true => Err(StanzaCondition::ResourceConstraint),
+            false => Ok(()),
+        }
+    }
+}
+
+fn has_owner_after(room: &Room, changes: &[Change]) -> bool {
+    let new = changes.iter().filter_map(|change| match change {
+        Change::Affiliation(address, new) => Some((address, new)),
+        Change::Role(..) => None,
+    });
+    let mut owners = BTreeSet::new();
+    for (address, affiliation) in room.affiliations.iter().chain(new) {
+        match affiliation {
+            Affiliation::Owner => owners.insert(address),
+            _ => owners.remove(address),
+        };
+    }
+    !owners.is_empty()
+}
+
+/// One address can have many occupants, and everybody is told of each. Bans do not count, since departures can be put off.
+fn fan_out(room: &Room, changes: &[Change]) -> usize {
+    let changed = changes.iter().map(|change| match change {
+        Change::Role(..) => 1,
+        Change::Affiliation(_, Affiliation::Outcast) => 0,
+        Change::Affiliation(address, _) => {
+            let all = room.occupants.values();
+            all.filter(|one| one.address.bare_str() == address).count()
+        }
+    });
+    changed.sum::<usize>() * room.occupants.len()
+}
