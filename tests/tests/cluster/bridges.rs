@@ -261,8 +261,6 @@ async fn both_secrets_of_a_bridge_work_until_the_older_is_retired() -> Result<()
     ensure!(new != old);
     ensure!(living.counters().streams == 1, "the open stream lives on");
     ensure!(living.stop().await == 0);
-    // The node that is asked next compares secrets with those that it has applied.
-    lab.agree(|_| true).await?;
     // A repeated request changes nothing. A third secret is refused, since it would end the one that the component
     // still uses.
     let given = |secret: &str| Some(xmpp_node_api::admin::Secret::new(secret.to_owned()));

@@ -11,6 +11,7 @@ mod users;
 use futures::future::BoxFuture;
 use std::collections::BTreeSet;
 use std::io::BufRead;
+use tokio::time::timeout;
 use xmpp_core::router::{Command, Level};
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::admin::{AdminError, Decision, ErrorCode, Member as Named, Request, Response};
@@ -41,10 +42,28 @@ impl Control for Node {
     }
 }
 
+/// Whether the answer depends on this node's copy of the state, which may lack what was just changed through another node.
+const fn reads_state(request: &Request) -> bool {
+    matches!(
+        request,
+        Request::ListBridges { .. }
+            | Request::RotateBridge { .. }
+            | Request::ListUsers {}
+            | Request::PutUser { .. }
+            | Request::ListRooms {}
+            | Request::ShowRoom { .. }
+    )
+}
+
 impl Node {
     async fn fulfil(&self, request: Request) -> Result<Response, AdminError> {
         if let Some(fault) = request.fault() {
             return Err(AdminError::new(ErrorCode::Invalid, fault.to_string()));
+        }
+        let contact = &self.streams.contact;
+        if reads_state(&request) && contact.is_open() {
+            // Without a leader, the node answers with what it has.
+            let _ = timeout(contact.silence(), contact.caught_up()).await;
         }
         match request {
             Request::Status {} => return Ok(Response::Status(Box::new(self.status()))),
