@@ -210,9 +210,10 @@ pub fn check_free(dns: SocketAddr, sites: &[Site]) -> Result<(), DemoError> {
 /// # Errors
 /// [`DemoError::System`] if there is none.
 pub fn free_offset(nodes: u8) -> Result<u16, DemoError> {
-    let first = 500 + fastrand::u32(..400) * 60;
-    (0..400_u32)
-        .map(|step| 500 + (first - 500 + step * 60) % 24_000)
+    // All ports stay below 32768, from where Linux takes those of outgoing connections.
+    let first = 500 + fastrand::u32(..380) * 60;
+    (0..380_u32)
+        .map(|step| 500 + (first - 500 + step * 60) % 22_800)
         .filter_map(|offset| u16::try_from(offset).ok())
         .find(|&offset| {
             Ports::shifted(offset).is_ok_and(|ports| {
