@@ -291,7 +291,11 @@ fn ready(
     let wanted = found.cluster.spec.replicas;
     let all_good = i32::try_from(good).is_ok_and(|good| good == wanted);
     // Whoever waits for the condition connects through the Services next.
-    let unready = found.view.pods.iter().find(|pod| !pod.ready);
+    let unready = found
+        .view
+        .pods
+        .iter()
+        .find(|pod| !pod.ready || pod.terminating);
     let certificate = found
         .certificate
         .as_ref()

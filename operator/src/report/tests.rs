@@ -139,6 +139,8 @@ fn a_cluster_is_ready_once_the_services_include_every_member() {
     let status = world.status(None);
     is(&status, "Ready", "False", "PodsNotReady");
     is(&status, "Available", "True", "QuorumHolds");
+    (world.view.pods[2].ready, world.view.pods[2].terminating) = (true, true);
+    assert_eq!(condition(&world.status(None), "Ready").0, "False");
 }
 
 #[test]
