@@ -39,6 +39,14 @@ pub fn load_average() -> Option<f64> {
     text.split(' ').next()?.parse().ok()
 }
 
+/// The time of all cores since the start, and the part of it that the host has withheld from this virtual machine.
+fn time_and_steal() -> Option<(f64, f64)> {
+    let text = std::fs::read_to_string("/proc/stat").ok()?;
+    let fields = text.split_whitespace().skip(1).take(8);
+    let times: Vec<f64> = fields.flat_map(str::parse).collect();
+    Some((times.iter().sum(), *times.get(7)?))
+}
+
 /// The CPU time of the threads of some processes at one moment. Unlike [`cpu`] it is exact enough for a second of light load.
 pub struct Threads {
     pids: Vec<u32>,
@@ -88,6 +96,7 @@ pub struct Meter {
     perf: Option<Child>,
     theirs: Threads,
     own: Threads,
+    machine: Option<(f64, f64)>,
 }
 
 /// What was spent.
@@ -99,6 +108,8 @@ pub struct Spent {
     pub own_cpu_us: f64,
     /// Instructions of the processes, where `perf` counts them.
     pub instructions: Option<f64>,
+    /// The part of the time in which the host let this virtual machine wait. Each such pause shows in the latency.
+    pub steal_percent: Option<f64>,
 }
 
 impl Meter {
@@ -111,6 +122,7 @@ impl Meter {
             perf: COUNTS
                 .then(|| perf(&["-p", &list.join(","), "cat"]))
                 .flatten(),
+            machine: time_and_steal(),
             theirs: Threads::of(pids),
             own: Threads::of(vec![std::process::id()]),
         }
@@ -121,7 +133,10 @@ impl Meter {
         let [cpu_us, own_cpu_us] =
             [self.theirs, self.own].map(|threads| threads.since().as_secs_f64() * 1e6);
         drop(self.perf.as_mut().and_then(|perf| perf.stdin.take()));
+        let times = self.machine.zip(time_and_steal());
+        let steal = times.map(|(then, now)| (now.1 - then.1) / (now.0 - then.0).max(1.0));
         move || Spent {
+            steal_percent: steal.map(|part| 100.0 * part),
             cpu_us,
             own_cpu_us,
             instructions: self.perf.and_then(counted).map(|rate| rate * cpu_us),
@@ -138,6 +153,7 @@ impl Spent {
             cpu_us: share(self.cpu_us),
             own_cpu_us: share(self.own_cpu_us),
             instructions: self.instructions.map(share),
+            ..self
         }
     }
 }

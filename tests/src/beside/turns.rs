@@ -247,6 +247,7 @@ async fn exchange(server: &Server, ends: Ends, mode: Mode, plan: &Plan) -> Resul
         (Figure::Lost, measured.lost as f64),
         (Figure::Disorder, measured.disorder as f64),
     ]);
+    figures.extend(each.steal_percent.map(|part| (Figure::StealPercent, part)));
     figures.extend(each.instructions.map(|each| (Figure::Instructions, each)));
     Ok(figures)
 }

@@ -20,6 +20,8 @@ pub enum Figure {
     P99Ms,
     /// Their 99.9th percentile.
     P999Ms,
+    /// The part of the time in which the host let the virtual machine wait.
+    StealPercent,
     /// Received messages a second in window mode.
     MostPerSecond,
     /// The longest time without a delivery.
@@ -64,6 +66,7 @@ impl Figure {
             Self::P50Ms => "p50 ms",
             Self::P99Ms => "p99 ms",
             Self::P999Ms => "p999 ms",
+            Self::StealPercent => "% steal time",
             Self::MostPerSecond => "most deliveries/s",
             Self::GapMs => "longest gap ms",
             Self::EnteredMs => "all entered ms",
