@@ -169,18 +169,17 @@ impl Access {
         Ok(changed)
     }
 
-    /// Changes metadata of the object with this unique id: the given fields, each as a whole.
+    /// Changes the object with this unique id by a JSON merge patch: lists are replaced as a whole, and `null` removes a field.
     ///
     /// # Errors
     /// [`ApiError`]; if there is another object of that name now, it is a race.
-    pub async fn patch_metadata(
+    pub async fn patch(
         &self,
         (kind, namespace, name): (&str, &str, &str),
         uid: &str,
-        mut metadata: Value,
+        mut patch: Value,
     ) -> Result<(), ApiError> {
-        metadata["uid"] = uid.into();
-        let patch = json!({ "metadata": metadata });
+        patch["metadata"]["uid"] = uid.into();
         let api = self.api(kind, namespace, "patch");
         self.metrics.written();
         let patched = api

@@ -144,7 +144,7 @@ pub fn trust<'a>(cluster: &Cluster, secrets: &'a Secrets) -> Option<&'a str> {
         Some(_) => secrets.own.get(&cluster.names.certificate())?,
         None => secrets.own.get(&cluster.names.public_ca())?,
     };
-    text(data, "ca.crt")
+    text(data, "ca.crt").filter(|ca| !ca.trim().is_empty())
 }
 
 impl Keyring {
@@ -381,6 +381,6 @@ mod users;
 pub use self::browsers::{ClientKeys, client_keys, relay_file, token_file};
 pub use self::cas::{Ca, Cas, ca_fault, cas};
 pub use self::given::{
-    NOT_ISSUED, certificate_ends, certificate_fault, secret_name, wanted_secret,
+    NOT_ISSUED, certificate_ends, certificate_fault, is_other_ca, secret_name, wanted_secret,
 };
 pub use self::users::{WantedUsers, record_secret, user_record, wanted_users};

@@ -11,7 +11,7 @@
 //! | 5 | plan | [`crate::plan`] | *pure*: the one next step | `View` | [`Plan`](crate::plan::Plan) |
 //! | 6 | build | `build` | *pure*: all objects that there should be | `Observed`, `Plan` | objects |
 //! | 7 | keep | `keep` | *writes* owners of objects that must last, and what a later resource has to know | `Observed` | |
-//! | 8 | apply | `apply` | *writes* these objects, **the StatefulSet included** | objects | [`Done`] |
+//! | 8 | apply | `apply`, `trust` | *writes* these objects, **the StatefulSet included** | objects | [`Done`] |
 //! | 9 | grow | `volumes` | *writes* the size of claims | `Observed` | `Done` |
 //! | 10 | settle | `bridges`, `users`, `rooms`, `backups`, `foreign` | *writes* bridges, users and rooms, to the leader; the schedule of backups; and what other programs fulfil | `Observed`, `View` | `Done` |
 //! | 11 | take | `step` | *writes* one change of the membership, the leadership or a pod | `Plan` | `Plan`, `Done` |
@@ -61,6 +61,7 @@ mod rooms;
 mod step;
 #[cfg(test)]
 mod tests;
+mod trust;
 mod turns;
 mod users;
 mod volumes;
@@ -226,6 +227,7 @@ impl Reconciler {
         if cluster.spec.paused {
             self.turns.give_up(cluster);
             self.renew_certificates(&pass, &secrets).await?;
+            self.correct_trust(&pass).await?;
         } else {
             let built = self.build(&pass, &plan, secrets);
             let built = built.map_err(PassError::Build)?;
@@ -233,6 +235,7 @@ impl Reconciler {
             let objects = built.objects;
             self.keep(&pass).await?;
             done.applied = self.apply(&pass, &objects).await?;
+            self.correct_trust(&pass).await?;
             done.volumes = self.grow_volumes(&pass).await?;
             done.bridges = self.settle_bridges(&pass).await?;
             done.users = self.settle_users(&pass).await?;

@@ -3,6 +3,11 @@
 //! Messages name the Secret, its fault and the remedy, and never the content.
 
 use jiff::Timestamp;
+use rustls::CertificateError::{BadSignature, UnknownIssuer};
+use rustls::RootCertStore;
+use rustls::client::verify_server_cert_signed_by_trust_anchor;
+use rustls::pki_types::UnixTime;
+use rustls::server::ParsedCertificate;
 use rustls::sign::CertifiedKey;
 use xmpp_files::pem;
 use xmpp_files::text::{TextFault, value as value_of};
@@ -130,6 +135,29 @@ fn pair(data: &Data) -> Result<(), PairFault> {
         Err(rustls::Error::InvalidCertificate(_)) => Err(PairFault::Chain),
         Err(_) => Err(PairFault::Key),
     }
+}
+
+/// Whether it is certain that none of the CAs in `ca` (PEM) has issued the certificate that the members have.
+#[must_use]
+pub fn is_other_ca(cluster: &Cluster, secrets: &Secrets, ca: &[u8], now: Timestamp) -> bool {
+    let copy = secrets.own.get(&cluster.names.certificate());
+    let chain = copy.and_then(|data| pem::certificates(data.get("tls.crt")?).ok());
+    let Some([leaf, intermediates @ ..]) = chain.as_deref() else {
+        return false;
+    };
+    let mut roots = RootCertStore::empty();
+    roots.add_parsable_certificates(pem::certificates(ca).unwrap_or_default());
+    let now = UnixTime::since_unix_epoch(now.as_duration().unsigned_abs());
+    let algorithms = xmpp_node_client::tls::provider().signature_verification_algorithms;
+    let verdict = ParsedCertificate::try_from(leaf).and_then(|leaf| {
+        verify_server_cert_signed_by_trust_anchor(&leaf, &roots, intermediates, now, algorithms.all)
+    });
+    matches!(
+        verdict,
+        Err(rustls::Error::InvalidCertificate(
+            UnknownIssuer | BadSignature
+        ))
+    )
 }
 
 /// Warns of the end of the certificate that the resource names, if less than a tenth of its validity is left.

@@ -27,7 +27,7 @@ impl Reconciler {
                 let kind = object.0["kind"].as_str().unwrap_or_default();
                 let what = (kind, namespace, object.name());
                 self.access
-                    .patch_metadata(what, object.uid(), metadata)
+                    .patch(what, object.uid(), json!({ "metadata": metadata }))
                     .await?;
             }
         }
@@ -42,7 +42,7 @@ impl Reconciler {
             let what = ("XmppCluster", namespace, cluster.names.cluster());
             let metadata = json!({ "annotations": { CLUSTER_ID: id } });
             self.access
-                .patch_metadata(what, &cluster.uid, metadata)
+                .patch(what, &cluster.uid, json!({ "metadata": metadata }))
                 .await?;
         }
         Ok(())

@@ -5,6 +5,7 @@
 #[cfg(target_os = "linux")]
 mod member;
 mod server;
+mod trust;
 
 use serde_json::json;
 use xmpp_node_client::tls::install_provider;

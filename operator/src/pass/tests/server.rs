@@ -186,6 +186,7 @@ fn merge(object: &mut Value, patch: &Value) {
             for (key, value) in patch {
                 merge(fields.entry(key).or_insert(Value::Null), value);
             }
+            fields.retain(|_, value| !value.is_null());
         }
         _ => *object = patch.clone(),
     }

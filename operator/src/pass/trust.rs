@@ -1,0 +1,44 @@
+//! Keeps `ca.crt` in the Secrets of bridges and in `<cluster>-trust` in step with the members' certificate,
+//! where the step *apply* does not. That step cannot remove a key with which an object was created, and a paused cluster goes without it.
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use serde_json::{Value, json};
+
+use super::keep::bridge_of;
+use super::{Pass, PassError, Reconciler};
+use crate::keyring;
+
+impl Reconciler {
+    /// *Writes.* Replaces or removes each `ca.crt` with which a bridge would refuse the members.
+    pub(super) async fn correct_trust(&self, pass: &Pass<'_>) -> Result<(), PassError> {
+        let (cluster, secrets) = (pass.cluster, &pass.observed.secrets);
+        let known = keyring::trust(cluster, secrets);
+        if known.is_some() && !cluster.spec.paused {
+            return Ok(());
+        }
+        for ((kind, name), object) in &pass.observed.objects {
+            let (held, value) = if *kind == "Secret" && bridge_of(cluster, object).is_some() {
+                let held = secrets.own.get(name).and_then(|data| data.get("ca.crt"));
+                let value = known.map(|ca| STANDARD.encode(ca));
+                (held.map(Vec::as_slice), Value::from(value))
+            } else if *kind == "ConfigMap" && *name == cluster.names.trust() {
+                let held = object.0["data"]["ca.crt"].as_str();
+                (held.map(str::as_bytes), Value::from(known))
+            } else {
+                continue;
+            };
+            let wrong = match known {
+                Some(ca) => held != Some(ca.as_bytes()),
+                // A certificate of the same CA may come without `ca.crt`, and bridges then still need theirs.
+                None => held.is_some_and(|ca| keyring::is_other_ca(cluster, secrets, ca, pass.now)),
+            };
+            if wrong {
+                let what = (&**kind, cluster.names.namespace.as_str(), name.as_str());
+                let patch = json!({ "data": { "ca.crt": value } });
+                self.access.patch(what, object.uid(), patch).await?;
+            }
+        }
+        Ok(())
+    }
+}
