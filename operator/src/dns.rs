@@ -5,7 +5,7 @@
 //!
 //! Bounds: at most [`MOST_TARGETS`] targets of an answer are looked up, and all queries together may take [`PATIENCE`].
 
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use hickory_resolver::TokioResolver;
@@ -46,6 +46,16 @@ impl ExternalAddress {
     #[must_use]
     pub fn component(&self) -> Option<u16> {
         self.port(COMPONENT_PORT_NAME)
+    }
+
+    /// Host and port as a bridge takes them, with an IPv6 address in brackets.
+    #[must_use]
+    pub fn server(&self) -> Option<String> {
+        let port = self.component()?;
+        Some(match self.host.parse() {
+            Ok(ip) => SocketAddr::new(ip, port).to_string(),
+            Err(_) => format!("{}:{port}", self.host),
+        })
     }
 }
 
@@ -120,7 +130,9 @@ pub fn compare(
             _ => finding(
                 Some(true),
                 "Published",
-                format!("{owner} leads to the members"),
+                format!(
+                    "{owner} leads to the members; it and status.dns.zone work only inside Kubernetes: for bridges outside, set spec.expose"
+                ),
             ),
         };
     }
@@ -282,9 +294,25 @@ pub(crate) mod tests {
     }
 
     #[test]
+    fn a_port_cannot_be_taken_for_a_part_of_the_address() {
+        for (host, server) in [
+            ("lb.example.net", "lb.example.net:5223"),
+            ("192.0.2.7", "192.0.2.7:5223"),
+            ("2001:db8::1", "[2001:db8::1]:5223"),
+        ] {
+            let member = outside("xmpp-0", host, &[5223]);
+            assert_eq!(member.server().as_deref(), Some(server));
+        }
+    }
+
+    #[test]
     fn inside_any_record_of_the_service_will_do() {
         let one = target("a.xmpp.calls.svc.cluster.local", 5223, "10.0.0.1");
-        assert_eq!(told("small", Ok(vec![one])).1, "Published");
+        let (_, reason, message) = told("small", Ok(vec![one]));
+        assert_eq!(reason, "Published");
+        for words in ["status.dns.zone", "only inside Kubernetes", "spec.expose"] {
+            assert!(message.contains(words), "{message}");
+        }
         let (holds, reason, message) = told("small", Ok(Vec::new()));
         assert_eq!((holds, reason), (Some(false), "SrvMissing"));
         assert!(message.contains("Service xmpp"), "{message}");

@@ -206,8 +206,7 @@ fn members(found: &Findings<'_>, group: Option<&Group>) -> Vec<MemberStatus> {
             version: node.map(|node| node.version.clone()),
             certificate_serial: node.map(|node| node.certificate.serial.clone()),
             peer_certificate_serial: node.map(|node| node.peer_certificate.serial.clone()),
-            address: address
-                .and_then(|member| Some(format!("{}:{}", member.host, member.component()?))),
+            address: address.and_then(ExternalAddress::server),
             message: why_not_ready(pod),
             name,
         }
