@@ -15,8 +15,12 @@ metadata:
     {{- end }}
 spec:
   namespaceSelector:
+    {{- if .Values.watchAllNamespaces }}
+    any: true
+    {{- else }}
     matchNames:
       {{- include "xmpp-operator.namespaces" . | fromJsonArray | toYaml | nindent 6 }}
+    {{- end }}
   selector:
     matchLabels:
       app.kubernetes.io/name: xmpp-node
