@@ -1,0 +1,35 @@
+"""What the chart makes of its values and of the version of Kubernetes. Nothing is installed."""
+
+import re
+
+import pytest
+from chart import CHART
+
+from bed import MANUAL, SCRIPTS, Bed
+
+
+def test_the_chart_takes_the_versions_of_kubernetes_that_were_tested_and_no_older_one(bed: Bed) -> None:
+    oldest = int(re.search(r"You need Kubernetes 1\.(\d+) or later", MANUAL.read_text())[1])
+    tested = re.findall(r"^\| (1\.\d+\.\d+) \|", (SCRIPTS / "README.md").read_text(), re.MULTILINE)
+    assert tested[0].startswith(f"1.{oldest}.")
+    # Clouds append a name, which makes the version a pre-release for Helm.
+    for version in [*tested, f"1.{oldest}.0-gke.1"]:
+        bed.helm("template", CHART, "--kube-version", version)
+    with pytest.raises(ValueError, match="requires kubeVersion"):
+        bed.helm("template", CHART, "--kube-version", f"1.{oldest - 1}.99")
+
+
+def test_the_notes_name_the_value_that_a_second_release_needs(bed: Bed) -> None:
+    second = ["install", "second", CHART, "--dry-run=server"]
+    with pytest.raises(ValueError, match="invalid ownership metadata"):
+        bed.helm(*second)
+    notes = bed.helm("get", "notes", "xmpp-operator", "--namespace", "xmpp-operator")
+    bed.helm(*second, "--set", re.search(r"A second release .* --set (\S+),", notes)[1])
+
+
+@pytest.mark.parametrize(
+    ("value", "selector"), [("watchNamespaces={a,b}", "matchNames: - a - b"), ("watchAllNamespaces=true", "any: true")]
+)
+def test_members_are_monitored_in_every_namespace_that_is_served(bed: Bed, value: str, selector: str) -> None:
+    made = bed.helm("template", CHART, "--kube-version", "1.34.0", "--set", f"monitoring.podMonitor=true,{value}")
+    assert f"namespaceSelector: {selector} selector:" in " ".join(made.split())
