@@ -16,6 +16,7 @@
 //! | answers to pings that a browser does not read | a few; then the node stops reading |
 //! | the time in which a browser gets nothing | [`KEEPALIVE`]; then it gets a ping |
 
+mod discovery;
 mod gauge;
 
 use std::convert::Infallible;
@@ -43,11 +44,11 @@ use tokio_tungstenite::tungstenite::{Bytes, Error, Message};
 use xmpp_core::framer::{Frame, Framer, Limits};
 use xmpp_core::ns;
 use xmpp_core::scram::Channel;
-use xmpp_core::stream::websocket::{from_stream, is_shutdown, offers_resumption, to_stream};
-use xmpp_core::text::escape;
+use xmpp_core::stream::websocket::{from_stream, offers_resumption, sends_away, to_stream};
 
 use crate::admission::Unauthenticated;
 use crate::connection::{self, Identification, StreamContext};
+use discovery::{found, host_meta, host_meta_json};
 use gauge::{Gauge, Most, TooLong};
 
 /// The path of the stream; also that of ejabberd and Prosody.
@@ -250,34 +251,6 @@ fn plain(status: StatusCode, text: &str) -> Response<String> {
     response
 }
 
-/// Web pages of any origin may read it (XEP-0156, 3).
-fn found(kind: &'static str, text: String) -> Response<String> {
-    let mut response = Response::new(text);
-    let headers = response.headers_mut();
-    headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(kind));
-    headers.insert(
-        header::ACCESS_CONTROL_ALLOW_ORIGIN,
-        HeaderValue::from_static("*"),
-    );
-    response
-}
-
-/// The relation of a WebSocket to its domain (XEP-0156).
-const RELATION: &str = "urn:xmpp:alt-connections:websocket";
-
-fn host_meta(host: &str) -> String {
-    let host = escape(host);
-    format!(
-        "<?xml version='1.0' encoding='utf-8'?>\n<XRD xmlns='http://docs.oasis-open.org/ns/xri/xrd-1.0'>\n  \
-         <Link rel='{RELATION}' href='wss://{host}{PATH}'/>\n</XRD>\n"
-    )
-}
-
-fn host_meta_json(host: &str) -> String {
-    let link = serde_json::json!({ "rel": RELATION, "href": format!("wss://{host}{PATH}") });
-    serde_json::json!({ "links": [link] }).to_string()
-}
-
 /// Translates between messages and the stream until both have ended. Calls `authenticated` once the browser is.
 async fn translate(
     socket: WebSocketStream<Gauge<TokioIo<Upgraded>>>,
@@ -324,8 +297,8 @@ async fn translate(
         let mut resumable = false;
         let code = loop {
             match framer.next_frame() {
-                // After any stream error, strophe.js and Jitsi Meet give their session up.
-                Ok(Some(frame)) if resumable && is_shutdown(&frame) => break Some(CloseCode::Away),
+                // After any stream error, Jitsi Meet gives its session up.
+                Ok(Some(frame)) if sends_away(&frame, resumable) => break Some(CloseCode::Away),
                 Ok(Some(frame)) => {
                     resumable |= offers_resumption(&frame);
                     let succeeds = matches!(&frame, Frame::Element(element) if element.is("success", ns::SASL));
@@ -464,13 +437,5 @@ mod tests {
             Some("a.b.c")
         );
         assert_eq!(token("room=tea&previd=token"), None);
-    }
-
-    #[test]
-    fn browsers_are_told_the_address_that_they_asked() {
-        assert!(host_meta("a&b.test:5443").contains("'wss://a&amp;b.test:5443/xmpp-websocket'"));
-        let json: serde_json::Value =
-            serde_json::from_str(&host_meta_json("a\"b")).expect("it is JSON");
-        assert_eq!(json["links"][0]["href"], "wss://a\"b/xmpp-websocket");
     }
 }

@@ -78,11 +78,13 @@ pub fn offers_resumption(frame: &Frame) -> bool {
         if element.is("resumed", ns::SM) || element.is("enabled", ns::SM) && element.attribute("id").is_some())
 }
 
-/// Whether the server says by it that this node stops.
+/// Whether it is a stream error after which the client should go on elsewhere: this node stops, or has given up the connection
+/// of a session that is `resumable`.
 #[must_use]
-pub fn is_shutdown(frame: &Frame) -> bool {
+pub fn sends_away(frame: &Frame, resumable: bool) -> bool {
+    let passes = |name| name == "system-shutdown" || resumable && name == "connection-timeout";
     matches!(frame, Frame::Element(element)
-        if element.is("error", ns::STREAMS) && element.children().any(|(name, _)| name == "system-shutdown"))
+        if element.is("error", ns::STREAMS) && element.children().any(|(name, _)| passes(name)))
 }
 
 fn open(header: &StreamHeader) -> String {
@@ -183,6 +185,20 @@ mod tests {
                 CLOSE,
             ]
         );
+    }
+
+    #[test]
+    fn only_errors_that_end_no_session_send_a_client_away() {
+        for (condition, expected) in [
+            ("system-shutdown", [true, true]),
+            ("connection-timeout", [false, true]),
+            ("conflict", [false, false]),
+        ] {
+            let error = format!("<stream:error><{condition}/></stream:error>");
+            let all = frames(&(header("<open/>") + &error));
+            let away = [false, true].map(|resumable| sends_away(&all[1], resumable));
+            assert_eq!(away, expected, "{condition}");
+        }
     }
 
     const CLOSE: &str = "<close xmlns='urn:ietf:params:xml:ns:xmpp-framing'/>";
