@@ -17,8 +17,9 @@ impl Router {
             && self.has_space_in_state(to, bytes, share)
     }
 
-    /// Whether a copy of what is said in a room would find space in the queue of a session. It may not use the space that is
-    /// reserved for replies. `place` is the one in the log that it would have.
+    /// Whether a copy of what is said in a room would find space in the queue of a session. It may use half of the queue's
+    /// space for replies, so nobody can push an occupant out of its rooms by writing to it. `place` is the one in the log that it
+    /// would have.
     pub(super) fn has_space_for_copy(
         &self,
         to: SessionId,
@@ -31,7 +32,8 @@ impl Router {
             false => cost,
         };
         let session = self.sessions.get(&to);
-        session.is_some_and(|session| fits(session, &self.limits, cost, share))
+        let halves = 2 * share + u64::from(self.has_guards());
+        session.is_some_and(|session| fits_halves(session, &self.limits, cost, halves))
             && self.has_space_in_state(to, new, share)
     }
 
@@ -80,9 +82,14 @@ impl Router {
 
 /// Whether the queue of a session has space for one more stanza.
 pub(super) fn fits(session: &Session, limits: &Limits, cost: u64, share: u64) -> bool {
+    fits_halves(session, limits, cost, 2 * share)
+}
+
+/// The same, if the queue may hold so many halves of its limits.
+fn fits_halves(session: &Session, limits: &Limits, cost: u64, halves: u64) -> bool {
     let (stanzas, bytes) = session.queue_limits(limits);
-    (session.queue.len() as u64) < stanzas * share
-        && session.queue.cost() + cost <= bytes.saturating_mul(share)
+    (session.queue.len() as u64) < stanzas * halves / 2
+        && session.queue.cost() + cost <= bytes.saturating_mul(halves) / 2
 }
 
 /// How often an item may use the limits of a queue: once if it is an accepted stanza, twice if it

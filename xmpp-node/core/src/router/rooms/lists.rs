@@ -243,12 +243,13 @@ impl Router {
             let of_domain = self.has_guards() && one.address.domain() == address;
             one.address.bare_str() == address || of_domain && self.is_banned(name, &one.address)
         });
-        let theirs: Vec<(String, Role)> = theirs
-            .map(|(nick, occupant)| (nick.clone(), occupant.role))
+        let theirs: Vec<(String, Role, bool)> = theirs
+            .map(|(nick, one)| (nick.clone(), one.role, self.is_banned(name, &one.address)))
             .collect();
-        for (nick, role) in theirs {
+        for (nick, role, banned) in theirs {
             let code = match new {
                 Affiliation::Outcast => Some(301),
+                Affiliation::None if banned => Some(301),
                 Affiliation::None if members_only => Some(321),
                 _ => None,
             };

@@ -183,7 +183,12 @@ impl Router {
         let Some(session) = session.filter(|session| session.is_client()) else {
             return;
         };
-        let replaced = session.queue.condense(written, |stanza, from| match quick {
+        let after = if quick {
+            written.max(session.queue.recent())
+        } else {
+            written
+        };
+        let replaced = session.queue.condense(after, |stanza, from| match quick {
             true => stanza.quick_freshness(rooms.contain(from)),
             false => stanza.freshness(),
         });

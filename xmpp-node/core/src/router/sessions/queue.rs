@@ -20,6 +20,9 @@ use crate::stanza::{Freshness, Routed};
 /// The number of items for which an empty queue keeps memory, at most.
 const KEPT_CAPACITY: usize = 256;
 
+/// The bytes of start tags that one look for outdated presences reads. Those of some thousand ordinary stanzas fit.
+const RECENT_BYTES: u32 = 256 << 10;
+
 /// What left a queue.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Gone {
@@ -168,6 +171,15 @@ impl Queue {
             items.shrink_to((items.len() * 2).max(KEPT_CAPACITY));
         }
         Some(item)
+    }
+
+    /// The position after which the items have [`RECENT_BYTES`] of start tags at most.
+    pub(crate) fn recent(&self) -> u64 {
+        let recent = self.items.iter().rev().scan(RECENT_BYTES, |left, item| {
+            *left = left.checked_sub(item.stanza.tag_len)?;
+            Some(())
+        });
+        self.end() - recent.count() as u64
     }
 
     /// Removes each presence after `position` that a later one replaces, and returns them. `freshness` judges a stanza

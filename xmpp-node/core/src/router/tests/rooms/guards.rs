@@ -58,11 +58,15 @@ fn one_request_cannot_remove_all_owners() {
 fn the_ban_of_a_domain_concerns_all_without_an_affiliation() {
     let occupants = before_and_after(|place| {
         let ban = format!("<item affiliation='outcast' jid='{DOMAIN}'/>");
+        place.administrate("ann", &item("dan", "member"));
         place.administrate("ann", &ban);
+        place.enter("dan");
+        assert!(place.room().occupants.contains_key("dan"));
+        place.administrate("ann", &item("dan", "none"));
         place.enter("cat");
         place.room().occupants.len()
     });
-    assert_eq!(occupants, [3, 1]);
+    assert_eq!(occupants, [4, 1]);
 }
 
 #[test]
@@ -168,4 +172,28 @@ fn discovery_names_self_pings_and_occupant_ids() {
         let named = before_and_after(|it| it.answer("cat", "get", to, &query).contains(feature));
         assert_eq!(named, [false, true], "{feature}");
     }
+}
+
+#[test]
+fn an_occupant_whose_queue_others_have_filled_stays() {
+    let occupants = before_and_after(|place| {
+        place.harness.router.limits.queue_stanzas = 8;
+        (0..9).for_each(|_| place.say("dan", "message", &format!("to='{}'>", full("bob"))));
+        place.chat("ann", "hi");
+        place.room().occupants.len()
+    });
+    assert_eq!(occupants, [1, 2]);
+}
+
+#[test]
+fn a_look_for_outdated_presences_ends_at_long_start_tags() {
+    let long = format!("to='{}' id='{}'>", full("bob"), "x".repeat(100_000));
+    let heard = before_and_after(|place| {
+        place.presence("ann", &format!("{ROOM}/ann"), "");
+        (0..3).for_each(|_| place.say("dan", "message", &long));
+        (0..3).for_each(|_| place.presence("ann", &format!("{ROOM}/ann"), ""));
+        place.harness.router.condense(id(session("bob")), 0);
+        place.heard("bob").len()
+    });
+    assert_eq!(heard, [4, 5]);
 }

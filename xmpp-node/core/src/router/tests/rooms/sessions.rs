@@ -119,21 +119,21 @@ fn an_occupant_without_space_leaves_the_room() {
         place.forget();
     }
     // Bob's client reads nothing any more.
-    for number in 0..11 {
+    for number in 0..16 {
         place.chat("cat", &format!("m{number}"));
         place.heard("cat");
         let heard = place.heard("ann");
         match number {
-            10 => assert_eq!(heard.len(), 2, "{heard:?}"),
+            15 => assert_eq!(heard.len(), 2, "{heard:?}"),
             _ => assert_eq!(heard.len(), 1),
         }
     }
     assert_eq!(place.room().occupants.len(), 2);
     let got = place.heard("bob");
-    assert_eq!(got.len(), 11);
-    assert_eq!(got[9], "cat: m9");
+    assert_eq!(got.len(), 16);
+    assert_eq!(got[14], "cat: m14");
     assert_eq!(
-        got[10],
+        got[15],
         "-bob none none 'too much waits for this occupant' 110 333"
     );
 }
