@@ -53,6 +53,7 @@ mod error;
 mod failover;
 mod forms;
 mod forward;
+mod gathering;
 mod heartbeat;
 mod joint;
 mod lagging;

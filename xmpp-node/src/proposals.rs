@@ -30,9 +30,9 @@ use crate::trace::{self, Step};
 /// Bytes of a chunk, at most; a single command may be larger.
 pub const CHUNK_BYTES: usize = 64 * 1024;
 /// Chunks that may be sent and not yet applied.
-pub const CHUNKS_IN_FLIGHT: usize = 4;
-/// So many chunks may be on their way before size counts.
-pub const CHUNKS_AT_ONCE: usize = 2;
+pub const CHUNKS_IN_FLIGHT: usize = 8;
+/// So many chunks may be on their way before size counts. With fewer, commands would miss the entry that the leader gathers.
+pub const CHUNKS_AT_ONCE: usize = 6;
 /// Bytes that must wait for a further chunk.
 pub const WORTH_BYTES: usize = 16 * 1024;
 /// The fan-out in rooms that one node may have under way. A command with a greater one is under way alone.

@@ -3,7 +3,7 @@
 //!
 //! An entry costs its syncs, whatever it holds. So while one is in flight, further chunks gather until they are worth
 //! another entry ([`WORTH_BYTES`]), or until the first one is applied. Under little traffic nothing waits; under much
-//! traffic entries become large by themselves, without a timer.
+//! traffic entries become large by themselves. In between, [`super::gathering`] makes short pauses.
 //!
 //! openraft refuses writes for a moment when the leader is new or its lease has expired. The leader then proposes the
 //! refused entries again, in order. It may do so, since `apply` skips commands that it has seen and commands that come
@@ -14,6 +14,7 @@
 //! chunks are dropped, and the nodes that sent them send them again.
 
 use std::collections::VecDeque;
+use std::pin::pin;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -22,11 +23,13 @@ use futures::StreamExt;
 use futures::stream::FuturesOrdered;
 use openraft::impls::ProgressResponder;
 use tokio::sync::Notify;
+use tokio::time::{Instant, sleep, sleep_until};
 use tracing::warn;
 use xmpp_core::router::BatchBuilder;
 use xmpp_node_api::time::Timestamp;
 
 use super::StateMachine;
+use super::gathering::Gathering;
 use super::types::{Batch, Raft};
 use crate::trace::{self, Step};
 
@@ -73,10 +76,21 @@ impl Proposer {
         let mut in_flight = FuturesOrdered::new();
         let mut batches: VecDeque<Batch> = VecDeque::new();
         let mut attempts = 0;
+        let mut gathering = Gathering::new(Instant::now());
+        let mut alarm = pin!(sleep_until(Instant::now()));
         loop {
+            let (now, ready) = (
+                Instant::now(),
+                in_flight.is_empty() && !self.lock().is_empty(),
+            );
+            let pause = ready.then(|| gathering.pause(now)).flatten();
+            if let Some(until) = pause.filter(|until| *until != alarm.deadline()) {
+                alarm.as_mut().reset(until);
+            }
             while in_flight.len() < ENTRIES_IN_FLIGHT
-                && let Some(batch) = self.gather(in_flight.is_empty())
+                && let Some(batch) = self.gather(in_flight.is_empty() && pause.is_none())
             {
+                gathering.proposed(now);
                 let (responder, answer) = ProgressResponder::complete_only();
                 batches.push_back(batch.clone());
                 if raft.write(batch).responder(responder).await.is_err() {
@@ -86,6 +100,7 @@ impl Proposer {
             }
             let refused = tokio::select! {
                 () = self.wake.notified(), if in_flight.len() < ENTRIES_IN_FLIGHT => continue,
+                () = &mut alarm, if pause.is_some() => continue,
                 Some(answer) = in_flight.next() => !matches!(answer, Ok(Ok(_))),
             };
             if !refused {
@@ -108,7 +123,7 @@ impl Proposer {
                 attempts = 0;
                 continue;
             }
-            tokio::time::sleep(RETRY).await;
+            sleep(RETRY).await;
             for batch in &batches {
                 let (responder, answer) = ProgressResponder::complete_only();
                 if raft
