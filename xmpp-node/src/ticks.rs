@@ -1,14 +1,20 @@
 //! Periodic work, all at the same moments.
 //!
 //! Waking a process costs more than what most timers then do. So all periods count from one origin, and timers whose
-//! periods are multiples of each other wake the node once.
+//! periods are multiples of each other wake the node once. The origin is a whole second of the system's clock. Where the clocks
+//! of members agree, their heartbeats and pings therefore arrive while the node is awake; nothing else depends on that.
 
 use std::sync::LazyLock;
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 
 use tokio::time::{Instant, Interval, MissedTickBehavior, interval_at};
 
-static ORIGIN: LazyLock<Instant> = LazyLock::new(|| std::time::Instant::now().into());
+static ORIGIN: LazyLock<Instant> = LazyLock::new(|| {
+    let now = std::time::Instant::now();
+    let over = UNIX_EPOCH.elapsed().unwrap_or_default().subsec_nanos();
+    let second = now.checked_sub(Duration::from_nanos(over.into()));
+    second.unwrap_or(now).into()
+});
 
 /// Ticks at once, and then at each multiple of `period`, which is not zero. Ticks that were missed are left out.
 pub(crate) fn every(period: Duration) -> Interval {

@@ -38,6 +38,9 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
     let mut linger = None;
     loop {
         let leader = leadership.borrow_and_update().leader;
+        if !consensus.proposals.is_in_flight() {
+            moved = Instant::now();
+        }
         let over = linger.is_some_and(|until| until <= Instant::now());
         // Until it is confirmed, the log must not know this run: see `standing`.
         if let Some(leader) = leader
@@ -69,7 +72,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
                     consensus.proposals.rewind();
                 }
             }
-            _ = tick.tick() => {
+            _ = tick.tick(), if consensus.proposals.waiting().0 > 0 => {
                 let now_applied = consensus.applied.last_request();
                 if now_applied != applied || !consensus.proposals.is_in_flight() {
                     (applied, moved) = (now_applied, Instant::now());

@@ -17,7 +17,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
     loop {
         ticks.tick().await;
         let is_led =
-            consensus.leader().is_some() && contact.is_open() && contact.age() < 2 * period;
+            contact.is_open() && consensus.leader().is_some() && contact.age() < 2 * period;
         raft.runtime_config().tick(!is_led);
         if raft.is_leader() && raft.trigger().heartbeat().await.is_err() {
             return;

@@ -13,6 +13,7 @@ use bytes::Bytes;
 use openraft::async_runtime::WatchReceiver as _;
 use openraft::{Instant as _, ReadPolicy};
 use tokio::time::{Instant, sleep, timeout};
+use xmpp_node_api::status::NodeRole;
 
 use super::{Consensus, rpc};
 use crate::ticks;
@@ -29,9 +30,11 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
     let (mut gate, mut leadership) = (contact.watch(), consensus.leadership());
     loop {
         let unfinished = !contact.is_open() || contact.waiting().is_some();
+        let leads = leadership.borrow().role == NodeRole::Leader;
         // The senders live as long as this does.
         tokio::select! {
-            _ = tick.tick() => {}
+            // The gate of a follower is closed by `heartbeat`, which looks at it.
+            _ = tick.tick(), if leads => {}
             () = sleep(RETRY), if unfinished => {}
             () = contact.wanted() => {}
             _ = gate.changed() => {}

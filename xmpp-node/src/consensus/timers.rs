@@ -12,7 +12,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 use tracing::info;
 use xmpp_core::router::{Command, SessionId};
-use xmpp_node_api::status::NodeId;
+use xmpp_node_api::status::{NodeId, NodeRole};
 
 use super::Consensus;
 use crate::proposals::FAN_OUT;
@@ -55,18 +55,19 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
     let mut last = Instant::now();
     let (mut links, mut leadership) = (consensus.peers.events(), consensus.leadership());
     loop {
+        let leads = leadership.borrow().role == NodeRole::Leader;
         let closing = timers
             .gone
             .values()
             .any(|(since, _)| *since + CLOSED > last);
         // The senders live as long as this does.
         tokio::select! {
-            _ = tick.tick() => {}
+            _ = tick.tick(), if leads => {}
             () = sleep(CLOSED), if closing => {}
             _ = links.recv() => {}
             _ = leadership.changed() => {}
         }
-        let paused = last.elapsed() > consensus.timing.silence;
+        let paused = leads && last.elapsed() > consensus.timing.silence;
         last = Instant::now();
         // If this process was stopped for a while, it has heard nobody, and cannot tell who is gone.
         if !consensus.raft.is_leader() || paused || !consensus.contact.is_open() {

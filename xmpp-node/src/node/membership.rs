@@ -8,7 +8,7 @@ use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 use secrecy::ExposeSecret as _;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep, sleep_until};
 use tracing::{debug, info, warn};
 use xmpp_node_api::admin::KnownBridge;
 
@@ -21,6 +21,7 @@ use crate::events::Event;
 use crate::identity::Identity;
 use crate::sealing::SealingKey;
 use crate::settings::Settings;
+use crate::ticks;
 
 /// How often a node without a cluster asks its seeds.
 const JOIN_PERIOD: Duration = Duration::from_millis(500);
@@ -119,7 +120,8 @@ impl Node {
     async fn stay(&self) -> Removed {
         let (mut denied, mut replaced) = (0, 0);
         loop {
-            sleep(STAYING_PERIOD).await;
+            let next = Instant::now() + STAYING_PERIOD;
+            sleep_until(ticks::last_before(next, STANDING_PERIOD)).await;
             let members = self.consensus.members();
             if members.is_empty() {
                 continue;
