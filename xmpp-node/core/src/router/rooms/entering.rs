@@ -75,7 +75,7 @@ impl Router {
             .get(&visit.sender)
             .is_some_and(Session::is_client);
         let role = affiliation.first_role(settings.moderated);
-        let (role, shown) = inherited.unwrap_or((role, settings.shows(role)));
+        let (role, shown) = inherited.unwrap_or_else(|| (role, settings.shows(role)));
         let occupant = Occupant {
             address: visit.from.clone(),
             session: client.then_some(visit.sender),
