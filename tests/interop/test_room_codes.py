@@ -72,7 +72,7 @@ async def test_who_reads_nothing_gets_333_and_the_end_of_all_rooms_gives_332(clu
     room = f"hall@{rooms}"
     ann, bob = await occupants(cluster, room, ["ann", "bob"])
     bob.transport.pause_reading()
-    for number in range(100):
+    for number in range(130):  # more than the 24 MiB that rooms may queue
         ann.send_raw(f"<message to='{room}' type='groupchat'><body>{'x' * 200_000}</body></message>")
         await eventually(lambda: len(ann.said) > number, "ann reads it")
     await told(ann, "bob", 333)
