@@ -22,8 +22,8 @@ from cluster import CEILING
 NAME, PASSWORD = "admin", "correct horse battery"
 PHONE = {"width": 360, "height": 740}
 DESK = {"width": 1280, "height": 900}
-#: Size of the window, and whether it is dark. The one changes only the layout and the other only the colours, so two looks show all.
-LOOKS = {"desk-light": (DESK, False), "phone-dark": (PHONE, True)}
+#: Size of the window, and whether it is dark.
+LOOKS = {"desk-light": (DESK, False), "desk-dark": (DESK, True), "phone-light": (PHONE, False), "phone-dark": (PHONE, True)}
 #: Rules of axe-core that must hold.
 RULES = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa", "best-practice"]
 #: Features by which Chromium loads pages of its own for each window. They cost more processor time than ours.
