@@ -5,10 +5,11 @@ import json
 import ssl
 import subprocess
 import tempfile
+from collections.abc import Iterator
 from contextlib import closing
 from functools import cache
 from http.client import HTTPSConnection
-from urllib.parse import urlsplit
+from urllib.parse import urlencode, urlsplit
 
 
 def connect(timeout: float | None = None) -> HTTPSConnection:
@@ -24,6 +25,18 @@ def get(path: str, timeout: float) -> dict:
         if answer.status != 200:
             raise ValueError(f"{path}: {answer.read().decode()}")
         return json.load(answer)
+
+
+def versions(path: str, since: dict, seconds: int) -> Iterator[dict]:
+    """Each later version of an object of the list at this path, also those that are past, for so many seconds."""
+    name, version = since["metadata"]["name"], since["metadata"]["resourceVersion"]
+    query = {"watch": 1, "fieldSelector": f"metadata.name={name}", "resourceVersion": version, "timeoutSeconds": seconds}
+    with closing(connect(2 * seconds)) as connection:
+        connection.request("GET", f"{path}?{urlencode(query)}")
+        for event in map(json.loads, connection.getresponse()):
+            if event.get("type") != "MODIFIED":
+                raise ValueError(f"{path}: {event}")
+            yield event["object"]
 
 
 @cache

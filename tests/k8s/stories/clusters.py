@@ -4,7 +4,9 @@ import base64
 import json
 import re
 
-from bed import eventually, ready
+import api
+
+from bed import POLLED, eventually, ready
 
 #: Ceiling of the start of a cluster whose images are on the nodes, and of a change of members, seconds.
 CHANGE = 120
@@ -110,9 +112,18 @@ class Cluster:
         return {key: base64.b64decode(value).decode() for key, value in data.items()}
 
     def change(self, **spec):
-        """Sets fields of the spec."""
+        """Sets fields of the spec, and returns the resource as it is then."""
         where = ["--namespace", self.namespace, "--type=merge", "--patch", json.dumps({"spec": spec})]
-        self.bed.kubectl("patch", "xmc", self.name, *where)
+        return json.loads(self.bed.kubectl("patch", "xmc", self.name, *where, "-o", "json"))
+
+    def takes_step(self, step: str, since: dict) -> None:
+        """Waits until the plan has had this step after that version of the resource. A step may be over between two looks."""
+        versions = api.versions(POLLED["xmc"].format(self.namespace), since, CHANGE)
+        assert any(one["status"]["plan"]["step"] == step for one in versions), f"the step {step}: not within {CHANGE} s"
+
+    def becomes_published(self) -> None:
+        """Waits for the SRV records. If the operator has looked too early, it looks again only after about a minute."""
+        eventually(lambda: self.condition("DnsPublished")["status"] == "True", "DNS has the members", within=CHANGE)
 
     def delete_pod(self, *names):
         self.bed.kubectl("delete", "pod", *names, "--namespace", self.namespace, "--wait=false")

@@ -95,8 +95,8 @@ def test_an_operator_killed_while_members_come_and_go_is_followed_by_one_that_go
     before = cluster.identities()
     with traffic(*ends, RATE):
         for replicas, step in ((5, "Join"), (3, "RemoveMember")):
-            cluster.change(replicas=replicas, drainSeconds=2)
-            eventually(lambda step=step: cluster.status()["plan"]["step"] == step, f"the step {step}", within=CHANGE)
+            changed = cluster.change(replicas=replicas, drainSeconds=2)
+            cluster.takes_step(step, since=changed)
             operator.kill()
             cluster.becomes_whole(replicas)
             assert len(cluster.members()) == replicas

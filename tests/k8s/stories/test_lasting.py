@@ -50,14 +50,20 @@ def seen(cluster: Cluster) -> None:
 def test_no_volume_goes_when_the_statefulset_is_scaled_or_deleted(bed: Bed, cluster: Cluster) -> None:
     identities, volumes = cluster.identities(), uids(cluster)
     where = ["statefulset", cluster.name, "--namespace", cluster.namespace]
-    before = cluster.uids()
+
+    def undone() -> bool:
+        """Once Kubernetes has observed the correction, it deletes no further pod."""
+        found = bed.read("statefulset", cluster.name, namespace=cluster.namespace)
+        return found["spec"]["replicas"] == 3 and found["status"]["observedGeneration"] == found["metadata"]["generation"]
 
     def back() -> bool:
         after = cluster.uids()
         return len(after) == 3 and not set(after.values()) & set(before.values()) and cluster.whole(3)
 
+    # The operator may be faster than Kubernetes, and then pods stay. Below it is paused, so that all go.
     bed.kubectl("scale", *where, "--replicas=0")
-    eventually(back, "all members are back", within=CHANGE)
+    eventually(undone, "the operator has undone it", within=CHANGE)
+    cluster.becomes_whole(3, within=CHANGE)
     assert (cluster.identities(), uids(cluster)) == (identities, volumes)
 
     before = cluster.uids()

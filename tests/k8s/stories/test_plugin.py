@@ -23,6 +23,12 @@ def cluster(bed, served, examples):
     return cluster
 
 
+@pytest.fixture(autouse=True)
+def whole(cluster: Cluster) -> None:
+    """Each story begins with all members, also after one that has moved the leadership."""
+    cluster.becomes_whole(3)
+
+
 @pytest.fixture(scope="module")
 def plugin(cluster):
     """Runs the plugin; the answer has its exit code, and what it said."""
@@ -76,7 +82,7 @@ def test_status_is_what_resource_and_members_say(plugin, cluster):
 def test_the_plan_of_a_cluster_at_rest_is_to_rest_and_nothing_is_wrong(plugin, cluster):
     said = answer(plugin("plan", "-o", "json"))
     assert said["operator"]["step"] == said["now"]["step"] == "Rest" and said["up_to_date"]
-    eventually(lambda: cluster.condition("DnsPublished")["status"] == "True", "DNS was looked at", within=CHANGE)
+    cluster.becomes_published()
     found = json.loads(plugin("doctor", "-o", "json").stdout)
     # Other programs of this machine may keep its disk busy.
     assert [one for one in found if one["code"] != "slow_disk"] == []

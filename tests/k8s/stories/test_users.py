@@ -7,16 +7,19 @@ import ssl
 from contextlib import closing
 
 import pytest
+from chart import Operator
 from client import Client, Refused
 from clusters import Cluster
 from pki import Authority
 
-from bed import eventually
+from bed import Bed, eventually
 
 #: Ceiling of what a change of a Secret brings about, seconds.
 CHANGE = 60
 #: The kubelet refreshes a volume within about a minute, a member looks every ten seconds.
 REFRESHED = 180
+#: Tries at a time in which nothing happens to the members.
+TRIES = 3
 DOMAIN = "example.test"
 #: Port of clients that begin with TLS.
 DIRECT = 5221
@@ -143,10 +146,8 @@ def test_what_is_wrong_is_named_and_harms_nobody(bed, cluster):
     users_are(cluster, "True", "Accepted")
 
 
-def test_an_operator_that_begins_anew_finds_all_as_it_should_be_and_writes_nothing(bed, operator, cluster):
-    if not bed.own:
-        pytest.skip("kind's API server keeps no audit log")
-    cluster.becomes_whole(3)
+def writes_after_a_restart(bed: Bed, operator: Operator, cluster: Cluster) -> list[str]:
+    """Kills the operator, and returns what the next one writes in its first pass."""
     _, start = bed.requests(operator.account)
     operator.kill()
 
@@ -161,9 +162,28 @@ def test_an_operator_that_begins_anew_finds_all_as_it_should_be_and_writes_nothi
     eventually(passes, "a pass read the users", within=CHANGE)
     # It has ended once another one has begun.
     before = passes()
-    bed.kubectl("annotate", "xmc", cluster.name, "look=again", "--namespace", cluster.namespace)
+    bed.kubectl("annotate", "xmc", cluster.name, f"look={start}", "--overwrite", "--namespace", cluster.namespace)
     eventually(lambda: passes() > before, "another pass read them", within=CHANGE)
-    assert asked(["create", "patch", "update", "delete"]) == []
+    return asked(["create", "patch", "update", "delete"])
+
+
+def test_an_operator_that_begins_anew_finds_all_as_it_should_be_and_writes_nothing(bed, operator, cluster):
+    if not bed.own:
+        pytest.skip("kind's API server keeps no audit log")
+
+    def members() -> tuple[str | None, dict]:
+        return cluster.status().get("leader"), cluster.condition("Ready")
+
+    cluster.becomes_published()
+    for _ in range(TRIES):
+        cluster.becomes_whole(3)
+        before = members()
+        writes = writes_after_a_restart(bed, operator, cluster)
+        # On a busy machine members elect, or answer late, and the status must tell of that.
+        if not writes or members() == before:
+            break
+        assert all("/status" in uri or "/events" in uri for uri in writes), writes
+    assert writes == []
 
 
 def test_no_password_is_in_status_events_logs_or_the_record(bed, operator, cluster):
