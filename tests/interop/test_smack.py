@@ -41,13 +41,12 @@ def test_smack_finds_what_is_expected(cluster, rooms, tmp_path, record_property)
         "sinttest.service": cluster.domain,
         "sinttest.securityMode": "required",
         "sinttest.replyTimeout": "5000",
-        "sinttest.enabledConnections": "tcp",
         "sinttest.adminAccountUsername": "admin",
         "sinttest.adminAccountPassword": PASSWORD,
     }
     properties = [f"-D{key}={value}" for key, value in options.items()]
     nodes = ["%s:%d" % node.client for node in cluster.nodes]
-    command = ["java", f"-Duser.home={tmp_path}", "-cp", path, *properties, "Judge", cluster.ca, *nodes]
+    command = ["java", QUICK_START, f"-Duser.home={tmp_path}", "-cp", path, *properties, "Judge", cluster.ca, *nodes]
     with (tmp_path / "smack.log").open("w+") as log:
         done = subprocess.run(command, stdout=log, stderr=subprocess.STDOUT, timeout=CEILING, env={**os.environ, "LANG": "C.UTF-8"})
         log.seek(0)
@@ -65,7 +64,7 @@ def test_smack_finds_what_is_expected(cluster, rooms, tmp_path, record_property)
         f"{verdict} {test} {reason}" for test, (verdict, reason) in found.items() if verdict not in allowed.get(test, {"passed"})
     ]
     surprises += [f"not run: {test}" for test in allowed if test not in found]
-    assert surprises == []
+    assert not surprises, "\n".join(surprises)
     counts = {verdict: sum(1 for other, _ in found.values() if other == verdict) for verdict in ("passed", "failed")}
     offered = "for extensions that are not offered, or by faults of its own"
     record_property("note", f"{counts['passed']} of Smack's pass, {counts['failed']} fail as expected, {offered}")

@@ -4,12 +4,22 @@ import java.lang.reflect.Field;
 import java.security.KeyStore;
 import java.security.cert.Certificate;
 import java.security.cert.CertificateFactory;
+import java.util.Arrays;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.logging.Logger;
+import java.util.stream.Collectors;
 import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509TrustManager;
 import org.igniterealtime.smack.inttest.Configuration;
 import org.igniterealtime.smack.inttest.ConnectionConfigurationBuilderApplier;
 import org.igniterealtime.smack.inttest.SmackIntegrationTestFramework;
+import org.igniterealtime.smack.inttest.XmppConnectionDescriptor;
+import org.igniterealtime.smack.inttest.XmppConnectionManager;
+import org.jivesoftware.smack.OrderlyConnection;
+import org.jivesoftware.smack.tcp.XMPPTCPConnectionConfiguration;
+import org.jivesoftware.smackx.bytestreams.socks5.Socks5Proxy;
+import org.junit.jupiter.api.Assertions;
+import org.junit.jupiter.api.function.Executable;
 
 /**
  * Runs Smack's integration tests against several nodes in turn: each connection goes to the next one.
@@ -18,21 +28,42 @@ import org.igniterealtime.smack.inttest.SmackIntegrationTestFramework;
  * `VERDICT class.method reason`, where VERDICT is passed, failed or impossible.
  */
 public final class Judge {
-    /**
-     * Their clean-up may leave a subscription, on which the next class relies, or a pending request, which is not delivered a
-     * second time (RFC 6121, A.3.1). So each gets a run, and with it accounts, of its own.
-     */
-    private static final String[] LEAVE_SUBSCRIPTIONS = {"EntityCapsTest", "RosterIntegrationTest"};
+    /** They subscribe once, before their tests. So each gets a run, and with it accounts, of its own, whose contacts stay. */
+    private static final String[] KEEP_CONTACTS = {"EntityCapsTest", "SoftwareInfoIntegrationTest"};
+    private static final Logger FRAMEWORK = Logger.getLogger(SmackIntegrationTestFramework.class.getName());
 
     public static void main(String[] arguments) throws Exception {
-        System.setProperty("sinttest.disabledTests", String.join(",", LEAVE_SUBSCRIPTIONS));
+        Socks5Proxy.setLocalSocks5ProxyEnabled(false); // it would listen on all addresses of the machine
+        XmppConnectionManager.addConnectionDescriptor(
+            XmppConnectionDescriptor.buildWith(OrderlyConnection.class, XMPPTCPConnectionConfiguration.class).withNickname("orderly").build());
+        System.setProperty("sinttest.defaultConnection", "orderly");
+        System.setProperty("sinttest.enabledConnections", "orderly");
+        Leftovers leftovers = new Leftovers();
+
+        beforeEachTest(() -> {
+            leftovers.await();
+            leftovers.removeContacts();
+        });
+        System.setProperty("sinttest.disabledTests", String.join(",", KEEP_CONTACTS));
         run(arguments);
         System.clearProperty("sinttest.disabledTests");
-        for (String alone : LEAVE_SUBSCRIPTIONS) {
+
+        beforeEachTest(leftovers::await);
+        for (String alone : KEEP_CONTACTS) {
             System.setProperty("sinttest.enabledTests", alone);
             run(arguments);
         }
         System.exit(0); // threads of connections may be left
+    }
+
+    /** The framework has no hook for this, but the thread that runs a test logs its start. */
+    private static void beforeEachTest(Executable action) {
+        FRAMEWORK.setFilter(line -> {
+            if (line.getMessage().equals(SmackIntegrationTestFramework.getTestUnderExecution() + " Start")) {
+                Assertions.assertDoesNotThrow(action, line.getMessage());
+            }
+            return true;
+        });
     }
 
     private static void run(String[] arguments) throws Exception {
@@ -55,9 +86,18 @@ public final class Judge {
 
         SmackIntegrationTestFramework.TestRunResult result = new SmackIntegrationTestFramework(configuration).run();
         result.getSuccessfulTests().forEach(test -> say("passed", test.concreteTest, ""));
-        result.getFailedTests().forEach(test -> say("failed", test.concreteTest, test.failureReason));
+        result.getFailedTests().forEach(test -> say("failed", test.concreteTest, withFrames(test.failureReason)));
         result.getNotPossibleTests().forEach(test -> say("impossible", test.concreteTest, test.testNotPossibleException.getMessage()));
         result.getImpossibleTestClasses().forEach((type, why) -> say("impossible", type.getSimpleName(), why));
+    }
+
+    /** A timeout does not say which wait it ended. */
+    private static String withFrames(Throwable failure) {
+        String frames = Arrays.stream(failure.getStackTrace())
+            .filter(frame -> frame.getClassName().startsWith("org.jivesoftware."))
+            .map(frame -> " at " + frame.getFileName() + ":" + frame.getLineNumber())
+            .collect(Collectors.joining());
+        return failure + frames + (failure.getCause() == null ? "" : " caused by " + withFrames(failure.getCause()));
     }
 
     private static void say(String verdict, Object test, Object reason) {
