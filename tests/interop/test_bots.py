@@ -118,7 +118,7 @@ async def test_a_client_hears_everything_once_though_its_node_is_killed(cluster,
         for text in TEXTS:
             juliet.send_message(mto=address, mbody=text, mtype="chat")
             if text == "50":
-                await eventually(lambda: len(run.said("heard")) > 20, "texts come")
+                await eventually(lambda: len(run.said("heard")) > 20 and texts(juliet, user), "texts come, and the first is back")
                 cluster.kill(leader)
         await eventually(lambda: TEXTS[-1] in run.said("heard"), "the last text comes", within=3 * CEILING)
         assert run.said("heard") == TEXTS

@@ -187,12 +187,13 @@ async def test_a_session_is_resumed_on_another_node_after_its_own_was_killed(clu
     numbers = [str(number) for number in range(count)]
     await eventually(lambda: client.bodies == numbers, "the client hears each once, in order", within=20)
     kept = [body for body in sent if body not in client.forgotten]
-    await heard(component, len(kept), within=20)
+    # Their number would not tell: some of the forgotten ones may come too.
+    await eventually(lambda: set(kept) <= {body for _, _, body, _ in component.messages}, "the component hears all", within=20)
     assert (client.sessions, client.resumptions > 0) == (1, True)
     assert component.errors == []
     # slixmpp repeats what was not acknowledged behind what it queued meanwhile, so the order is its own.
     bodies = [body for _, _, body, _ in component.messages]
-    assert len(set(bodies)) == len(bodies) and set(kept) <= set(bodies) <= set(sent)
+    assert len(set(bodies)) == len(bodies) and set(bodies) <= set(sent)
     await cluster.whole()
     ledger = await eventually(cluster.ledger, "one ledger")
     assert ledger["unaccounted"] == 0

@@ -35,7 +35,7 @@ async def test_a_wrong_secret_is_told_of_until_the_bridge_registers(cluster):
         assert (told["reason"], told["from"], told["count"]) == ("wrong_secret", source, count)
     assert told["since"] < told["at"]
     # Others know nothing of it, and it is no secret who it was.
-    assert refusal(cluster, cluster.nodes[2], bridge) is None
+    await eventually(lambda: refusal(cluster, cluster.nodes[2], bridge) is None, "another node has the bridge, without a refusal")
     stream = await Stream.component(cluster, node, bridge, source=source)
     assert refusal(cluster, node, bridge) is None
     await stream.fence(bridge.jid, cluster.domain)

@@ -120,7 +120,7 @@ async def test_a_newcomer_reads_history_and_subject_and_a_component_may_take_par
     ann.muc.set_subject(room, "milk?")
     for number in range(3):
         bob.say(room, str(number))
-    await eventually(lambda: len(ann.said) == 3, "ann hears all")
+    await eventually(lambda: len(ann.said) == 3 and "milk?" in ann.subjects, "ann hears all")
     component = await Component(cluster, cluster.bridge(), one).start()
     component.register_plugin("xep_0045")
     seat = f"recorder@{component.boundjid}/1"

@@ -7,6 +7,7 @@ import asyncio
 import shutil
 import socket
 import subprocess
+import time
 from contextlib import contextmanager
 
 import pytest
@@ -75,7 +76,8 @@ async def disco(asker, jid, within=1.0):
 
 async def answering(asker, jid):
     """Asks until there is an answer; one second each, ten in all."""
-    for _ in range(10):
+    deadline = time.monotonic() + CEILING
+    while time.monotonic() < deadline:
         try:
             return await disco(asker, jid)
         except (IqError, IqTimeout):

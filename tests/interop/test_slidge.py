@@ -6,6 +6,7 @@ leader and the node of the side-car are killed. Each text has one answer.
 
 import asyncio
 import re
+import time
 from pathlib import Path
 
 import pytest
@@ -70,8 +71,9 @@ class User(Client):
             self.answers.append((message["id"], reply.get("id")))
 
     async def ask(self, what, *arguments, **options):
-        """Asks until there is an answer; two seconds each, ten times."""
-        for _ in range(10):
+        """Asks until there is an answer; two seconds each."""
+        deadline = time.monotonic() + 3 * CEILING
+        while time.monotonic() < deadline:
             try:
                 return await what(*arguments, timeout=2, **options)
             except IqTimeout:

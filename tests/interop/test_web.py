@@ -369,7 +369,8 @@ async def test_an_open_page_stays_live_whoever_crowds_in(cluster):
         return stream
 
     with follow() as stream:
-        assert b"event: swap" in stream.recv(1 << 20)
+        # The head of the answer may come by itself.
+        assert any(b"event: swap" in stream.recv(1 << 20) for _ in range(2))
         crowd = [socket.create_connection(node.web, timeout=CEILING) for _ in range(80)]
         try:
             # Whoever comes last was let in, so the crowd was thinned.
