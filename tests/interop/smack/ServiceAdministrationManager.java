@@ -20,10 +20,11 @@ public final class ServiceAdministrationManager {
     }
 
     public void addUser(EntityBareJid user, String password) throws InterruptedException {
-        run(password, "add", user.getLocalpart().toString());
+        run(password + "\n", "add", user.getLocalpart().toString());
     }
 
     public void deleteUser(EntityBareJid user) throws InterruptedException {
+        // It reads nothing and may have ended already, so even an empty line could meet a broken pipe.
         run("", "remove", user.getLocalpart().toString());
     }
 
@@ -32,7 +33,7 @@ public final class ServiceAdministrationManager {
         command.addAll(Arrays.asList(arguments));
         try {
             Process process = new ProcessBuilder(command).redirectErrorStream(true).start();
-            process.getOutputStream().write((input + "\n").getBytes());
+            process.getOutputStream().write(input.getBytes());
             process.getOutputStream().close();
             String said = new String(process.getInputStream().readAllBytes());
             if (process.waitFor() != 0) {
