@@ -2,8 +2,13 @@
 // Says `online JID`, `resumed`, `heard TEXT`.
 // It asks the server nothing: xmpp.js 0.14 does not count what its IQ caller takes, so each answer to it would come to be a stanza
 // that the server must repeat on resumption.
+import { pbkdf2Sync } from "node:crypto";
 import { client, xml } from "@xmpp/client";
+import scram from "sasl-scram-sha-1/lib/bitops.js";
 import WebSocket from "ws";
+
+// Its own PBKDF2 waits for another thread in each of 10,000 rounds: on a busy machine, for longer than a node waits for a log-in.
+scram.Hi = async (password, salt, rounds) => pbkdf2Sync(password, salt, rounds, 20, "sha1");
 
 // As in a browser, each message is an event of its own, before which the promises of the one before are settled.
 globalThis.WebSocket = class extends WebSocket {
@@ -18,7 +23,13 @@ const bot = client({ service: service(), domain, username: user, password, resou
 bot.reconnect.delay = 50;
 bot.streamManagement.on("resumed", () => console.log("resumed"));
 bot.on("error", (error) => console.error(error.message));
+// xmpp.js zeroes its count only after all that it has read together with <enabled/>, and would have as many stanzas repeated.
+let received = 0;
+bot.on("nonza", (element) => element.is("enabled") && (received = 0));
+bot.on("stanza", () => received++);
 bot.on("disconnect", () => {
+  console.error(`received ${received}, xmpp.js counted ${bot.streamManagement.inbound}`);
+  bot.streamManagement.inbound = received;
   nodes.push(nodes.shift());
   bot.options.service = service();
 });
