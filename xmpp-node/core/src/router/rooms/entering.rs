@@ -45,9 +45,7 @@ impl Router {
         if self.is_banned(visit.room, &visit.from) {
             return Err(StanzaCondition::Forbidden);
         }
-        if self.has_guards() && self.rooms.owns_all(bare) {
-            self.vacate(visit.room, wanted, context);
-        }
+        self.vacate(visit, wanted, context);
         let replaced = self.own_occupant(visit, wanted);
         let replaced = replaced.filter(|old| self.has_guards() && self.is_detached(old));
         let inherited = replaced.map(|old| (old.role, old.shown));
@@ -115,9 +113,13 @@ impl Router {
         session.is_some_and(|session| session.attached.is_none())
     }
 
-    /// Takes a nick away from everybody who does not own all rooms.
-    fn vacate(&mut self, name: &str, nick: &str, context: &mut Context<'_>) {
-        let Some(room) = self.room(name) else {
+    /// For an owner of all rooms, takes a nick away from everybody who is none.
+    pub(super) fn vacate(&mut self, visit: &Visit<'_>, nick: &str, context: &mut Context<'_>) {
+        let (name, entitled) = (
+            visit.room,
+            self.has_guards() && self.rooms.owns_all(visit.bare()),
+        );
+        let Some(room) = self.room(name).filter(|_| entitled) else {
             return;
         };
         let yields = |address: &str| !self.rooms.owns_all(address);

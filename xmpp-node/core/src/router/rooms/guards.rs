@@ -88,8 +88,9 @@ impl Router {
         let of_bridge = || self.bridges.get(occupant.address.domain())?.session;
         let session = occupant.session.or_else(of_bridge);
         let filled = session.and_then(|id| self.session(id)).is_some_and(|it| {
-            it.queue.cost() > self.limits.queue_bytes / OUTSIDERS_PART
-                || it.queue.len() as u64 > u64::from(self.limits.queue_stanzas) / OUTSIDERS_PART
+            let (stanzas, bytes) = it.queue_limits(&self.limits);
+            it.queue.cost() > bytes / OUTSIDERS_PART
+                || it.queue.len() as u64 > stanzas / OUTSIDERS_PART
         });
         match filled && self.has_guards() {
             true => Err(StanzaCondition::ResourceConstraint),

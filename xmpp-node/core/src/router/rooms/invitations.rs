@@ -87,7 +87,10 @@ impl Router {
         };
         let payloads: Vec<String> = invitations.iter().map(payload).collect();
         if settings.members_only {
-            let new = |to: &&Jid| self.affiliation(visit.room, to.bare_str()) == Affiliation::None;
+            let new = |to: &&Jid| {
+                self.affiliation(visit.room, to.bare_str()) == Affiliation::None
+                    && !self.is_banned(visit.room, to)
+            };
             let new: Vec<Jid> = invited.iter().filter(new).map(Jid::bare).collect();
             let member = Affiliation::Member;
             for to in &new {

@@ -126,6 +126,7 @@ impl Router {
         new: &str,
         context: &mut Context<'_>,
     ) -> Result<(), StanzaCondition> {
+        self.vacate(visit, new, context);
         let found = self.rooms.map.get(visit.room);
         let taken = found.is_some_and(|room| {
             room.occupants.contains_key(new) || room.keeps_nick_from(new, visit.bare())

@@ -37,12 +37,17 @@ fn nobody_lowers_an_owner_of_all_rooms_or_keeps_its_nick() {
         });
         assert_eq!(answers, ["", "not-allowed"], "{change}");
     }
-    let holders = before_and_after(|place| {
-        own_all(place, "cat");
-        place.presence("cat", &format!("{ROOM}/bob"), X);
-        place.room().occupants["bob"].address.as_str().to_owned()
-    });
-    assert_eq!(holders, [full("bob"), full("cat")]);
+    for (inside, content) in [(false, X), (true, X), (true, "")] {
+        let holders = before_and_after(|place| {
+            own_all(place, "cat");
+            if inside {
+                place.enter("cat");
+            }
+            place.presence("cat", &format!("{ROOM}/bob"), content);
+            place.room().occupants["bob"].address.as_str().to_owned()
+        });
+        assert_eq!(holders, [full("bob"), full("cat")], "{inside}, {content}");
+    }
 }
 
 #[test]
@@ -67,6 +72,33 @@ fn the_ban_of_a_domain_concerns_all_without_an_affiliation() {
         place.room().occupants.len()
     });
     assert_eq!(occupants, [4, 1]);
+}
+
+#[test]
+fn an_invitation_does_not_lift_the_ban_of_a_domain() {
+    let entered = before_and_after(|place| {
+        place.administrate("ann", &item("bob", "member"));
+        place.configure("ann", &[("membersonly", "1"), ("allowinvites", "1")]);
+        place.administrate(
+            "ann",
+            &format!("<item affiliation='outcast' jid='{DOMAIN}'/>"),
+        );
+        tell_room(place, "bob", &format!("<invite to='cat@{DOMAIN}'/>"));
+        place.enter("cat");
+        place.room().occupants.contains_key("cat")
+    });
+    assert_eq!(entered, [true, false]);
+}
+
+#[test]
+fn outsiders_get_their_part_of_a_queue_that_has_a_limit_of_its_own() {
+    let heard = before_and_after(|place| {
+        let bob = place.harness.router.sessions.get_mut(&id(session("bob")));
+        bob.expect("bound").limits.queue_stanzas = 32;
+        (0..9).for_each(|_| tell_room(place, "dan", &format!("<decline to='{ROOM}/bob'/>")));
+        place.heard("bob").len()
+    });
+    assert_eq!(heard, [9, 3]);
 }
 
 #[test]
