@@ -52,11 +52,11 @@ pub(super) struct Network {
 }
 
 impl Network {
-    fn client(&self, target: u64, stream: u8) -> Client {
+    fn client(&self, target: u64, for_heartbeats: bool) -> Client {
         Client {
             network: self.clone(),
             target,
-            stream,
+            for_heartbeats,
         }
     }
 }
@@ -65,11 +65,11 @@ impl RaftNetworkFactory<TypeConfig> for Network {
     type Network = Client;
 
     async fn new_client(&mut self, target: u64, _: &Member) -> Client {
-        self.client(target, rpc::APPENDS)
+        self.client(target, false)
     }
 
     async fn new_heartbeat_client(&mut self, target: u64, _: &Member) -> Client {
-        self.client(target, rpc::HEARTBEATS)
+        self.client(target, true)
     }
 }
 
@@ -78,8 +78,7 @@ impl RaftNetworkFactory<TypeConfig> for Network {
 pub(super) struct Client {
     network: Network,
     target: u64,
-    /// The kind of its stream of appends.
-    stream: u8,
+    for_heartbeats: bool,
 }
 
 /// What was sent on a stream of appends.
@@ -140,6 +139,39 @@ impl Client {
         sender.send(rpc::encode_append(&append)).await.ok()
     }
 
+    /// openraft opens a stream for each heartbeat. A request does the same with fewer packets and tasks.
+    async fn heartbeat(
+        mut self,
+        append: AppendEntriesRequest<TypeConfig>,
+        option: RPCOption,
+    ) -> Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>> {
+        let (term, last) = (append.vote.leader_id().term, append.prev_log_id);
+        let answer = match self.append_entries(append, option).await? {
+            AppendEntriesResponse::Conflict if last.is_none() => {
+                return Err(unreachable(LinkError::Failed));
+            }
+            answer => answer.into_stream_result(last, last),
+        };
+        self.judge(term, answer)
+    }
+
+    /// Notes what the member confirms, and keeps from openraft that it has forgotten some of that: see [`Matched`].
+    fn judge(
+        &self,
+        term: u64,
+        answer: StreamAppendResult<TypeConfig>,
+    ) -> Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>> {
+        let (matched, target) = (&self.network.matched, self.target);
+        match &answer {
+            Ok(Some(done)) => matched.note(target, term, done.index),
+            Err(StreamAppendError::Conflict(lacks)) if matched.has(target, term, lacks.index) => {
+                return Err(unreachable(LinkError::Failed));
+            }
+            _ => {}
+        }
+        Ok(answer)
+    }
+
     fn link(&self) -> Result<Link, RPCError<TypeConfig>> {
         let link = self.network.peers.link(self.target);
         link.filter(|_| *self.network.part.borrow() == Part::Votes)
@@ -173,7 +205,7 @@ impl RaftNetworkV2<TypeConfig> for Client {
         let pieces = rpc::encode_append(&request);
         let answer = self
             .link()?
-            .request(rpc::APPEND, pieces, option.soft_ttl())
+            .request(rpc::APPEND, pieces, option.hard_ttl())
             .await
             .map_err(unreachable)?;
         rpc::decode_raft("answer to an append", &answer).map_err(unreadable)
@@ -182,7 +214,7 @@ impl RaftNetworkV2<TypeConfig> for Client {
     fn stream_append<'s, S>(
         &'s mut self,
         input: S,
-        _: RPCOption,
+        option: RPCOption,
     ) -> BoxFuture<
         's,
         Result<
@@ -194,9 +226,14 @@ impl RaftNetworkV2<TypeConfig> for Client {
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + OptionalSend + Unpin + 'static,
     {
         Box::pin(async move {
+            let this = &*self;
+            if this.for_heartbeats {
+                let send = move |append| this.clone().heartbeat(append, option.clone());
+                return Ok(input.then(send).boxed());
+            }
             let opened = self
                 .link()
-                .and_then(|link| link.stream(self.stream).map_err(unreachable));
+                .and_then(|link| link.stream(rpc::APPENDS).map_err(unreachable));
             let (sender, receiver) = match opened {
                 Ok(ends) => ends,
                 Err(error) => {
@@ -212,19 +249,18 @@ impl RaftNetworkV2<TypeConfig> for Client {
             let sent = Arc::<Sent>::default();
             let pump = self.clone().pump(input, sender, Arc::clone(&sent));
             let pump = AbortOnDropHandle::new(tokio::spawn(pump));
-            let (matched, target) = (Arc::clone(&self.network.matched), self.target);
+            let (matched, target) = (&self.network.matched, self.target);
             let lagging = &self.network.lagging;
             let mut look = interval_at(Instant::now() + LOOK, LOOK);
             look.set_missed_tick_behavior(MissedTickBehavior::Delay);
-            let appends = self.stream == rpc::APPENDS;
             let answers = stream::unfold(Some((receiver, pump, 0, look)), move |state| {
-                let (sent, matched) = (Arc::clone(&sent), Arc::clone(&matched));
+                let sent = Arc::clone(&sent);
                 async move {
                     let (mut receiver, pump, answered, mut look) = state?;
                     let answer = loop {
                         tokio::select! {
                             biased;
-                            _ = look.tick(), if appends => if lagging.is_too_long(matched.last(target)) {
+                            _ = look.tick() => if lagging.is_too_long(matched.last(target)) {
                                 info!(member = %NodeId(target), "is too far behind: it gets a snapshot");
                                 return Some((Err(unreachable(LinkError::Full)), None));
                             },
@@ -237,24 +273,14 @@ impl RaftNetworkV2<TypeConfig> for Client {
                         return (!orderly).then(|| (Err(unreachable(LinkError::Closed)), None));
                     };
                     let term = sent.term.load(Ordering::Acquire);
-                    let answer: Result<StreamAppendResult<TypeConfig>, _> =
-                        rpc::decode_raft("answer to an append", &answer);
-                    match answer {
-                        Ok(Ok(done)) => {
-                            if let Some(done) = done {
-                                matched.note(target, term, done.index);
-                            }
-                            let next = (receiver, pump, answered + 1, look);
-                            Some((Ok(Ok(done)), Some(next)))
-                        }
-                        Ok(Err(StreamAppendError::Conflict(lacks)))
-                            if matched.has(target, term, lacks.index) =>
-                        {
-                            Some((Err(unreachable(LinkError::Failed)), None))
-                        }
-                        Ok(Err(refused)) => Some((Ok(Err(refused)), None)),
-                        Err(fault) => Some((Err(unreadable(fault)), None)),
-                    }
+                    let answer = rpc::decode_raft("answer to an append", &answer)
+                        .map_err(unreadable)
+                        .and_then(|answer| this.judge(term, answer));
+                    let goes_on = matches!(answer, Ok(Ok(_)));
+                    Some((
+                        answer,
+                        goes_on.then_some((receiver, pump, answered + 1, look)),
+                    ))
                 }
             });
             let answers: BoxStream<'s, _> = Box::pin(answers);

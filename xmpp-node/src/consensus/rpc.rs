@@ -18,7 +18,7 @@ pub(super) const VOTE: u8 = 1;
 pub(super) const PRE_VOTE: u8 = 2;
 /// Request: [`openraft::raft::TransferLeaderRequest`].
 pub(super) const TRANSFER: u8 = 3;
-/// Request: one append, answered before the next.
+/// Request: one append. Heartbeats go this way, since they must not wait behind other appends.
 pub(super) const APPEND: u8 = 4;
 /// Request: a piece of a snapshot, see [`super::snapshot_transfer`].
 pub(super) const SNAPSHOT: u8 = 5;
@@ -44,8 +44,7 @@ pub(super) const END: u8 = 14;
 pub(super) const CHUNK: u8 = 16;
 /// Stream: appends in order, answered in order.
 pub(super) const APPENDS: u8 = 0x80;
-/// Stream: heartbeats, which must not wait behind appends. openraft opens a stream for each of the two, and a link has
-/// one stream of each kind, so heartbeats are a kind of their own.
+/// Stream: a heartbeat, as builds up to 0.1 send it.
 pub(super) const HEARTBEATS: u8 = 0x81;
 
 /// The body of a frame between nodes cannot be decoded.

@@ -10,6 +10,7 @@ use futures::StreamExt;
 use futures::future::BoxFuture;
 use openraft::raft::{AppendEntriesResponse, TransferLeaderRequest, VoteRequest};
 use tokio::sync::mpsc;
+use tokio::time::timeout;
 use tracing::warn;
 use xmpp_core::router::check_chunk;
 use xmpp_node_api::status::NodeId;
@@ -146,9 +147,12 @@ async fn answer(consensus: &Arc<Consensus>, from: &Hello, kind: u8, body: Bytes)
             response.ok().map(|response| rpc::encode_raft(&response))
         }
         rpc::APPEND => {
-            let response = raft
-                .append_entries(rpc::decode_append(body).ok()?)
+            consensus.log.hurry();
+            let appended = raft.append_entries(rpc::decode_append(body).ok()?);
+            // While the disk stalls, heartbeats must not take the places of all other requests.
+            let response = timeout(consensus.timing.election_max, appended)
                 .await
+                .ok()?
                 .ok()?;
             if matches!(
                 response,
