@@ -137,8 +137,11 @@ pub(super) async fn drive<S: Side>(opened: Opened, side: &mut S, shared: Shared<
 }
 
 /// When to send a ping if nothing else is written. It may be early, so that all connections send theirs together.
-fn ping_due(wrote: Instant, settings: &Settings) -> Instant {
-    ticks::last_before(wrote + settings.ping_after, settings.ping_after / 2)
+///
+/// The peer needs to hear this node often, but on any connection: `told` is the last write on all of them.
+fn ping_due(wrote: Instant, told: Instant, settings: &Settings) -> Instant {
+    let half = settings.ping_after / 2;
+    ticks::last_before((told.max(wrote) + 2 * half).min(wrote + 5 * half), half)
 }
 
 enum End {
@@ -168,7 +171,11 @@ struct Line {
 
 impl Line {
     async fn run<S: Side>(&mut self, side: &mut S, shared: &Shared<'_>, hello: &Hello) -> End {
-        let mut alarm = std::pin::pin!(sleep_until(ping_due(self.wrote, shared.settings)));
+        let mut alarm = std::pin::pin!(sleep_until(ping_due(
+            self.wrote,
+            self.wrote,
+            shared.settings
+        )));
         let mut local = self.local.clone();
         let mut unwanted = std::pin::pin!(shared.stop.run_until_cancelled(async {
             while local.changed().await.is_ok() && local.borrow().cluster_id == hello.cluster_id {}
@@ -192,6 +199,7 @@ impl Line {
                 written = self.outbox.write_once(&mut self.writer), if writing => {
                     self.write_failed = written.is_err();
                     self.wrote = Instant::now();
+                    shared.heard.tell(self.wrote);
                 }
                 next = poll_fn(|cx| side.poll_next(cx, may_write)) => match next {
                     Next::Write(frame) => {
@@ -210,12 +218,12 @@ impl Line {
                             false => DownReason::Silent,
                         });
                     }
-                    let mut due = ping_due(self.wrote, shared.settings);
+                    let mut due = ping_due(self.wrote, shared.heard.told(), shared.settings);
                     if due <= now {
                         if self.outbox.is_empty() {
                             self.outbox.push(Outgoing::empty(Header::bare(Tag::Ping)));
                         }
-                        due = ping_due(now, shared.settings);
+                        due = ping_due(now, now, shared.settings);
                     }
                     alarm.as_mut().reset(due);
                 }
@@ -294,5 +302,21 @@ impl Line {
             }
             self.outbox.write_once(&mut self.writer).await?;
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn another_connection_to_the_peer_puts_a_ping_off_but_not_for_long() {
+        let ms = Duration::from_millis;
+        let wrote = ticks::last_before(Instant::now() + ms(60_000), ms(50));
+        let due = |told| ping_due(wrote, wrote + ms(told), &Settings::default()) - wrote;
+        assert_eq!(
+            [0, 49, 50, 150, 240].map(due),
+            [100, 100, 150, 250, 250].map(ms)
+        );
     }
 }

@@ -1,5 +1,5 @@
-//! The time at which a peer was last heard. It is an atomic, so that neither reading a connection nor
-//! asking for the time needs a lock.
+//! The times at which a peer and this node last heard of each other. They are atomics, so that neither using a
+//! connection nor asking for a time needs a lock.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -12,6 +12,8 @@ pub(super) struct Heard {
     start: Instant,
     /// Microseconds from `start` to the last byte, plus one; 0 means never.
     micros: AtomicU64,
+    /// The same for the last byte that was written to the peer.
+    told: AtomicU64,
 }
 
 impl Heard {
@@ -20,14 +22,28 @@ impl Heard {
         Self {
             start,
             micros: AtomicU64::new(0),
+            told: AtomicU64::new(0),
         }
     }
 
     /// Bytes came at `now`.
     pub(super) fn touch(&self, now: Instant) {
+        self.micros.fetch_max(self.count(now), Ordering::Relaxed);
+    }
+
+    /// Bytes were written at `now`.
+    pub(super) fn tell(&self, now: Instant) {
+        self.told.fetch_max(self.count(now), Ordering::Relaxed);
+    }
+
+    /// When bytes were last written, or else when this began.
+    pub(super) fn told(&self) -> Instant {
+        self.start + Duration::from_micros(self.told.load(Ordering::Relaxed))
+    }
+
+    fn count(&self, now: Instant) -> u64 {
         let micros = now.saturating_duration_since(self.start).as_micros();
-        let micros = u64::try_from(micros).unwrap_or(u64::MAX).saturating_add(1);
-        self.micros.fetch_max(micros, Ordering::Relaxed);
+        u64::try_from(micros).unwrap_or(u64::MAX).saturating_add(1)
     }
 
     /// Time from the last byte to `now`; `None`: there was none.
