@@ -91,10 +91,13 @@ impl Part {
     ];
 
     fn suits(self, server: &Server) -> bool {
+        let is_floor = [Peer::Relay, Peer::BareLog]
+            .iter()
+            .any(|peer| peer.name() == server.name);
         match self {
             Self::Bridges => true,
-            Self::Killed => server.nodes.len() > 1,
-            _ => server.name != Peer::Relay.name(),
+            Self::Killed => !is_floor && server.nodes.len() > 1,
+            _ => !is_floor,
         }
     }
 }

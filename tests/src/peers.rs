@@ -1,8 +1,9 @@
-//! Other servers for `xmpp-bench --beside`, on loopback: Prosody and ejabberd as Debian packages them, and a relay of bytes.
+//! Other servers for `xmpp-bench --beside`, on loopback: Prosody and ejabberd as Debian packages them, and two floors.
 //!
-//! None of them replicates stanzas or waits for a disk. They load only the modules that the measurements need, have no
+//! Only the bare log replicates or waits for a disk. The servers load only the modules that the measurements need, have no
 //! shapers, and show the same kind of certificate as our nodes.
 
+mod bare_log;
 mod ejabberd;
 mod prosody;
 pub mod relay;
@@ -34,6 +35,8 @@ pub enum Peer {
     Prosody,
     /// A process that only copies bytes between two bridges.
     Relay,
+    /// Two relays, a leader and a follower, that both sync the bytes before they are delivered.
+    BareLog,
 }
 
 impl Peer {
@@ -45,6 +48,7 @@ impl Peer {
             Self::Ejabberd => "ejabberd",
             Self::Prosody => "Prosody",
             Self::Relay => "relay of bytes",
+            Self::BareLog => "bare log",
         }
     }
 
@@ -52,7 +56,7 @@ impl Peer {
         match self {
             Self::EjabberdCluster | Self::Ejabberd => Some("ejabberd"),
             Self::Prosody => Some("prosody"),
-            Self::Relay => None,
+            Self::Relay | Self::BareLog => None,
         }
     }
 
@@ -64,7 +68,12 @@ impl Peer {
         let mut nodes = Vec::new();
         // All nodes have the same ports, each on its own address.
         let [tls, plain, client, distribution] = free_ports()?;
-        for number in 1..=if clustered { 3 } else { 1 } {
+        let count = match self {
+            Self::EjabberdCluster => 3,
+            Self::BareLog => 2,
+            Self::Ejabberd | Self::Prosody | Self::Relay => 1,
+        };
+        for number in 1..=count {
             let at = |port| SocketAddr::from(([127, 0, 0, number], port));
             let site = Site {
                 dir: &dir.path().join(number.to_string()),
@@ -75,6 +84,7 @@ impl Peer {
                 },
                 certificate: &pki.path("component.crt"),
                 key: &pki.path("component.key"),
+                ca: &pki.public_ca(),
                 bridges,
             };
             fs::create_dir(site.dir)?;
@@ -84,7 +94,8 @@ impl Peer {
                     ejabberd::READY,
                 ),
                 Self::Prosody => (prosody::command(&site)?, ""),
-                Self::Relay => (relay::command(&site)?, ""),
+                Self::Relay => (relay::command(&site, None)?, ""),
+                Self::BareLog => (relay::command(&site, Some(distribution))?, ""),
             };
             nodes.push(RefCell::new(Node {
                 command,
@@ -112,6 +123,7 @@ struct Site<'a> {
     ports: Ports,
     certificate: &'a Path,
     key: &'a Path,
+    ca: &'a Path,
     bridges: &'a [String],
 }
 

@@ -68,14 +68,14 @@ fn parts_are_measured_by_turns_and_kept_and_make_one_page() -> Result<()> {
         xmpp_demo::files::find_binary(None)?,
     );
     // A busy disk may delay everything for a second.
-    let words = "--beside relay --part bridges,clients --transport plain --mode rate:200 --for 2s --rounds 1 -o json";
+    let words = "--beside relay,bare-log --part bridges,clients --transport plain --mode rate:200 --for 2s --rounds 1 -o json";
     let mut arguments: Vec<&str> = words.split(' ').collect();
     for (flag, path) in [("--keep", &kept), ("--build", &build)] {
         arguments.extend([flag, path.to_str().context("a path in UTF-8")?]);
     }
     let report = report(env!("CARGO_BIN_EXE_xmpp-bench"), &arguments)?;
     let page = std::fs::read_to_string(kept.with_extension("md"))?;
-    for (at, (name, servers)) in [("bridges", 2), ("clients", 1), ("builds", 2)]
+    for (at, (name, servers)) in [("bridges", 3), ("clients", 1), ("builds", 2)]
         .into_iter()
         .enumerate()
     {

@@ -82,7 +82,7 @@ struct Arguments {
     /// Follow single stanzas through three nodes beside each load, and show the time of each step.
     #[arg(long, conflicts_with_all = ["comparison", "render"])]
     trace: bool,
-    #[arg(long, hide = true, num_args = 4)]
+    #[arg(long, hide = true, num_args = 5..=6)]
     as_relay: Option<Vec<String>>,
     /// How often each server gets each load in a comparison; medians are shown.
     #[arg(long, value_name = "N", default_value = "3", value_parser = clap::value_parser!(u8).range(1..=100))]

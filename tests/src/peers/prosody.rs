@@ -19,6 +19,7 @@ pub(super) fn command(site: &Site<'_>) -> Result<Command> {
         certificate,
         key,
         bridges,
+        ..
     } = site;
     let [tls, plain, client] = [ports.tls, ports.plain, ports.client].map(|address| address.port());
     let mut text = format!(

@@ -1,45 +1,56 @@
 //! A process that copies bytes between two bridges and reads none of them: what sockets, TLS and the load itself cost.
 //!
-//! It accepts every handshake. A bridge with an odd number waits for the next one with an even number.
+//! It accepts every handshake. A bridge with an odd number waits for the next one with an even number. Two such
+//! processes form the bare log: the leader has the odd bridges, and the follower dials it for each even one.
 
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::process::Command;
 use std::sync::Arc;
 
 use anyhow::{Result, bail, ensure};
-use rustls::ServerConfig;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use rustls::{ClientConfig, RootCertStore, ServerConfig};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, copy_bidirectional_with_sizes};
 use tokio::net::{TcpListener, TcpStream};
-use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
+use tokio_rustls::{TlsAcceptor, TlsConnector};
 use tokio_util::either::Either;
 use xmpp_core::framer::{Frame, Framer, Limits};
 use xmpp_core::ns;
+use xmpp_demo::site::DOMAIN;
 
 use super::Site;
+use super::bare_log::{Disk, follow, lead};
 
 type Stream = Either<TlsStream<TcpStream>, TcpStream>;
 
 /// The command that makes `xmpp-bench` call [`serve`], in a process whose CPU time can be told from that of the load.
-pub(super) fn command(site: &Site<'_>) -> Result<Command> {
+/// A node of the bare log gets the port on which its leader awaits the follower.
+pub(super) fn command(site: &Site<'_>, link: Option<u16>) -> Result<Command> {
     let mut command = Command::new(std::env::current_exe()?);
     command
         .arg("--as-relay")
-        .args([site.ports.tls, site.ports.plain].map(|address| address.port().to_string()))
-        .args([site.certificate, site.key])
+        .args([site.ports.tls, site.ports.plain].map(|address| address.to_string()))
+        .args([site.certificate, site.key, site.ca])
+        .args(link.map(|port| port.to_string()))
         .env("TOKIO_WORKER_THREADS", "1");
     Ok(command)
+}
+
+enum Role {
+    Alone,
+    Leader(TcpListener, TlsAcceptor, Arc<Disk>),
+    Follower(SocketAddr, TlsConnector, Arc<Disk>),
 }
 
 /// Relays on loopback until the process is killed.
 ///
 /// # Errors
-/// If the arguments are not two free ports, a certificate and its key.
+/// If the arguments are not two free addresses, a certificate, its key and its CA.
 pub async fn serve(arguments: &[String]) -> Result<()> {
-    let [tls, plain, certificate, key] = arguments else {
-        bail!("a relay needs two ports, a certificate and its key");
+    let [tls, plain, certificate, key, ca, link @ ..] = arguments else {
+        bail!("a relay needs two addresses, a certificate, its key and its CA");
     };
     let config = ServerConfig::builder()
         .with_no_client_auth()
@@ -48,26 +59,60 @@ pub async fn serve(arguments: &[String]) -> Result<()> {
             PrivateKeyDer::from_pem_file(key)?,
         )?;
     let acceptor = TlsAcceptor::from(Arc::new(config));
+    let tls: SocketAddr = tls.parse()?;
+    let link = link.first().map(|port| port.parse::<u16>()).transpose()?;
+    let role = match link.map(|port| SocketAddr::from((Ipv4Addr::LOCALHOST, port))) {
+        None => Role::Alone,
+        Some(link) if link.ip() == tls.ip() => Role::Leader(
+            TcpListener::bind(link).await?,
+            acceptor.clone(),
+            Disk::new()?.into(),
+        ),
+        Some(link) => {
+            let mut roots = RootCertStore::empty();
+            roots.add(CertificateDer::from_pem_file(ca)?)?;
+            let config = ClientConfig::builder()
+                .with_root_certificates(roots)
+                .with_no_client_auth();
+            Role::Follower(link, Arc::new(config).into(), Disk::new()?.into())
+        }
+    };
     tokio::try_join!(
-        listen(tls.parse()?, Some(&acceptor)),
-        listen(plain.parse()?, None)
+        listen(tls, Some(&acceptor), &role),
+        listen(plain.parse()?, None, &role)
     )?;
     Ok(())
 }
 
-async fn listen(port: u16, tls: Option<&TlsAcceptor>) -> Result<()> {
-    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).await?;
+async fn listen(address: SocketAddr, tls: Option<&TlsAcceptor>, role: &Role) -> Result<()> {
+    let listener = TcpListener::bind(address).await?;
     let mut waiting = None;
     loop {
         let Ok((odd, mut stream)) = greet(listener.accept().await?.0, tls).await else {
             continue;
         };
-        if odd {
-            waiting = Some(stream);
-        } else if let Some(mut partner) = waiting.take() {
-            tokio::spawn(async move {
-                copy_bidirectional_with_sizes(&mut stream, &mut partner, BUFFER, BUFFER).await
-            });
+        match role {
+            Role::Alone if odd => waiting = Some(stream),
+            Role::Alone => {
+                if let Some(mut partner) = waiting.take() {
+                    tokio::spawn(async move {
+                        copy_bidirectional_with_sizes(&mut stream, &mut partner, BUFFER, BUFFER)
+                            .await
+                    });
+                }
+            }
+            Role::Leader(links, tls, disk) => {
+                let (socket, disk) = (links.accept().await?.0, Arc::clone(disk));
+                socket.set_nodelay(true)?;
+                let link = tls.accept(socket).await?;
+                tokio::spawn(async move { lead(stream, link, &disk).await });
+            }
+            Role::Follower(leader, tls, disk) => {
+                let (socket, disk) = (TcpStream::connect(leader).await?, Arc::clone(disk));
+                socket.set_nodelay(true)?;
+                let link = tls.connect(DOMAIN.try_into()?, socket).await?;
+                tokio::spawn(async move { follow(stream, link, &disk).await });
+            }
         }
     }
 }
@@ -102,4 +147,4 @@ async fn greet(socket: TcpStream, tls: Option<&TlsAcceptor>) -> Result<(bool, St
     }
 }
 
-const BUFFER: usize = 64 * 1024;
+pub(super) const BUFFER: usize = 64 * 1024;

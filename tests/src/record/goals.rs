@@ -8,55 +8,44 @@ use crate::load::Mode::{Rate, Window};
 use crate::peers::Peer;
 use crate::server::{OURS, Transport};
 
-/// Each goal with its limit, the measured value and the verdict.
+/// Each goal with its limit, the measured value, the verdict, and the value of the bare log.
 pub(super) fn rows(records: &[Record]) -> Rows {
     let part = |part| records.iter().find(|record| record.part == part);
     let ours = |of, mode, figure| part(of)?.value(&case(mode, Transport::Tls), OURS, figure);
-    let both = |mode, figure| {
-        let theirs = part(Part::Bridges)?.value(
-            &case(mode, Transport::Plain),
-            Peer::EjabberdCluster.name(),
-            figure,
-        );
-        ours(Part::Bridges, mode, figure).zip(theirs)
-    };
-    let mut rows = vec![row("Goal", ["at most", "measured", ""])];
-    let mut goal = |what: &str, limit: f64, seen: Option<f64>| {
-        let verdict = match seen {
+    let mut rows = vec![row("Goal", ["at most", "measured", "", "bare log"])];
+    let mut with_floor = |what: &str, limit: f64, both: [Option<f64>; 2]| {
+        let verdict = match both[0] {
             Some(seen) if seen <= limit => "met",
             Some(_) => "NOT met",
             None => "not measured",
         };
-        rows.push(row(
-            what,
-            [
-                &number(limit),
-                &seen.map(number).unwrap_or_default(),
-                verdict,
-            ],
-        ));
+        let [seen, floor] = both.map(|value| value.map(number).unwrap_or_default());
+        rows.push(row(what, [&number(limit), &seen, verdict, &floor]));
     };
+    let bridges = |server, mode, transport, figure| {
+        part(Part::Bridges)?.value(&case(mode, transport), server, figure)
+    };
+    let both = |mode, figure| {
+        [OURS, Peer::BareLog.name()].map(|server| bridges(server, mode, Transport::Tls, figure))
+    };
+    let theirs =
+        |mode, figure| bridges(Peer::EjabberdCluster.name(), mode, Transport::Plain, figure);
     for (mode, limit) in [(Rate(1000), 1.0), (Rate(5000), 0.5), (Window(64), 0.1)] {
-        let seen = both(mode, Figure::CpuUs).map(|(ours, theirs)| ours / theirs);
-        goal(
+        with_floor(
             &format!("CPU time at {mode}, divided by that of ejabberd's cluster"),
             limit,
-            seen,
+            both(mode, Figure::CpuUs).map(|seen| Some(seen? / theirs(mode, Figure::CpuUs)?)),
         );
     }
     for (mode, limit) in [(Rate(1000), 0.3), (Rate(5000), 0.4)] {
-        let seen = both(mode, Figure::P50Ms).map(|(ours, theirs)| ours - theirs);
-        goal(
+        with_floor(
             &format!("p50 at {mode}, ms above that of ejabberd's cluster"),
             limit,
-            seen,
+            both(mode, Figure::P50Ms).map(|seen| Some(seen? - theirs(mode, Figure::P50Ms)?)),
         );
     }
-    goal(
-        "p99 at rate:5000, ms",
-        3.0,
-        ours(Part::Bridges, Rate(5000), Figure::P99Ms),
-    );
+    with_floor("p99 at rate:5000, ms", 3.0, both(Rate(5000), Figure::P99Ms));
+    let mut goal = |what: &str, limit, seen| with_floor(what, limit, [seen, None]);
     let rest =
         part(Part::Rest).and_then(|record| record.value("at rest", OURS, Figure::RestPercent));
     goal("a node at rest, % of a core", 0.5, rest);

@@ -18,7 +18,7 @@ pub(super) fn svg(record: &Record, figures: &[Figure]) -> Result<String> {
             SVGBackend::with_string(&mut svg, (WIDTH, height.try_into()?)).into_drawing_area();
         all.fill(&WHITE)?;
         for ((server, colour), column) in servers.iter().zip(COLOURS.iter().cycle()).zip(0..) {
-            let x = NAMES + 16 + 165 * column;
+            let x = 16 + 165 * column;
             all.draw(&Circle::new((x, 16), 4, colour.filled()))?;
             all.draw(&Text::new(*server, (x + 9, 11), FONT))?;
         }
@@ -96,10 +96,11 @@ const LEGEND: i32 = 32;
 const AXIS: i32 = 44;
 const FONT: (&str, i32) = ("sans-serif", 15);
 /// Colours that the colour-blind can tell apart too.
-const COLOURS: [RGBColor; 5] = [
+const COLOURS: [RGBColor; 6] = [
     RGBColor(213, 94, 0),
     RGBColor(0, 114, 178),
     RGBColor(86, 180, 233),
     RGBColor(0, 158, 115),
     RGBColor(110, 110, 110),
+    RGBColor(204, 121, 167),
 ];

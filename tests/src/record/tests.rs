@@ -28,7 +28,7 @@ fn record(part: Part, figure: Figure, runs: &[(&str, &str, f64)]) -> Record {
 fn verdicts(record: Record) -> Vec<String> {
     let rows = goals::rows(&[record]).into_iter().skip(1);
     rows.filter(|row| !row[2].is_empty())
-        .map(|row| row[2..].join(" "))
+        .map(|row| row[2..].join(" ").trim_end().to_owned())
         .collect()
 }
 
@@ -68,12 +68,13 @@ fn goals_compare_our_tls_with_the_plain_text_of_ejabberd() {
         ("rate:1000, TLS", OURS, 150.0),
         ("rate:1000, TLS", CLUSTER, 200.0),
         ("rate:1000, plain", CLUSTER, 100.0),
+        ("rate:1000, TLS", Peer::BareLog.name(), 90.0),
         ("rate:5000, TLS", OURS, 40.0),
         ("rate:5000, plain", CLUSTER, 100.0),
     ];
     assert_eq!(
         verdicts(record(Part::Bridges, Figure::CpuUs, &runs)),
-        ["1.50 NOT met", "0.40 met"]
+        ["1.50 NOT met 0.90", "0.40 met"]
     );
 }
 
