@@ -5,7 +5,7 @@ export CARGO_BUILD_BUILD_DIR ?= $(HOME)/.cache/xmpp-cluster/build
 export XMPP_CACHE ?= $(HOME)/.cache/xmpp-cluster
 TARGET := $(or $(CARGO_TARGET_DIR),target)
 
-.PHONY: help demo test test-quick verify fix bench bench-failover interop interop-slow conformance fuzz e2e e2e-all memory monitoring images packages man
+.PHONY: help demo test test-quick verify fix bench bench-failover profile interop interop-slow conformance fuzz e2e e2e-all memory monitoring images packages man
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "make %-15s %s\n", $$1, $$2 }' Makefile
 
@@ -70,6 +70,9 @@ bench: dist ## measure throughput, latency, CPU time and memory of one node and 
 
 bench-failover: dist ## measure the gaps of 100 kills and 50 freezes under 1000 messages/s; ARGS='--kind leader'
 	$(TARGET)/dist/xmpp-bench-failover $(ARGS)
+
+profile: dist ## draw a flame graph of three nodes under 1000 messages/s; ARGS=window:64 for another load
+	scripts/profile $(TARGET)/dist $(ARGS)
 
 .PHONY: release dist
 release:
