@@ -67,6 +67,7 @@ mod state;
 mod storage;
 #[cfg(test)]
 mod tests;
+mod trash;
 mod writer;
 
 use std::fmt;

@@ -14,9 +14,10 @@ use super::super::types::LogId;
 use super::error::LogError;
 use super::format::{CLEAN_END, Group};
 use super::recovery::Sealed;
-use super::segment::{Segment, remove, sync_dir};
+use super::segment::{Segment, sync_dir};
 use super::shared::{Operation, Shared, Work};
 use super::state::State;
+use super::trash::Trash;
 use super::{FatalHook, LogOptions, SyncedHook};
 use crate::trace::{self, Step};
 
@@ -99,6 +100,7 @@ impl Serving {
             ahead_bytes,
             synced,
             group: Group::default(),
+            trash: Trash::default(),
         };
         files.active.write_ahead(ahead_bytes);
         Self {
@@ -129,6 +131,8 @@ impl Serving {
             Work::Settle { committed } => {
                 let settled = self.files.settle(committed, self.unmarked, 0);
                 self.unmarked = false;
+                // There may be no further step for long.
+                self.files.trash = Trash::default();
                 (Vec::new(), settled)
             }
             Work::Close { committed } => match self.files.settle(committed, true, CLEAN_END) {
@@ -141,6 +145,7 @@ impl Serving {
                 operations
                     .into_iter()
                     .for_each(|operation| operation.complete(None));
+                self.files.trash.shrink(self.files.group.len());
                 true
             }
             Err(error) => {
@@ -169,6 +174,7 @@ struct Files {
     synced: SyncedHook,
     /// Memory for the group under way.
     group: Group,
+    trash: Trash,
 }
 
 impl Files {
@@ -299,7 +305,7 @@ impl Files {
         let purged_end = self.state.purged.next_index();
         let mut deleted = false;
         while let Some(segment) = self.sealed.pop_front_if(|it| it.live_end <= purged_end) {
-            remove(&segment.path)?;
+            self.trash.put(&segment.path)?;
             deleted = true;
         }
         if deleted { sync_dir(&self.dir) } else { Ok(()) }
