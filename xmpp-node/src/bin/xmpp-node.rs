@@ -39,7 +39,7 @@ struct Arguments {
     #[arg(long)]
     exit_with_parent: bool,
     /// What to log, such as `info` or `warn,xmpp_node=debug`.
-    #[arg(long, value_name = "FILTER", env = "XMPP_LOG", default_value = "info,openraft=error", value_parser = filter)]
+    #[arg(long, value_name = "FILTER", env = "XMPP_LOG", default_value = "info,openraft=error,rustls::common_state=error", value_parser = filter)]
     log_filter: String,
     /// The file to which standard error was sent. It is opened anew on SIGHUP, and when it has more than 16 MiB.
     #[arg(long, value_name = "FILE", env = "XMPP_LOG_FILE")]
