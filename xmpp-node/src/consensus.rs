@@ -21,12 +21,13 @@
 //!
 //! # Why openraft, and why exactly one pre-release
 //! A node hands leadership over before it stops, and a node that was cut off must not depose the leader when it comes
-//! back. So we need leadership transfer and pre-vote. openraft has both from version 0.10 on, which has been published
-//! as alpha releases only. Version 0.9 has neither, and it draws the election timeout once for each process, so two
+//! back. So we need leadership transfer and pre-vote. openraft has both from version 0.10 on.
+//! Version 0.9 has neither, and it draws the election timeout once for each process, so two
 //! nodes could split the votes for ever. The crate `raft` has had no release since 2023, and leaves storage, network
 //! and scheduling to its user.
 //!
-//! Each alpha may change the API, so `Cargo.toml` pins one exact version. What is on disk and between nodes does not depend
+//! The stable 0.10.2 differs much from the alpha that we have tested, so
+//! `Cargo.toml` pins one exact version. What is on disk and between nodes does not depend
 //! on it, see [`forms`]. To update it:
 //! 1. Read the release notes of every version in between, and adapt [`raft`], [`network`], [`state_machine`] and
 //!    `log::storage`.
