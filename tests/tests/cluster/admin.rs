@@ -36,6 +36,8 @@ async fn role(lab: &Lab, node: usize) -> Option<NodeRole> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_only_reads_is_answered_alike_by_socket_and_by_certificate() -> Result<()> {
     let lab = Lab::start().await?;
+    // Followers may meet each other later than the leader.
+    lab.agree(|status| status.votes_seen == 3).await?;
     let leader = lab.leader().await?;
     let admin = lab.cluster.pki().issue_admin()?;
     for node in 0..3 {

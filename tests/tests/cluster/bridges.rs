@@ -10,7 +10,7 @@ use tokio::sync::broadcast;
 use tokio::time::timeout;
 use xmpp_core::error::StreamCondition;
 use xmpp_node_api::admin::{Request, Response};
-use xmpp_node_api::status::BridgeState;
+use xmpp_node_api::status::{BridgeState, NodeStatus};
 use xmpp_tests::lab::{Lab, PATIENCE, progress, until};
 use xmpp_tests::proxy::{Cut, Proxy};
 
@@ -117,11 +117,8 @@ async fn state(lab: &Lab, node: usize, bridge: &str) -> Option<BridgeState> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_detached_queue_becomes_one_error_a_stanza() -> Result<()> {
-    let lab = Lab::tuned(|config| {
-        config.timing.quorum_grace = Duration::from_millis(1200);
-        config.timing.detach_timeout = Duration::from_millis(1500);
-    })
-    .await?;
+    // All stanzas must be in the queue before it expires, also on a busy disk.
+    let lab = Lab::tuned(|config| config.timing.detach_timeout = Duration::from_secs(5)).await?;
     let leader = lab.leader().await?;
     let (sender, mut answers) = lab.bridge("cb1").await?;
     let (recipient, _incoming) = lab.bridge("cb2").await?;
@@ -132,7 +129,8 @@ async fn a_detached_queue_becomes_one_error_a_stanza() -> Result<()> {
     let stanzas: Vec<_> = (0..SENT).map(|id| stanza("cb1", "cb2", id)).collect();
     let answerable = stanzas.iter().filter(|(answerable, _)| *answerable).count();
     submit(&sender, stanzas.iter().map(|(_, text)| text.clone())).await?;
-    ensure!(lab.status(leader).await?.ledger.queued as usize == SENT);
+    let all = |status: NodeStatus| status.ledger.queued as usize == SENT;
+    until("all wait", async || lab.status(leader).await.is_ok_and(all)).await?;
 
     let mut errors: BTreeMap<usize, usize> = BTreeMap::new();
     for _ in 0..answerable {

@@ -1,6 +1,7 @@
 //! Members that come back with an old copy of their directory, or at another address.
 
 use std::fs;
+use std::io::ErrorKind;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, Ordering};
@@ -23,8 +24,11 @@ pub(super) fn copy(from: &Path, to: &Path) -> Result<()> {
         let (kind, target) = (entry.file_type()?, to.join(entry.file_name()));
         if kind.is_dir() {
             copy(&entry.path(), &target)?;
-        } else if kind.is_file() {
-            fs::copy(entry.path(), target)?;
+        } else if kind.is_file()
+            && let Err(error) = fs::copy(entry.path(), target)
+        {
+            // A node that runs renames its temporary files.
+            ensure!(error.kind() == ErrorKind::NotFound, "{entry:?}: {error}");
         }
     }
     Ok(())

@@ -121,6 +121,7 @@ async fn a_leader_that_is_stopped_hands_over_and_says_goodbye() -> Result<()> {
         let term = lab.status(leader).await?.term;
         let home = &run.bridges()[leader];
         let mut events = home.events();
+        let streams = home.counters().streams;
         run.fault();
         let begun = Instant::now();
         lab.cluster.terminate(leader, PATIENCE).await;
@@ -129,6 +130,10 @@ async fn a_leader_that_is_stopped_hands_over_and_says_goodbye() -> Result<()> {
         let exit = process.exit().expect("it was waited for");
         ensure!(exit.success(), "{exit} after {took:?}:\n{}", process.tail());
         ensure!(!process.tail().contains("under way"), "{}", process.tail());
+        until("its bridge moved", async || {
+            home.counters().streams > streams
+        })
+        .await?;
         let mut reasons = Vec::new();
         while let Ok(event) = events.try_recv() {
             if let callbridge::Event::Lost { failure, .. } = event {

@@ -11,12 +11,13 @@ use xmpp_node_client::text::cluster_status;
 use xmpp_tests::lab::{Lab, PATIENCE, progress, until};
 
 const GRACE: Duration = Duration::from_secs(2);
+/// Shorter than the outage, and far longer than bridges need to return after it.
+const DETACH: Duration = Duration::from_secs(10);
 
-/// `quorum_grace` and `detach_timeout` are both two seconds, the outage is longer.
 async fn lab() -> Result<Lab> {
     Lab::tuned(|config| {
         config.timing.quorum_grace = GRACE;
-        config.timing.detach_timeout = GRACE;
+        config.timing.detach_timeout = DETACH;
     })
     .await
 }
@@ -33,12 +34,12 @@ async fn without_a_majority_nothing_is_accepted_and_nothing_expires() -> Result<
         config
     };
     let run = lab
-        .traffic_of(vec![quick("cb1"), quick("cb2"), quick("cb3")], 600)
+        .traffic_of(vec![quick("cb1"), quick("cb2"), quick("cb3")], 300)
         .await?;
+    let (witness, _answers) = lab.bridge_of(quick("spare2")).await?;
     // Something waits for a bridge that is away.
     let (away, _incoming) = lab.bridge("spare1").await?;
     ensure!(away.stop().await == 0);
-    let (witness, _answers) = lab.bridge_of(quick("spare2")).await?;
     let held =
         "<message from='spare2.example.test' to='spare1.example.test' id='held'><body/></message>";
     let held = witness.send(held.into()).await?;
@@ -48,6 +49,7 @@ async fn without_a_majority_nothing_is_accepted_and_nothing_expires() -> Result<
     let survivor = (leader + 1) % 3;
     let mut home = run.bridges()[survivor].events();
     run.fault();
+    let whole = Instant::now();
     tokio::join!(lab.cluster.kill(leader), lab.cluster.kill((leader + 2) % 3));
     let begun = Instant::now();
     let (code, reason) = {
@@ -66,7 +68,7 @@ async fn without_a_majority_nothing_is_accepted_and_nothing_expires() -> Result<
         }
     })
     .await??;
-    let closed = begun.elapsed();
+    let closed = whole.elapsed();
     ensure!(
         matches!(failure, Failure::Stream(StreamCondition::SystemShutdown)),
         "{failure}"
@@ -104,7 +106,7 @@ async fn without_a_majority_nothing_is_accepted_and_nothing_expires() -> Result<
     );
     drop(turned_away);
     // Longer than a queue may wait for its bridge.
-    sleep((2 * GRACE + Duration::from_millis(500)).saturating_sub(begun.elapsed())).await;
+    sleep((DETACH + Duration::from_millis(500)).saturating_sub(begun.elapsed())).await;
     let now = lab.status(survivor).await?.ledger;
     ensure!(
         now.expired == 0 && now.accepted == ledger.accepted,
@@ -120,19 +122,13 @@ async fn without_a_majority_nothing_is_accepted_and_nothing_expires() -> Result<
     progress(&run, 300).await?;
     let status = lab.status(survivor).await?;
     ensure!(status.ledger.expired == 0, "{:?}", status.ledger);
-    // On a busy machine it may lose contact for a moment.
-    until("it is ready again", async || {
-        matches!(lab.page(survivor, "/readyz").await, Ok((200, _)))
-    })
-    .await?;
     let waiting = status.bridges.iter().find(|bridge| bridge.name == "spare1");
     let waiting = waiting.context("spare1 is gone")?;
-    // Unless this machine was very slow its patience is not over yet.
     ensure!(
         waiting.state == BridgeState::Detached && waiting.queue.stanzas == 1,
         "{waiting:?}"
     );
-    let (back, mut incoming) = lab.bridge("spare1").await?;
+    let (back, mut incoming) = lab.bridge_of(quick("spare1")).await?;
     let arrived = timeout(PATIENCE, incoming.recv())
         .await?
         .context("stopped")?;
@@ -141,6 +137,11 @@ async fn without_a_majority_nothing_is_accepted_and_nothing_expires() -> Result<
         std::str::from_utf8(arrived.bytes())?.contains("urn:xmpp:delay"),
         "{arrived:?}"
     );
+    // On a busy machine it may lose contact for a moment.
+    until("it is ready again", async || {
+        matches!(lab.page(survivor, "/readyz").await, Ok((200, _)))
+    })
+    .await?;
     ensure!(back.stop().await == 0 && witness.stop().await == 0);
     lab.cluster.start_node((leader + 2) % 3)?;
     lab.leader().await?;

@@ -78,12 +78,8 @@ async fn nodes_that_join_at_the_same_time_all_vote() -> Result<()> {
     let lab = Lab::of(7, &["cb1", "cb2"], |_| ()).await?;
     let run = lab.traffic(&["cb1", "cb2"], 100).await?;
     lab.settle(run, false).await?;
-    let statuses = lab.agree(|_| true).await?;
-    ensure!(
-        statuses
-            .iter()
-            .all(|status| status.votes_needed == 4 && status.votes_seen == 7)
-    );
+    lab.agree(|status| status.votes_needed == 4 && status.votes_seen == 7)
+        .await?;
     Ok(())
 }
 
