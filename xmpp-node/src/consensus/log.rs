@@ -33,7 +33,7 @@
 //! which is flagged as its seal. Votes and marks stand at the start of each segment, so a segment can be deleted as
 //! soon as all its entries are purged.
 //!
-//! Behind the last group of the last segment there are zeros, written ahead up to 1 MiB at a time. A sync of a file
+//! Behind the last group of the last segment there are zeros, written ahead up to 256 KiB at a time. A sync of a file
 //! that grows must also write the file's length, and waits for the disk twice; this way it writes data alone.
 //!
 //! # How damage is treated
@@ -100,7 +100,7 @@ pub struct LogOptions {
     /// A segment that is at least this long gets a successor, bytes; 16 MiB by default. Each
     /// segment costs some four syncs.
     pub segment_bytes: u64,
-    /// The most zeros written ahead of the log at a time, bytes; 1 MiB by default. The last segment is longer than its
+    /// The most zeros written ahead of the log at a time, bytes; 256 KiB by default. The last segment is longer than its
     /// content by up to this size.
     pub ahead_bytes: u64,
     /// The last group gets its durable mark so long after the last operation; 20 ms by default.
@@ -117,7 +117,7 @@ impl Default for LogOptions {
     fn default() -> Self {
         Self {
             segment_bytes: 16 << 20,
-            ahead_bytes: 1 << 20,
+            ahead_bytes: 256 << 10,
             idle: Duration::from_millis(20),
             must_exist: false,
             fatal: Arc::new(|error| {
