@@ -124,6 +124,10 @@ pub async fn run(plan: &Plan, say: &dyn Fn(&str)) -> Result<Records> {
         } else if servers.is_empty() {
             servers.push(Server::ours(&binary, 3, plan.pairs).await?);
             for &peer in &plan.peers {
+                if peer == Peer::BareLog && plan.pairs > 1 {
+                    say("the bare log is left out: it serves only one pair");
+                    continue;
+                }
                 say(&format!("starting {}", peer.name()));
                 servers.push(Server::peer(peer, plan.pairs).await?);
             }

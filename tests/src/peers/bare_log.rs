@@ -1,7 +1,7 @@
 //! The least that a replicated log can do: two relays, a leader and a follower, that deliver bytes once both have synced them.
 //!
 //! They exchange only the messages that Raft needs on the path of a stanza, over TLS. They read no XML, keep no state, have no
-//! third node and no timers, and survive nothing. Each pair of bridges has a log of its own.
+//! third node and no timers, and survive nothing. They serve one pair of bridges.
 
 use std::fs::File;
 use std::mem::take;
@@ -9,7 +9,9 @@ use std::os::unix::fs::FileExt as _;
 
 use anyhow::{Result, bail, ensure};
 use bytes::{Buf as _, BufMut as _, BytesMut};
+use futures::FutureExt as _;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
+use tokio::task::yield_now;
 
 use super::relay::BUFFER;
 
@@ -85,19 +87,20 @@ pub(super) async fn lead(bridge: impl Socket, link: impl Socket, disk: &Disk) ->
 /// Serves a bridge as the follower, until a connection ends.
 pub(super) async fn follow(bridge: impl Socket, link: impl Socket, disk: &Disk) -> Result<()> {
     let (mut bridge, mut link) = (Buffered::new(bridge), Buffered::new(link));
-    let (mut ours, mut at) = (Vec::new(), 0);
+    let (mut ours, mut at, mut proposed) = (Vec::new(), 0, 0);
     loop {
+        // Otherwise both could wait for room in the link.
+        bridge.paused = proposed >= BUFFER;
         read(&mut bridge, &mut link).await?;
-        if !bridge.read.is_empty() {
-            link.put(PROPOSE, &bridge.read.split())?;
-        }
+        let mut synced = false;
         while let Some((kind, mut body)) = link.next() {
             match kind {
                 APPEND => {
                     disk.keep(&body, &mut at)?;
-                    link.put(SYNCED, &[])?;
-                    let length = body.try_get_u32()?;
-                    ours.put(body.take(length as usize));
+                    synced = true;
+                    let length = body.try_get_u32()? as usize;
+                    proposed -= body.len() - length;
+                    ours.put(body.take(length));
                 }
                 COMMITTED => {
                     bridge.out.append(&mut ours);
@@ -105,6 +108,18 @@ pub(super) async fn follow(bridge: impl Socket, link: impl Socket, disk: &Disk) 
                 }
                 _ => bail!("the leader sent a message of kind {kind}"),
             }
+        }
+        if synced {
+            // What came during the sync shall reach the next entry.
+            yield_now().await;
+            bridge.fill().now_or_never().transpose()?;
+        }
+        if !bridge.read.is_empty() {
+            proposed += bridge.read.len();
+            link.put(PROPOSE, &bridge.read.split())?;
+        }
+        if synced {
+            link.put(SYNCED, &[])?;
         }
         link.flush().await?;
     }
@@ -131,15 +146,24 @@ struct Buffered<S> {
     socket: S,
     read: BytesMut,
     out: Vec<u8>,
+    paused: bool,
 }
 
 impl<S: Socket> Buffered<S> {
     fn new(socket: S) -> Self {
-        let (read, out) = Default::default();
-        Self { socket, read, out }
+        let (read, out, paused) = Default::default();
+        Self {
+            socket,
+            read,
+            out,
+            paused,
+        }
     }
 
     async fn fill(&mut self) -> Result<()> {
+        if self.paused {
+            return std::future::pending().await;
+        }
         self.read.reserve(BUFFER);
         ensure!(self.socket.read_buf(&mut self.read).await? > 0, "closed");
         Ok(())
