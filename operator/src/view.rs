@@ -83,6 +83,8 @@ pub struct Pod {
     pub name: String,
     /// Its unique id, which differs from that of an earlier pod of the same name.
     pub uid: String,
+    /// The machine to which it is scheduled.
+    pub machine: Option<String>,
     /// The StatefulSet's template has changed since this pod was created.
     pub outdated: bool,
     /// It has a deletion timestamp.

@@ -131,6 +131,14 @@ pub(super) fn template(cluster: &Cluster, configuration: &str) -> anyhow::Result
                 spread("kubernetes.io/hostname"),
                 spread("topology.kubernetes.io/zone"),
             ],
+            // The scheduler ignores both constraints on machines that have no zone, as is usual outside clouds.
+            "affinity": { "podAntiAffinity": { "preferredDuringSchedulingIgnoredDuringExecution": [{
+                "weight": 100,
+                "podAffinityTerm": {
+                    "topologyKey": "kubernetes.io/hostname",
+                    "labelSelector": { "matchLabels": names.selector() },
+                },
+            }] } },
             "containers": [container(cluster)],
             "volumes": [
                 { "name": "config", "configMap": { "name": names.config() } },

@@ -30,6 +30,7 @@ pub(crate) fn pod(ordinal: i32) -> Pod {
         running: true,
         ready: true,
         replace: false,
+        machine: None,
         trouble: None,
         node: None,
         silence: None,

@@ -110,7 +110,7 @@ fn conditions(picture: &Picture) -> impl Iterator<Item = Finding> {
 }
 
 /// For each condition: the status that means a fault, its severity, and the remedy beside the one in the message.
-const FIXES: [(&str, &str, Severity, &str); 8] = [
+const FIXES: [(&str, &str, Severity, &str); 9] = [
     (
         "Available",
         "False",
@@ -146,6 +146,12 @@ const FIXES: [(&str, &str, Severity, &str); 8] = [
         "False",
         Severity::Warning,
         "correct the claim or its storage class, as the message says",
+    ),
+    (
+        "MembersSpread",
+        "False",
+        Severity::Warning,
+        "move a member to another machine, as the message says",
     ),
     (
         "DnsPublished",

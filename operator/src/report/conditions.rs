@@ -8,10 +8,11 @@ use crate::crd::status::XmppClusterStatus;
 use crate::plan::{Step, Waiting};
 use crate::view::Group;
 
+mod spread;
 mod updates;
 
 /// The types that stay as they are after a failed pass.
-const KEPT: [&str; 9] = [
+const KEPT: [&str; 10] = [
     "Available",
     "Conflict",
     "Degraded",
@@ -20,6 +21,7 @@ const KEPT: [&str; 9] = [
     "UsersReady",
     "VolumesReady",
     "DnsPublished",
+    "MembersSpread",
     "UpdateAvailable",
 ];
 
@@ -79,6 +81,7 @@ pub(super) fn all(
     users(found, &mut conditions);
     volumes(found, &mut conditions);
     dns(found, &mut conditions);
+    spread::told(found, &mut conditions);
     updates::told(found, &mut conditions);
     for told in &found.copies.told {
         conditions.set(told.kind, told.holds, &told.reason, &told.message);

@@ -8,13 +8,14 @@ use crate::crd::status::XmppClusterStatus;
 
 /// Conditions with the status that means a fault. A change to it is an event. `Progressing` is not among them, as each step writes an
 /// event itself.
-const FAULTS: [(&str, &str); 11] = [
+const FAULTS: [(&str, &str); 12] = [
     ("Available", "False"),
     ("BackupsReady", "False"),
     ("CertificatesReady", "False"),
     ("Conflict", "True"),
     ("Degraded", "True"),
     ("DnsPublished", "False"),
+    ("MembersSpread", "False"),
     ("Reconciled", "False"),
     ("Restored", "False"),
     ("RoomsReady", "False"),

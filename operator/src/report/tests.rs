@@ -447,3 +447,42 @@ fn an_update_says_what_it_waits_for() {
         );
     }
 }
+
+#[test]
+fn a_machine_whose_loss_would_stop_the_cluster_is_named() {
+    let placed = |machines: &str| {
+        let mut world = World::good();
+        let pods = (0..).zip(machines.chars()).map(|(ordinal, machine)| Pod {
+            machine: (machine != '-').then(|| machine.to_string()),
+            ..world
+                .view
+                .pod(ordinal)
+                .cloned()
+                .unwrap_or_else(|| pod(ordinal))
+        });
+        world.view.pods = pods.collect();
+        world.cluster.spec.replicas = machines.len().try_into().expect("few");
+        world
+    };
+    for (machines, holds, reason) in [
+        ("abc", "True", "Spread"),
+        ("aba", "False", "SharedMachine"),
+        ("aaa", "False", "SharedMachine"),
+        ("abcab", "True", "Spread"),
+        ("abcaa", "False", "SharedMachine"),
+        ("ab-", "Unknown", "NotScheduled"),
+        ("a", "Unknown", "OneMember"),
+    ] {
+        is(
+            &placed(machines).status(None),
+            "MembersSpread",
+            holds,
+            reason,
+        );
+    }
+    assert_eq!(placed("aba").told(), ["SharedMachine "]);
+    let shared = placed("aba").status(None);
+    is(&shared, "Ready", "True", "AllMembersReady");
+    let replacing = placed("a-a").status(Some(&shared));
+    is(&replacing, "MembersSpread", "False", "SharedMachine");
+}

@@ -8,6 +8,7 @@ import pytest
 from chart import Operator
 from clusters import CHANGE, Cluster
 from component import Component
+from pods import POD, container
 from traffic import traffic
 
 from bed import Bed, eventually
@@ -32,8 +33,19 @@ def operator(bed: Bed) -> Iterator[Operator]:
 
 
 @pytest.fixture(scope="module")
-def cluster(bed: Bed, served: str, examples: Path) -> Cluster:
-    """The example for bridges that are machines outside."""
+def machines(bed: Bed) -> dict[str, int]:
+    """The machines that take pods, each with its memory in KiB."""
+    nodes = (node for node in bed.read("nodes") if "node-role.kubernetes.io/control-plane" not in node["metadata"]["labels"])
+    return {node["metadata"]["name"]: int(node["status"]["capacity"]["memory"].removesuffix("Ki")) for node in nodes}
+
+
+@pytest.fixture(scope="module")
+def cluster(bed: Bed, served: str, examples: Path, machines: dict[str, int]) -> Cluster:
+    """The example for bridges that are machines outside, made while one machine is much fuller than the others."""
+    full = min(machines)
+    sleeper = container("tools", ["busybox", "sleep", "3600"], resources={"requests": {"memory": f"{machines[full] // 2}Ki"}})
+    spec = {"nodeName": full, "securityContext": POD, "containers": [sleeper], "terminationGracePeriodSeconds": 0}
+    bed.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"namespace": served, "name": "ballast"}, "spec": spec})
     cluster = Cluster(bed, served)
     bed.kubectl("apply", "--namespace", served, "-f", examples / "exposed.yaml")
     cluster.becomes_whole(3)
@@ -50,6 +62,32 @@ def writes_counted(bed: Bed, operator: Operator) -> int:
     """What the acting operator counts as written, Leases and Events apart."""
     figures = bed.http(operator.namespace, operator.acts(), 9090, "/metrics")
     return int(re.search(r"^xmpp_operator_api_writes_total (\d+)", figures, re.MULTILINE)[1])
+
+
+def test_members_keep_apart_on_unequal_machines_without_zones(cluster: Cluster) -> None:
+    assert len({pod["spec"]["nodeName"] for pod in cluster.pods()}) == 3
+    assert cluster.condition("MembersSpread")["status"] == "True"
+
+
+@pytest.mark.slow
+def test_members_that_had_to_share_a_machine_are_named_and_can_be_moved(
+    bed: Bed, served: str, machines: dict[str, int]
+) -> None:
+    closed = sorted(machines)[2:]
+    bed.kubectl("cordon", *closed)
+    try:
+        crowded = Cluster(bed, served, "crowded").create(domain="example.test", replicas=3, drainSeconds=0)
+        crowded.becomes_whole(3)
+    finally:
+        bed.kubectl("uncordon", *closed)
+    said = crowded.condition("MembersSpread")
+    assert (said["status"], said["reason"]) == ("False", "SharedMachine")
+    pod, machine, annotation = re.match(r"(\S+), \S+ run on (\S+),.* annotate it (\S+)", said["message"]).groups()
+    assert crowded.pod(pod)["spec"]["nodeName"] == machine
+    bed.kubectl("annotate", "pod", pod, "--namespace", served, annotation)
+    eventually(lambda: crowded.condition("MembersSpread")["status"] == "True", "the member has moved", within=CHANGE)
+    crowded.becomes_whole(3)
+    bed.kubectl("delete", "xmc", crowded.name, "--namespace", served, "--wait", within=CHANGE)
 
 
 def test_a_cluster_at_rest_causes_no_writes_but_the_lease(

@@ -903,6 +903,16 @@ spec:
         app.kubernetes.io/part-of: xmpp-cluster
         xmppcluster.dev/serving: "true"
     spec:
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/instance: xmpp
+                  app.kubernetes.io/name: xmpp-node
+              topologyKey: kubernetes.io/hostname
+            weight: 100
       automountServiceAccountToken: false
       containers:
       - args:
