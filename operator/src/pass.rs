@@ -307,12 +307,15 @@ impl Outcome {
 
 /// *Pure.* Decides when the next pass is due. `complete` tells whether everything was reported.
 fn requeue(found: &Findings<'_>, changed: bool, complete: bool) -> Requeue {
-    let mut pods = found.view.pods.iter();
-    let starting = pods.any(|pod| pod.running && pod.node.is_none());
+    let pods = || found.view.pods.iter();
+    let starting = pods().any(|pod| pod.running && pod.node.is_none());
+    let ending = pods().any(|pod| pod.terminating);
     let dns = found.dns.as_ref();
     match &found.plan.step {
         _ if changed => Requeue::Soon,
         _ if found.refused_object.is_some() || !found.conflicts.is_empty() => Requeue::Slowly,
+        // Time alone turns these into trouble.
+        Step::Rest | Step::Wait(Waiting::Paused) if starting || ending => Requeue::Later,
         Step::Wait(Waiting::Paused) => Requeue::Rest,
         Step::Wait(Waiting::Hibernated) if found.view.pods.is_empty() => Requeue::Rest,
         // Nobody tells of an open window, or of the end of another cluster's update.

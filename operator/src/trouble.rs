@@ -34,8 +34,9 @@ pub fn of_pod(
 ) -> Option<Trouble> {
     let status = pod.status.as_ref()?;
     if pod.metadata.deletion_timestamp.is_some() {
-        // Its containers end because they were told to.
-        return overdue(pod, now);
+        // Its containers end because they were told to, if their machine is there to tell them.
+        let lost = !answers && machine_is_silent(status);
+        return overdue(pod, now).or_else(|| silent(pod, now).filter(|_| lost));
     }
     unscheduled(status, claim, events)
         .or_else(|| container(observe::container(pod)?, now))
@@ -65,6 +66,13 @@ fn machine(pod: &KubePod) -> &str {
     let spec = pod.spec.as_ref();
     spec.and_then(|spec| spec.node_name.as_deref())
         .unwrap_or("its machine")
+}
+
+/// Kubernetes takes `Ready` from the pods of a machine that does not report, and leaves the rest of their status. A kubelet would
+/// give a reason.
+fn machine_is_silent(status: &PodStatus) -> bool {
+    let mut conditions = status.conditions.iter().flatten();
+    conditions.any(|one| one.type_ == "Ready" && one.status == "False" && one.reason.is_none())
 }
 
 /// A pod that should have terminated. Its deletion timestamp is the end of the grace period.

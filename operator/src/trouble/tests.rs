@@ -199,6 +199,12 @@ fn what_a_lost_machine_leaves_behind_is_named() {
     };
     lost.metadata.deletion_timestamp = at("2026-03-01T11:59:30Z");
     assert_eq!(of_pod(&lost, None, &[], true, now()), None);
+    for (reason, told) in [(Some("ContainersNotReady"), None), (None, Some(found))] {
+        let unready = json!([{ "type": "Ready", "status": "False", "reason": reason }]);
+        lost.status.as_mut().expect("a status").conditions =
+            serde_json::from_value(unready).expect("conditions");
+        assert_eq!(of_pod(&lost, None, &[], false, now()), told);
+    }
     lost.metadata.deletion_timestamp = at("2026-03-01T11:58:30Z");
     let found = of_pod(&lost, None, &[], true, now()).expect("overdue");
     assert!(found.reason == "StuckTerminating" && found.message.contains("out-of-service"));

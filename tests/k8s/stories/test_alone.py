@@ -8,10 +8,11 @@ import pytest
 from chart import Operator
 from clusters import CHANGE, Cluster
 from component import Component
+from outside import PROGRAMS
 from pods import POD, container
 from traffic import traffic
 
-from bed import Bed, eventually
+from bed import Bed, eventually, run
 
 pytestmark = pytest.mark.alone
 
@@ -111,12 +112,16 @@ def test_a_cluster_at_rest_causes_no_writes_but_the_lease(
 
 
 def test_a_lost_node_is_named_and_the_others_go_on_until_it_is_back(
-    bed: Bed, cluster: Cluster, ends: list[Component]
+    bed: Bed, operator: Operator, cluster: Cluster, ends: list[Component]
 ) -> None:
     if not bed.own:
         pytest.skip("only the nodes of our own bed can be harmed")
-    before, lost = cluster.identities(), cluster.status()["leader"]
-    node = cluster.pod(lost)["spec"]["nodeName"]
+    before = cluster.identities()
+    # The worst machine to lose has both the acting operator and the leader.
+    node = bed.read("pod", operator.acts(), namespace=operator.namespace)["spec"]["nodeName"]
+    [lost] = (pod["metadata"]["name"] for pod in cluster.pods() if pod["spec"]["nodeName"] == node)
+    if cluster.status()["leader"] != lost:
+        run(PROGRAMS / "kubectl-xmpp", "--namespace", cluster.namespace, "transfer-leader", cluster.name, "--to", lost)
     number = int(node.removeprefix("node"))
 
     def told() -> bool:
@@ -129,6 +134,7 @@ def test_a_lost_node_is_named_and_the_others_go_on_until_it_is_back(
             flow.flows()
             bed.node("kill", number)
             flow.flows()
+            eventually(lambda: "deletionTimestamp" in cluster.pod(lost)["metadata"], "the pod is evicted", within=CHANGE)
             # Its volume is on that machine, so no other can run it.
             eventually(told, "the condition says which machine holds the member", within=CHANGE)
             assert cluster.condition("Available")["status"] == "True"
