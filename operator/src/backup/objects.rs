@@ -282,7 +282,7 @@ impl<'a> Pod<'a> {
                 "restartPolicy": "Never",
                 "automountServiceAccountToken": false,
                 "enableServiceLinks": false,
-                "securityContext": pod_security(),
+                "securityContext": pod_security(cluster),
                 "containers": [{
                     "name": "xmpp",
                     "image": cluster.image(),

@@ -112,6 +112,18 @@ fn jobs_are_as_they_were_approved_and_meet_the_restricted_profile() {
 }
 
 #[test]
+fn jobs_get_no_fixed_user_on_a_platform_that_assigns_users() {
+    for assigns in [false, true] {
+        let mut cluster = backed_up();
+        cluster.settings.assigns_users = assigns;
+        let made = objects::schedule(&cluster).expect("a schedule").to_string();
+        for id in ["\"runAsUser\"", "\"runAsGroup\"", "\"fsGroup\""] {
+            assert_eq!(made.contains(id), !assigns, "{id}");
+        }
+    }
+}
+
+#[test]
 fn the_last_backup_is_reported_with_the_words_of_its_failure() {
     let cluster = backed_up();
     let good = job("a", BACKUP, Some(("Complete", "2026-12-20T03:00:09Z")));

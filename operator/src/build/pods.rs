@@ -126,7 +126,7 @@ pub(super) fn template(cluster: &Cluster, configuration: &str) -> anyhow::Result
             "automountServiceAccountToken": false,
             "enableServiceLinks": false,
             "terminationGracePeriodSeconds": GRACE_SECONDS,
-            "securityContext": pod_security(),
+            "securityContext": pod_security(cluster),
             "topologySpreadConstraints": [
                 spread("kubernetes.io/hostname"),
                 spread("topology.kubernetes.io/zone"),
@@ -166,14 +166,6 @@ pub(super) fn template(cluster: &Cluster, configuration: &str) -> anyhow::Result
         let spec = &mut template["spec"];
         push(&mut spec["volumes"], volume);
         push(&mut spec["containers"][0]["volumeMounts"], mount);
-    }
-    if let (true, Some(context)) = (
-        cluster.settings.assigns_users,
-        template["spec"]["securityContext"].as_object_mut(),
-    ) {
-        for fixed in ["runAsUser", "runAsGroup", "fsGroup"] {
-            context.remove(fixed);
-        }
     }
     merge_pod(cluster, template)
 }
@@ -247,15 +239,18 @@ fn container(cluster: &Cluster) -> Value {
 }
 
 /// Security context of every pod.
-pub fn pod_security() -> Value {
-    json!({
+pub fn pod_security(cluster: &Cluster) -> Value {
+    let mut context = json!({
         "runAsNonRoot": true,
-        "runAsUser": USER,
-        "runAsGroup": USER,
-        "fsGroup": USER,
         "fsGroupChangePolicy": "OnRootMismatch",
         "seccompProfile": { "type": "RuntimeDefault" },
-    })
+    });
+    if !cluster.settings.assigns_users {
+        for id in ["runAsUser", "runAsGroup", "fsGroup"] {
+            context[id] = USER.into();
+        }
+    }
+    context
 }
 
 /// Security context of every container.
