@@ -17,7 +17,7 @@ image:
   # Always, IfNotPresent or Never.
   pullPolicy: IfNotPresent
 
-# Names of Secrets to pull the operator's image with.
+# Names of Secrets to pull the operator's image with. `helm test` needs them also in the first namespace that is served.
 imagePullSecrets: []
 
 # Image of members whose XmppCluster names none; empty: xmpp-node of the registry above and the chart's appVersion.

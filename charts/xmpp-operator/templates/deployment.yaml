@@ -89,6 +89,8 @@ spec:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
+          {{- /* Pods that a rollout is about to end must not count. */}}
+          matchLabelKeys: [pod-template-hash]
           labelSelector:
             matchLabels:
               {{- include "xmpp-operator.selector" . | nindent 14 }}

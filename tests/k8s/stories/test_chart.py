@@ -33,3 +33,10 @@ def test_the_notes_name_the_value_that_a_second_release_needs(bed: Bed) -> None:
 def test_members_are_monitored_in_every_namespace_that_is_served(bed: Bed, value: str, selector: str) -> None:
     made = bed.helm("template", CHART, "--kube-version", "1.34.0", "--set", f"monitoring.podMonitor=true,{value}")
     assert f"namespaceSelector: {selector} selector:" in " ".join(made.split())
+
+
+def test_the_pods_of_helm_test_are_pulled_and_placed_like_the_operator(bed: Bed) -> None:
+    values = "imagePullSecrets={private},nodeSelector.pool=calls,tolerations[0].key=tainted"
+    made = bed.helm("template", CHART, "--kube-version", "1.34.0", "--set", values, "-s", "templates/tests/round-trip.yaml")
+    assert [made.count(line) for line in ("- name: private", "pool: calls", "- key: tainted")] == [2, 2, 2]
+    bed.kubectl("apply", "--dry-run=server", "-f", "-", given=made)

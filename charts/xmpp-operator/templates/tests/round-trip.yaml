@@ -2,6 +2,16 @@
 # sends itself a message through the replicated log, and ends well when that came back.
 {{- $namespace := index (include "xmpp-operator.namespaces" . | fromJsonArray) 0 }}
 {{- $name := printf "%s-test" (include "xmpp-operator.name" . | trunc 35 | trimSuffix "-") }}
+{{- $secrets := list }}
+{{- range .Values.imagePullSecrets }}
+{{- $secrets = append $secrets (dict "name" .) }}
+{{- end }}
+{{- $shared := dict }}
+{{- range $field, $value := dict "imagePullSecrets" $secrets "nodeSelector" .Values.nodeSelector "tolerations" .Values.tolerations }}
+{{- if $value }}
+{{- $_ := set $shared $field $value }}
+{{- end }}
+{{- end }}
 apiVersion: xmppcluster.dev/v1alpha1
 kind: XmppCluster
 metadata:
@@ -21,6 +31,11 @@ spec:
     whenDeleted: Delete
   bridges:
     - name: probe
+  {{- with $shared }}
+  podTemplate:
+    spec:
+      {{- toYaml . | nindent 6 }}
+  {{- end }}
 ---
 apiVersion: v1
 kind: Pod
@@ -35,6 +50,9 @@ spec:
   restartPolicy: Never
   automountServiceAccountToken: false
   enableServiceLinks: false
+  {{- with $shared }}
+  {{- toYaml . | nindent 2 }}
+  {{- end }}
   securityContext:
     runAsNonRoot: true
     {{- if not (.Capabilities.APIVersions.Has "security.openshift.io/v1") }}
