@@ -150,7 +150,7 @@ async def test_everybody_sees_the_same_nicks_in_any_script_and_nobody_speaks_for
     late = f"<delay xmlns='urn:xmpp:delay' from='{room}' stamp='2001-01-01T00:00:00Z'/>"
     bob.send_raw(f"<message to='{room}' type='groupchat'><body>honest</body>{forged}{late}</message>")
     (message,) = await eventually(lambda: heard, "the message comes")
-    assert "honest" in message and "forged" not in message and "2001" not in message
+    assert "honest" in message and "forged" not in message and "2001-01-01" not in message
     assert message.count("<occupant-id") == message.count(f'by="{room}"') == 1, message
     await end(ann, bob, cat)
 

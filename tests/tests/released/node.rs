@@ -65,7 +65,7 @@ fn compare(case: &str) -> Result<()> {
     let peers = peers.context("the other members")?.iter();
     // The node tries to connect to the other members. As long as these sockets exist, no program can answer it there.
     let _held: Vec<TcpSocket> = peers
-        .map(|peer| soon(|| hold(&peer["address"])))
+        .map(|peer| hold(&peer["address"]))
         .collect::<Result<_>>()?;
     let node = Node::start(prepare(case)?, "info")?;
     for (command, released) in &expected.answers {
@@ -196,8 +196,11 @@ fn hold(address: &Value) -> Result<TcpSocket> {
     let socket = TcpSocket::new_v4()?;
     // Another run of this test may hold the same address.
     socket.set_reuseaddr(true)?;
-    socket.bind(address)?;
-    Ok(socket)
+    match socket.bind(address) {
+        // An outgoing connection may have got that port, and keeps it for a minute after its end.
+        Err(error) if error.kind() != std::io::ErrorKind::AddrInUse => Err(error.into()),
+        _ => Ok(socket),
+    }
 }
 
 /// Repeats an attempt until it succeeds, and returns its last error after [`PATIENCE`].

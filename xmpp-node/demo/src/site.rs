@@ -204,17 +204,21 @@ pub fn check_free(dns: SocketAddr, sites: &[Site]) -> Result<(), DemoError> {
     Ok(())
 }
 
+/// Offsets of which no two share a port. All ports stay below 32768, from where Linux takes those of outgoing connections.
+fn offsets() -> impl ExactSizeIterator<Item = u16> + Clone {
+    (500..23_000).step_by(61)
+}
+
 /// Finds an offset at which all ports of `nodes` nodes are free, for tests that run at the same time. Another process
 /// may still take a port first, so each call begins its search at a random offset.
 ///
 /// # Errors
 /// [`DemoError::System`] if there is none.
 pub fn free_offset(nodes: u8) -> Result<u16, DemoError> {
-    // All ports stay below 32768, from where Linux takes those of outgoing connections.
-    let first = 500 + fastrand::u32(..380) * 60;
-    (0..380_u32)
-        .map(|step| 500 + (first - 500 + step * 60) % 22_800)
-        .filter_map(|offset| u16::try_from(offset).ok())
+    offsets()
+        .cycle()
+        .skip(fastrand::usize(..offsets().len()))
+        .take(offsets().len())
         .find(|&offset| {
             Ports::shifted(offset).is_ok_and(|ports| {
                 let sites: Vec<Site> = (0..nodes)
@@ -274,5 +278,21 @@ mod tests {
         );
         assert!(text.contains("--port-offset"), "{text}");
         drop(taken);
+    }
+
+    #[test]
+    fn no_two_offsets_share_an_address() {
+        let mut taken = std::collections::HashSet::new();
+        for offset in offsets() {
+            let ports = Ports::shifted(offset).expect("ports");
+            let sites = (0..7).map(|index| Site::new(index, &ports, Path::new("")));
+            for (address, what) in sites.flat_map(|site| site.addresses.named()) {
+                assert!(
+                    taken.insert(address) && address.port() < 32_768,
+                    "{what} at {offset}"
+                );
+            }
+            assert!(taken.insert(ports.dns_address()), "DNS at {offset}");
+        }
     }
 }
