@@ -21,14 +21,12 @@
 //!
 //! # Why openraft, and why exactly one pre-release
 //! A node hands leadership over before it stops, and a node that was cut off must not depose the leader when it comes
-//! back. So we need leadership transfer and pre-vote. openraft has both from version 0.10 on.
-//! Version 0.9 has neither, and it draws the election timeout once for each process, so two
-//! nodes could split the votes for ever. The crate `raft` has had no release since 2023, and leaves storage, network
-//! and scheduling to its user.
+//! back. So we need leadership transfer and pre-vote. openraft has both from version 0.10 on. Version 0.9 has neither,
+//! and it draws the election timeout once for each process, so two nodes could split the votes for ever. The crate
+//! `raft` has had no release since 2023, and leaves storage, network and scheduling to its user.
 //!
-//! The stable 0.10.2 differs much from the alpha that we have tested, so
-//! `Cargo.toml` pins one exact version. What is on disk and between nodes does not depend
-//! on it, see [`forms`]. To update it:
+//! The stable 0.10.2 differs much from the alpha that we have tested, so `Cargo.toml` pins one exact version. What is
+//! on disk and between nodes does not depend on it, see [`forms`]. To update it:
 //! 1. Read the release notes of every version in between, and adapt [`raft`], [`network`], [`state_machine`] and
 //!    `log::storage`.
 //! 2. Run the tests of [`log`], among which is openraft's own suite for storage, and those of the cluster.

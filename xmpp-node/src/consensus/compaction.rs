@@ -1,5 +1,5 @@
-//! Log compaction: takes a snapshot when the log has grown by `limits.snapshot_log_bytes`, or by half of the last
-//! snapshot if that is more. So the log stays bounded, on disk and in memory.
+//! Log compaction: takes a snapshot when the log has grown by `limits.snapshot_log_bytes`, or by more if the state is
+//! large. So the log stays bounded, on disk and in memory.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,12 +7,24 @@ use std::time::Duration;
 use openraft::async_runtime::WatchReceiver as _;
 
 use super::Consensus;
+use super::lagging::SHARES;
 use crate::ticks;
 
 const PERIOD: Duration = Duration::from_millis(100);
 /// A node that starts applies its log again, and a short entry for a large room takes long. So each stanza that the server
 /// itself has queued counts like so many bytes of log.
 const REPLY_BYTES: u64 = 16;
+/// Writing a user into a snapshot takes about a third of the time that so many bytes of stanzas take.
+const USER_BYTES: u64 = 512;
+
+/// Bytes of log after which the next snapshot is due.
+fn enough(configured: u64, snapshot: u64, users: u64) -> u64 {
+    // Otherwise a busy node with many users would do little else. A slow member may need as much log anyway.
+    let worth = (users * USER_BYTES).clamp(configured, SHARES * configured);
+    // A member that receives a snapshot needs the entries after it next, and another snapshot would purge them. A
+    // large one takes long to send, so it must not be followed too soon.
+    worth.max(snapshot / 2)
+}
 
 /// Compacts the log, until the Raft core ends.
 pub(super) async fn run(consensus: Arc<Consensus>) {
@@ -26,13 +38,15 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
             .borrow_watched()
             .snapshot
             .map(|log_id| log_id.index);
-        // A member that receives a snapshot needs the entries after it next, and another snapshot would purge them. A
-        // large one takes long to send, so it must not be followed too soon.
-        let enough = consensus
-            .timing
-            .snapshot_log_bytes
-            .max(consensus.receiver.store().len() / 2);
-        let replies = consensus.applied.router().ledger().replies;
+        let (replies, users) = {
+            let router = consensus.applied.router();
+            (router.ledger().replies, router.users().len() as u64)
+        };
+        let enough = enough(
+            consensus.timing.snapshot_log_bytes,
+            consensus.receiver.store().len(),
+            users,
+        );
         if at_snapshot.0 != snapshot {
             at_snapshot = (snapshot, replies);
         }
@@ -41,6 +55,26 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
             && consensus.raft.trigger().snapshot().await.is_err()
         {
             return;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_large_state_is_written_less_often_and_the_log_stays_bounded() {
+        for (snapshot_mib, users, log_mib) in [
+            (0, 0, 8),
+            (2, 10_000, 8),
+            (19, 100_000, 48),
+            (95, 500_000, 64),
+            (400, 10, 200),
+        ] {
+            assert_eq!(
+                super::enough(8 << 20, snapshot_mib << 20, users) >> 20,
+                log_mib,
+                "{users} users"
+            );
         }
     }
 }

@@ -15,7 +15,7 @@ use super::raft::KEPT_ENTRIES;
 use super::snapshot::SnapshotStore;
 
 /// The multiple of `limits.snapshot_log_bytes` that a member may lack, besides twice the snapshot.
-const SHARES: u64 = 8;
+pub(super) const SHARES: u64 = 8;
 
 /// Judges how far members are behind.
 #[derive(Debug, Clone)]

@@ -215,7 +215,8 @@ impl Router {
     }
 
     /// All users in the order of their names, temporary ones included.
-    pub fn users(&self) -> impl Iterator<Item = (&str, &User)> {
+    #[must_use]
+    pub fn users(&self) -> impl ExactSizeIterator<Item = (&str, &User)> {
         self.users.iter().map(|(name, user)| (name.as_str(), user))
     }
 
