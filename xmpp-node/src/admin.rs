@@ -3,8 +3,9 @@
 //! The types of all requests are in [`xmpp_node_api::admin`]. The listeners know only the trait [`Control`], and
 //! nothing of consensus or sessions; `requests` implements it for a node.
 //!
-//! On the socket, every process may use the API that can open it (mode 0600). With TLS, a certificate of the internal
-//! CA with a role is needed; that of a node allows requests that change nothing.
+//! Every process that can open the socket (mode 0600) may use the whole API. With TLS, the caller
+//! needs a certificate of the internal CA with a role. The certificate of a node allows only
+//! requests that change nothing and show no secret.
 //!
 //! Connections, times and sizes are bounded, see [`http`].
 //!

@@ -11,10 +11,11 @@
 //! | unauthenticated connections of a source | `limits.unauthenticated_per_address` | closed at once |
 //! | unauthenticated connections | `limits.unauthenticated` | the source that has the most of them loses its oldest |
 //!
-//! So a source with few unauthenticated connections is admitted at once, whatever others do. Only if there are as many
-//! sources as places, the next one waits for a place, and all that come after it wait in the kernel's bounded backlog.
-//! Many bridges behind one address need few places: a handshake takes milliseconds, and a bridge whose connection is
-//! closed tries again, at another node first.
+//! So a source with few unauthenticated connections is admitted at once, whatever others do. A new
+//! connection waits for a place only if each place belongs to a different source. Later connections
+//! then wait in the kernel's bounded backlog. Many bridges behind one address need few places: a
+//! handshake takes milliseconds, and a bridge whose connection is closed tries again, at another
+//! node first.
 
 use std::collections::{BTreeMap, HashMap};
 use std::net::{IpAddr, Ipv6Addr};

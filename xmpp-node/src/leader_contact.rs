@@ -1,15 +1,16 @@
 //! The last contact with the leader. It decides whether this node may write to streams.
 //!
-//! A node that had no contact with a leader for `timing.silence` may have been declared down, and its sessions may have
-//! been resumed on other nodes. The same is true after a pause of the process that was so long. The *gate* is closed
-//! then: the node writes nothing to streams until it has asked the leader for a new read index, and has applied
-//! everything up to it.
+//! A node that had no contact with a leader for `timing.silence` may have been declared down, and
+//! its sessions may have been resumed on other nodes. The same is true if its process was paused
+//! for that long. The *gate* is closed then: the node writes nothing to streams until it has asked
+//! the leader for a new read index, and has applied everything up to it.
 //!
 //! After a pause, a waiting heartbeat must not make an old contact look new. So streams and incoming heartbeats both
 //! judge the age of the last contact before they do anything else, and whichever runs first closes the gate.
 //!
-//! A stream may also need a state that is as new as a question of its peer ([`LeaderContact::caught_up`]). That takes a
-//! read index, too. All streams that begin to wait while a request is under way share the next one.
+//! A stream may also need a state with everything that was committed before its peer sent a request
+//! ([`LeaderContact::caught_up`]). That takes a read index, too. All streams that begin to wait
+//! while a request is under way share the next one.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;

@@ -1,7 +1,8 @@
 //! The relays of the configuration (STUN and TURN), and passwords for them.
 //!
-//! A TURN server shares a secret with the node. The node makes a name of the time at which the password ends and of the user,
-//! and the password is the HMAC-SHA-1 of this name (`use-auth-secret` of coturn). So the TURN server needs no list of users.
+//! A TURN server shares a secret with the node. The name for the TURN server consists of the time
+//! of expiry and the user, and the password is the HMAC-SHA-1 of this name (`use-auth-secret` of
+//! coturn). So the TURN server needs no list of users.
 
 use std::path::Path;
 use std::time::{Duration, SystemTime};

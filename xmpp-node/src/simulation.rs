@@ -16,11 +16,13 @@
 //! that it can be killed at any moment like a process: whatever its log has not written yet is lost.
 //!
 //! # What it looks for
-//! Faults that show as a broken invariant, a node that ends, or a cluster that does not come to rest: members that vote or
-//! lead although their disks lack what they have confirmed, changes of members that stay half done, members that are not
-//! found again, commands that are lost or have two effects, also those that arrive after their sender has died, states that
-//! differ, levels that rise too early. Hardly ever does a member skip a snapshot because it has all entries, while its
-//! disk still lacks some of them. Not simulated are TLS failures, damaged disks, and several old copies at the same time.
+//! Faults that show as a broken invariant, a node that ends, or a cluster that does not come to
+//! rest: members that vote or lead although their disks lack what they have confirmed, changes of
+//! members that stay half done, members that are not found again, commands that are lost or have
+//! two effects, also those that arrive after their sender has died, states that differ, levels that
+//! rise too early. The simulation rarely reaches one case: a member skips a snapshot because it has
+//! all entries in memory, while its disk still lacks some of them. It does not simulate TLS
+//! failures, damaged disks, or several old copies at the same time.
 //!
 //! To test the simulation itself, put one of these faults into the node:
 //!
@@ -33,9 +35,10 @@
 //! | `lagging` keeps the log for a slow member without a bound | `slow` |
 //!
 //! # What a seed repeats
-//! The seed decides which faults happen and when, how long bytes and syncs take, and what bridges send. Not from the seed
-//! are openraft's election timeouts, the order in which `tokio::select!` and hash maps look at things, the threads that
-//! write snapshots, and TLS. So a failure may need several runs of its seed to come back.
+//! The seed decides which faults happen and when, how long bytes and syncs take, and what bridges
+//! send. It does not decide openraft's election timeouts, the order in which `tokio::select!` and
+//! hash maps look at things, the threads that write snapshots, or TLS. So a failure may need
+//! several runs of its seed to come back.
 //!
 //! `XMPP_SIM_SEEDS=n` runs n seeds, beginning with `XMPP_SIM_SEED` (by default 1). `XMPP_SIM_LOG=info` prints what the
 //! nodes log, with the simulated time; it takes any filter of `RUST_LOG`.

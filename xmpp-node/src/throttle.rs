@@ -12,15 +12,16 @@
 //!
 //! # An address waits, never a name
 //! If wrong secrets locked a name, anybody who knows the name of a bridge could keep it away. Therefore:
-//! - An attempt is refused only because of failures from its *own source*. Failures of a name elsewhere only take its
-//!   free attempts away. A peer that knows the secret needs none: its first attempt from any address is compared,
-//!   however many others failed.
+//! - An attempt is refused only because of failures from its *own source*. Failures of the same
+//!   name from other sources only make the delay begin after the first failure. That does not
+//!   affect a peer that knows the secret: its first attempt from any address is checked, however
+//!   many others failed.
 //! - Many bridges may share an address (NAT, an IPv6 network). A bridge that fails for ever adds to the count of its
 //!   source only until it must wait itself. It costs its neighbours `failed_handshakes` of that count, and no more.
 //! - A name that has authenticated from a source before is not refused because of its neighbours. It waits at most
 //!   `handshake_backoff` because of failures under its own name there.
-//! - An attempt that comes too early gets `policy-violation`. It is neither compared nor counted, so trying on makes no
-//!   wait longer.
+//! - An attempt that comes too early gets `policy-violation`. It is neither compared nor counted,
+//!   so further attempts do not make the wait longer.
 //!
 //! One case is left: a bridge that connects from an address for the first time must wait as long as others behind this
 //! address try many names, or its own.

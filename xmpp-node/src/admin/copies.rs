@@ -1,5 +1,5 @@
-//! The routes for backups, whose bodies are no JSON: a backup is as large as the state of the cluster, so it is written and
-//! read piece by piece.
+//! The routes for backups, whose bodies are not JSON: a backup is as large as the state of the
+//! cluster, so it is written and read piece by piece.
 //!
 //! Bounds: a few pieces of [`PIECE_BYTES`] in memory, and [`PATIENCE`] for each. A caller that takes longer gets nothing
 //! more.

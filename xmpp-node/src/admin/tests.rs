@@ -1,4 +1,5 @@
-//! The whole way: client, wire, server, control; and what is refused or bounded.
+//! Sends requests from the client over the wire to the server and its control, and checks refusals
+//! and limits.
 
 use std::os::unix::fs::PermissionsExt;
 use std::sync::Arc;

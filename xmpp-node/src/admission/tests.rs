@@ -1,4 +1,4 @@
-//! Places as sources come and go.
+//! Which connections are admitted or closed while sources connect and disconnect.
 
 use std::net::Ipv4Addr;
 

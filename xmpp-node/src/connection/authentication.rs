@@ -6,8 +6,8 @@
 //! at once, so that a bridge which reconnects loses no time: the generation of the secret is checked again when the
 //! session is bound.
 //!
-//! Bounds: a stream waits for one thing at a time, and is not read meanwhile. After [`PATIENCE`] it is answered by the
-//! state that there is, since without a quorum there will be none that is newer.
+//! Bounds: a stream waits for one thing at a time, and is not read meanwhile. After [`PATIENCE`]
+//! the node decides by the state that it has, since without a quorum it will get no newer one.
 
 pub(super) mod anonymous;
 mod credentials;

@@ -1,7 +1,8 @@
 //! Closes a connection when its stream is over.
 //!
-//! The side that closed its stream first also closes the connection (RFC 6120, 4.4). If that is the peer, we wait a
-//! second for it: some clients lose our closing tag if the end of the connection arrives with it.
+//! The side that closed its stream first also closes the connection (RFC 6120, 4.4). If the peer
+//! closed first, the node gives it a second to do so: some clients lose our closing tag if the end
+//! of the connection arrives with it.
 
 use std::time::Duration;
 

@@ -1,9 +1,11 @@
-//! Streams take turns with commands that large rooms multiply.
+//! Makes streams take turns if their commands cause many stanzas in large rooms.
 //!
-//! A node does nothing else while it applies an entry. One entry has space for hundreds of messages, and in a room of a
-//! thousand occupants these would take so long that other members declare the node down. So the commands of one node that are
-//! not applied yet have a fan-out ([`Router::fan_out`](xmpp_core::router::Router::fan_out)) of at most [`FAN_OUT`] together.
-//! A stream with a further one waits for its turn, and is not read meanwhile. Nothing is refused, and other streams do not wait.
+//! A node does nothing else while it applies an entry. One entry has space for hundreds of
+//! messages, and in a room of a thousand occupants these would take so long that other members
+//! declare the node down. So the commands of one node that are not applied yet may together cause
+//! at most [`FAN_OUT`] stanzas ([`Router::fan_out`](xmpp_core::router::Router::fan_out)). A stream
+//! whose next command would exceed that waits for its turn, and is not read meanwhile. A command
+//! that exceeds it by itself is under way alone. Nothing is refused, and other streams do not wait.
 
 use std::sync::Arc;
 

@@ -1,7 +1,7 @@
 //! Limits how fast a bridge or a client may send. If it is too fast, the node reads more slowly; it refuses nothing.
 //!
-//! A stream that was slower may catch up for one second. A stanza counts after it was read, so it may be larger than
-//! the bytes of a second.
+//! A stream that stayed below its limit may send a burst of up to one second's allowance. A stanza
+//! is counted after it was read, so a single stanza may be larger than that allowance.
 //!
 //! An administrator sets the limits of each bridge by the request `limit_bridge`. Those of each client's stream are
 //! `clients.stanzas_per_second` and `clients.bytes_per_second`. By default there is no limit.

@@ -1,5 +1,5 @@
-//! What an administrator can do about a failing disk, or about data that this build cannot read. Errors of the log and of
-//! snapshots end with it.
+//! What an administrator can do about a failing disk, or about data that this build cannot read.
+//! Error messages of the log and of snapshots end with this advice.
 
 use std::io;
 

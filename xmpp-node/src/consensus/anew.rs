@@ -1,10 +1,10 @@
 //! Begins a cluster anew from one copy of the state: a backup, or what a single survivor has.
 //!
-//! Both write one file, a snapshot with this node as the only member. At the next start it replaces the log, so a crash
-//! leaves either the former state or the new one.
+//! In both cases the node writes one file: a snapshot with this node as the only member. At the
+//! next start it replaces the log, so a crash leaves either the former state or the new one.
 //!
-//! The first index of the new cluster is far above all that the former cluster can have reached. So nobody can mistake
-//! entries, versions of contact lists or digests of the one for those of the other.
+//! The first index of the new cluster is far above all that the former cluster can have reached. So
+//! entries, versions of contact lists and digests of the two clusters cannot be confused.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;

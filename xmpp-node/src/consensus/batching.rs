@@ -1,9 +1,10 @@
 //! The leader gathers the chunks of commands that all nodes send into batches, and proposes each batch as one log
 //! entry.
 //!
-//! An entry costs its syncs, whatever it holds. So while one is in flight, further chunks gather until they are worth
-//! another entry ([`WORTH_BYTES`]), or until the first one is applied. Under little traffic nothing waits; under much
-//! traffic entries become large by themselves. In between, [`super::gathering`] makes short pauses.
+//! Each entry needs syncs of the disks, however little it holds. So while one is in flight, further
+//! chunks gather until they are worth another entry ([`WORTH_BYTES`]), or until the first one is
+//! applied. Under little traffic nothing waits; under much traffic entries become large by
+//! themselves. In between, [`super::gathering`] makes short pauses.
 //!
 //! openraft refuses writes for a moment when the leader is new or its lease has expired. The leader then proposes the
 //! refused entries again, in order. It may do so, since `apply` skips commands that it has seen and commands that come

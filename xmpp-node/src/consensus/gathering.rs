@@ -1,10 +1,13 @@
-//! When the leader lets chunks gather before it makes a small entry. This module has no clock.
+//! Decides when the leader waits for more chunks instead of proposing a small entry. This module
+//! has no clock.
 //!
-//! With a fast disk, an entry is applied before much has gathered behind it, and the nodes spend most of their time on entries
-//! of one or two stanzas. So once entries come faster than one in [`SPACING`], they keep that distance. Traffic that is lighter,
-//! or only a burst, never waits.
+//! With a fast disk, an entry is applied before much has gathered behind it, and the nodes spend
+//! most of their time on entries of one or two stanzas. So once entries follow each other more
+//! closely than [`SPACING`], the leader pauses to keep them that far apart. Lighter traffic and
+//! short bursts never wait.
 //!
-//! Senders that wait for answers add nothing to a pause. If one was in vain, the next entries go at once again.
+//! A pause gains nothing if all senders are waiting for answers. So after a pause in which no
+//! further chunks arrived, the leader proposes the next entries at once again.
 
 use std::time::Duration;
 

@@ -1,8 +1,10 @@
-//! Sends the leader's heartbeats, and runs openraft's clock only while a leader is missed.
+//! Sends the leader's heartbeats, and runs openraft's clock only while this node has no recent
+//! contact with a leader.
 //!
-//! openraft's clock wakes a node five times for each heartbeat, which would be most of the work of a node at rest. A
-//! leader needs it only for heartbeats, and a follower only for its election timeout, which is at least two heartbeats
-//! long and follows the leader's lease.
+//! openraft's clock wakes a node five times for each heartbeat, which would be most of the work of
+//! a node at rest. A leader needs it only for heartbeats, and a follower only for its election
+//! timeout, which is at least two heartbeats long and begins only when the leader's lease has
+//! ended.
 
 use std::sync::Arc;
 

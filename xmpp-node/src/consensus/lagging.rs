@@ -4,9 +4,9 @@
 //! than they are written would make it grow without a limit. If a member lacks more than [`Lagging::is_too_long`] allows, the
 //! leader ends the stream of entries to it. openraft then purges the log, and sends the member a snapshot instead.
 //!
-//! A healthy member is never cut off, also while it catches up after a snapshot: in the time in which it takes a
-//! snapshot, the log grows by less than the snapshot is long, or it could never catch up. The bound is twice as much and
-//! [`SHARES`] times `limits.snapshot_log_bytes` besides.
+//! The bound is twice the size of the snapshot plus [`SHARES`] times `limits.snapshot_log_bytes`. A
+//! healthy member never reaches it, even after it has received a snapshot: during that transfer the
+//! log grows by less than the size of the snapshot, or the member could never catch up.
 
 use std::sync::Arc;
 

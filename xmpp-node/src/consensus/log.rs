@@ -51,8 +51,8 @@
 //! acknowledged, but is synced only with the next write. An acknowledged vote is therefore lost unnoticed only by a
 //! power cut within those 20 ms together with a disk that reported a sync falsely.
 //!
-//! Not detected is a last segment that was cut off or zeroed exactly from the start of a group, or replaced by an older
-//! copy.
+//! Recovery does not notice if the last segment was cut off or zeroed exactly from the start of a
+//! group, or replaced by an older copy.
 
 mod error;
 mod format;

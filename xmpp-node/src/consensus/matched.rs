@@ -1,8 +1,8 @@
 //! The last entry that each member has confirmed to this leader, and which members were the quickest.
 //!
-//! A member that lacks an entry which it has confirmed has an old copy of its directory. openraft's leader would panic,
-//! or go on counting the lost entries as copies. So it is told that the member cannot be reached, until that becomes a
-//! new member; see [`super::standing`].
+//! A member that lacks an entry which it has confirmed has an old copy of its directory. openraft's
+//! leader would panic, or go on counting the lost entries as copies. So openraft is told that the
+//! member is unreachable, until the node has joined again as a new member; see [`super::standing`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};

@@ -1,8 +1,9 @@
 //! Changes of membership: the first member, members that join or are removed, and the transfer of leadership.
 //!
-//! A member has a configured name, which it keeps, and a random id, which is on its volume. If a node joins with the
-//! name of a member and another id, it replaces that member, provided that it cannot be reached: the volume was lost,
-//! and no dead member must stay behind. The leader makes one change at a time.
+//! A member has a configured name, which it keeps, and a random id, which is on its volume. If a
+//! node joins with the name of a member and another id, it replaces that member, provided that the
+//! member cannot be reached. This happens when a volume was lost, and the dead member must not stay
+//! in the cluster. The leader makes one change at a time.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

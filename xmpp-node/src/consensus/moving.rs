@@ -4,10 +4,10 @@
 //! once. The leader writes it into the membership, for nodes that join later. So one member can move by itself: it
 //! still finds the others.
 //!
-//! If all members move, none finds another at its old address. Names in DNS are looked up at each attempt, so members
-//! whose addresses are names meet again, and so do those whose seeds lead to one. Otherwise an administrator tells one
-//! member where others are, and they tell the rest. Whoever answers there must have the certificate and the id of a
-//! member.
+//! If all members move, none finds another at its old address. Names in DNS are looked up at each
+//! attempt, so members whose addresses are names meet again, and so do members whose seeds lead to
+//! another member. Otherwise an administrator tells one member where others are, and they tell the
+//! rest. Whoever answers there must have the certificate and the id of a member.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

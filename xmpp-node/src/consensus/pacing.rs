@@ -1,8 +1,10 @@
-//! When the leader sends what to a member. This module has no clock and sends nothing itself.
+//! Decides when the leader sends entries and the commit index to each member. This module has no
+//! clock and sends nothing itself.
 //!
-//! openraft sends each entry to each member at once, and another message when the entry is committed. But an entry needs
-//! only a majority, and mostly only one or two nodes wait for it. Each message wakes two processes, and each sync costs
-//! as much as several messages. So under steady traffic the leader holds back what nobody waits for, and joins it:
+//! openraft sends each entry to each member at once, and another message when the entry is
+//! committed. But an entry needs only a majority, and mostly only one or two nodes wait for it.
+//! Each message wakes two processes, and each sync costs as much as several messages. So under
+//! steady traffic the leader holds back messages that nobody waits for, and merges them:
 //!
 //! | What | Is sent |
 //! |---|---|
@@ -10,7 +12,7 @@
 //! | new entries, to a member that was in the quickest majority last time | at once |
 //! | new entries, to the other members | if they are not committed after [`HEDGE`] |
 //! | committed entries and the commit index | as soon as an entry concerns the member |
-//! | the rest | after [`HOLD`], or when it is much |
+//! | the rest | after [`HOLD`], or once [`MUCH_ENTRIES`] or [`MUCH_BYTES`] are held back |
 //!
 //! A member may take its time to write entries that are committed already ([`super::log`]). Whenever all members get a
 //! new entry at once, the quickest majority is found anew, so a member that has become slow costs one [`HEDGE`].

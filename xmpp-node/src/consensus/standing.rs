@@ -1,4 +1,5 @@
-//! How a member finds out whether it still is one, and whether it remembers everything that it once confirmed.
+//! How a node finds out whether it is still a member, and whether it remembers everything that it
+//! once confirmed.
 //!
 //! Raft relies on the memory of its members. A member whose directory was put back from an older copy has forgotten
 //! votes and entries. It could elect a leader that lacks accepted stanzas, and they would be lost. So each member tells
@@ -14,14 +15,16 @@
 //! have a leader without it, it becomes a new member. Until then it keeps everything, since it may have the best copy
 //! that is left. An honest restart is never taken for an old copy: a member states only what is committed and synced.
 //!
-//! A member that was away for long may not know who votes by now. So it takes entries as soon as those that it reaches
-//! know nothing against it, and votes once a quorum has confirmed it.
+//! A member that was away for long may not know who votes by now. So it accepts entries as soon as
+//! the members that it reaches have no objection, and votes once a quorum has confirmed it.
 //!
-//! An answer counts only what happened before the question, and the member compares it with what it holds when the
-//! answer arrives. So commands and entries that are under way do no harm.
+//! An answer covers only what happened before the question was asked, and the member compares it
+//! with its own state when the answer arrives. So commands and entries that are under way cannot
+//! make a member look outdated.
 //!
-//! Nobody notices an old copy if all members that know better are away, or if the member did nothing between the copy
-//! and its last end but confirm entries of the last half second.
+//! An old copy goes unnoticed in two cases: all members that know of the newer state are away; or
+//! the copy was made from a running member that only confirmed entries after that, and only in the
+//! last half second before it stopped.
 
 use std::time::Duration;
 

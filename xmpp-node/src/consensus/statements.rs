@@ -5,9 +5,9 @@
 //! directory; see [`super::standing`]. A member that says another address than the cluster knows has moved; see
 //! [`super::moving`].
 //!
-//! The statements are in `members.json`, since all members may stop and start together. The file is written
-//! once a second, at the end, and when an address changes. It is not synced, so the log waits for nothing, and a power cut
-//! loses the last statements at most.
+//! The statements are in `members.json`, since all members may stop and start together. The file is
+//! written once a second, when the node stops, and when an address changes. It is not synced, so
+//! the log waits for nothing, and a power cut loses the last statements at most.
 //!
 //! Bounds: one statement for each member, of at most 300 bytes.
 

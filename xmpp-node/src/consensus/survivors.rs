@@ -1,5 +1,5 @@
-//! What is left of a cluster that has lost its majority for good: how much this member knows, compared with the others
-//! that still run.
+//! What is left of a cluster that has lost its majority for good: compares the log of this member
+//! with the logs of the others that still run.
 
 use std::time::Duration;
 

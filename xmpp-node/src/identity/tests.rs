@@ -1,4 +1,4 @@
-//! A node's directory: who it is, what goes with it, what comes back.
+//! The identity in a node's directory, and which files are deleted, set aside and put back.
 
 use super::reset::{ASIDE, move_to};
 use super::*;

@@ -1,7 +1,8 @@
 //! How a node becomes a member of a cluster, and finds out whether it still is one.
 //!
-//! While a node joins, its volume has the address through which it does so, until it is a voter or was refused. So a
-//! learner that is restarted goes on joining. A node that an administrator made a learner does not.
+//! A node that joins stores the address of the member that it asked on its volume, until it is a
+//! voter or was refused. So if it is restarted as a learner, it continues to join. A node that an
+//! administrator added as a learner has no such address, and stays a learner.
 
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, PoisonError};

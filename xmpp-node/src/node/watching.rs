@@ -1,8 +1,9 @@
 //! Notices events of the cluster, for the log, by comparing the cluster as this node sees it now with the cluster as it
 //! saw it before.
 //!
-//! It looks every 50 ms, and whenever leadership changes. One pure function finds all events, and a change that is
-//! undone between two looks is none. Bounds: one entry for each member.
+//! It compares every 50 ms, and whenever leadership changes. One pure function finds all events. A
+//! change that is undone between two comparisons causes no event. Bounds: one entry for each
+//! member.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,8 +1,8 @@
 //! The simulated network: the sockets of [`crate::peer`], and what becomes of their bytes.
 //!
-//! Bytes take one to a few milliseconds, in order. A blocked way keeps them until it is open again, as TCP does by
-//! repeating them. A machine without power neither answers nor says goodbye; once it runs again, it resets what it does
-//! not know any more.
+//! Bytes take one to a few milliseconds, in order. A blocked path keeps them until it is open
+//! again, as TCP does by retransmission. A machine without power neither answers nor closes its
+//! connections; once it runs again, it resets the connections that it no longer knows.
 //!
 //! Length: sockets, ways and machines change together.
 

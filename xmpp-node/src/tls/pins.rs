@@ -1,15 +1,16 @@
 //! Pinned certificates: peers are trusted by a bundle of certificates instead of a CA.
 //!
-//! Trusted is each certificate in the bundle. It is compared as a whole (SHA-256 over its DER), so issuer, names and
-//! key usage do not matter, and it may be signed by itself. It must be in date, and the peer must have its key: webpki
-//! checks the signature of the handshake as always.
+//! Each certificate in the bundle is trusted. It is compared as a whole (SHA-256 over its DER), so
+//! issuer, names and key usage do not matter, and it may be signed by itself. It must be in date,
+//! and the peer must have its key: webpki checks the signature of the handshake as always.
 //!
 //! Certificates that a CA in the bundle issued are trusted only if they are valid for one of the names that the
 //! configuration lists. A bundle from an authority must not let in the other customers of that authority. Such a
 //! certificate must be one for servers, at both ends of a connection, since public authorities issue no others.
 //!
-//! A certificate need not contain the name of a node, since one certificate may serve all nodes. Such a peer is
-//! believed its name. There is no admin port with pinned certificates: nobody could tell an administrator from a node.
+//! A certificate need not contain the name of a node, since one certificate may serve all nodes.
+//! The node then accepts the name that the peer gives for itself. There is no admin port with
+//! pinned certificates: nobody could tell an administrator from a node.
 //!
 //! Bounds: the bundle is a file of at most 1 MiB. Errors contain at most [`MAX_SUBJECT_CHARS`] of a peer's subject.
 

@@ -1,7 +1,8 @@
 //! Measures WebSocket messages while they arrive (RFC 6455, 5.2).
 //!
-//! A browser that has not authenticated may send as little at once as any other client. The WebSocket library has one
-//! limit for the whole connection, so the lengths are read here, before the library reserves memory for them.
+//! Before it has authenticated, a browser has the same small size limit as any other client. The
+//! WebSocket library has one limit for the whole connection, so the lengths are read here, before
+//! the library reserves memory for them.
 
 use std::io;
 use std::pin::Pin;

@@ -1,9 +1,10 @@
 //! Forwards changes of membership and of the level, which only the leader can make, to the leader. So no client needs to
 //! find the leader itself.
 //!
-//! A request is forwarded once. If the node that gets it does not lead, or if the leader cannot be reached, the answer
-//! is [`ErrorCode::NotLeader`]. The admin port of the first node has checked the caller's role. The peer port takes the
-//! role of a node, and only these requests.
+//! A request is forwarded once. If the node that gets it does not lead, or if the leader cannot be
+//! reached, the answer is [`ErrorCode::NotLeader`]. The admin port of the first node has checked
+//! the caller's role. The leader's peer port requires the role of a node, and accepts no other
+//! admin requests than these.
 //!
 //! Bounds: [`MAX_BYTES`] for a request, and [`PATIENCE`] for its answer. The link bounds their number.
 

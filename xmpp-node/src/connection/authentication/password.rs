@@ -1,5 +1,5 @@
-//! Compares a password that a client sent itself (PLAIN). This costs a PBKDF2, so it runs on a thread that nobody waits
-//! for.
+//! Checks a password that a client sent as it is (PLAIN). This costs a PBKDF2, so it runs on a
+//! separate thread, where it delays no other stream.
 //!
 //! Bounds: a node compares [`AT_ONCE`] passwords at a time, so an attacker who tries many keeps only a part of one core
 //! busy. The next ones wait, each as long as its stream may take to authenticate.

@@ -1,7 +1,8 @@
 //! Gives the space of deleted segments back in small steps.
 //!
-//! A file system needs 10 ms and more to free a whole segment, and all members delete theirs at about the same entry, so
-//! every stanza would wait. A file that is still open loses only its name.
+//! A file system needs 10 ms and more to free a whole segment, and all members delete theirs at
+//! about the same entry, so every stanza would wait. So a segment is kept open while it is deleted,
+//! which removes only its name, and is then truncated step by step.
 
 use std::fs::{File, OpenOptions};
 use std::os::unix::fs::MetadataExt as _;

@@ -1,4 +1,5 @@
-//! Every byte of a log is cut off or changed, and the outcome is one of the two.
+//! A log is cut off or changed at each of its bytes. It must then either open without its
+//! unfinished last write, or be refused.
 
 use std::fs;
 use std::path::Path;
