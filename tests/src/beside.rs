@@ -1,7 +1,8 @@
 //! Measures three nodes of this server beside others: the same load, by turns, in one run.
 //!
-//! The servers start once, and each gets each load once in every round. So what the machine does meanwhile concerns all
-//! alike. Each part has a [`Record`] of its own, which is kept as soon as the part has ended.
+//! The servers start once, and each gets each load once in every round. So other work on the
+//! machine affects all servers alike. Each part has a [`Record`] of its own, which is kept as soon
+//! as the part has ended.
 
 mod turns;
 

@@ -1,4 +1,5 @@
-//! Other servers for `xmpp-bench --beside`, on loopback: Prosody and ejabberd as Debian packages them, and two floors.
+//! Other servers for `xmpp-bench --beside`, on loopback: Prosody and ejabberd as Debian packages
+//! them, and two lower bounds, the relay of bytes and the bare log.
 //!
 //! Only the bare log replicates or waits for a disk. The servers load only the modules that the measurements need, have no
 //! shapers, and show the same kind of certificate as our nodes.

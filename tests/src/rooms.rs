@@ -1,8 +1,8 @@
 //! Measures chat rooms, for `xmpp-bench`: clients on all nodes enter at once, then each says something in turn, at a fixed
 //! rate in all, and everybody in its room reads it.
 //!
-//! A room must tell all of its occupants the same in the same order. So each client counts what it reads, and keeps a
-//! checksum of the order, which is compared within the room.
+//! A room must send all of its occupants the same messages in the same order. So each client counts
+//! what it reads, and keeps a checksum of the order, which is compared within the room.
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::sync::{Arc, Mutex};

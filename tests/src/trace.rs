@@ -1,8 +1,9 @@
 //! Shows what the latency of a stanza is made of: `xmpp-bench --trace`.
 //!
-//! Beside a load, two further bridges on the two followers exchange stanzas that the nodes follow
-//! ([`xmpp_node::trace`]). So these take the longest path. The times in the logs of all nodes are joined, which works
-//! because the nodes share the clock of this machine. Each line of a log adds some microseconds to the next step.
+//! Beside a load, two further bridges on the two followers exchange stanzas that the nodes trace
+//! ([`xmpp_node::trace`]). The path between two followers is the longest one. The times in the logs
+//! of all nodes are joined, which works because the nodes share the clock of this machine. Each
+//! line of a log adds some microseconds to the next step.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};

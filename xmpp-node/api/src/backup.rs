@@ -1,7 +1,7 @@
 //! The first line of a backup. It is a JSON object, and the replicated state of the cluster follows it.
 //!
-//! A node writes a backup in this form, and reads it so. In a file it is sealed, with a copy of the [`Label`] in front of
-//! it; see the crate `xmpp-backup`.
+//! A node writes and reads backups in this form. In a file it is sealed, with a copy of the
+//! [`Label`] in front of it; see the crate `xmpp-backup`.
 
 use serde::{Deserialize, Serialize};
 

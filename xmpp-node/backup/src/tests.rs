@@ -1,4 +1,4 @@
-//! The label of a backup, and files that are none.
+//! The label of a backup, and files that are not backups.
 
 use super::*;
 

@@ -6,7 +6,7 @@
 //!
 //! | Exit code | Means |
 //! |---|---|
-//! | 0 | well |
+//! | 0 | success |
 //! | 1 | something was found: a refusal, a node that is not ready, a stanza unaccounted for |
 //! | 2 | the command line, or a file that it names, cannot be used |
 //! | 3 | the node was not reached |

@@ -1,4 +1,5 @@
-//! What all programs share that call nodes: the command line, the demo, the doctor, the operator and `callbridge`.
+//! Code that is shared by all programs that call nodes: the command line, the demo, the doctor, the
+//! operator and `callbridge`.
 //!
 //! In reading order:
 //!

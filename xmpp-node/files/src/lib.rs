@@ -1,7 +1,7 @@
 //! Reads the files that people bring: text as their editors save it ([`text`]), and certificates and keys ([`pem`]).
 //!
-//! A file has either its right value or a fault that names the cause. A fault never quotes the content, since that may
-//! be secret.
+//! Reading a file gives either its correct content or a fault that names the cause. A fault never
+//! quotes the content, since that may be secret.
 
 pub mod pem;
 pub mod text;

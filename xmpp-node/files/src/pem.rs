@@ -1,10 +1,11 @@
 //! Certificates, keys and certificate requests in PEM, as people have them.
 //!
-//! Blocks are found wherever they stand: indented, after other text, behind a byte order mark, or directly after the
-//! block before, when a file without a last line end was joined with another one. Line ends may be of any kind, missing,
-//! or written as `\n`, as in environment variables and JSON. Parts of a file may be in UTF-16, which PowerShell appends to
-//! any file. Blocks that are commented out by `#` are skipped. What a node cannot use is a [`Fault`] with its line and the
-//! command that converts it, and is never left out in silence.
+//! Blocks are found wherever they stand: indented, after other text, behind a byte order mark, or
+//! directly after the block before, when a file without a last line end was joined with another
+//! one. Line ends may be of any kind, missing, or written as `\n`, as in environment variables and
+//! JSON. Parts of a file may be in UTF-16, which PowerShell appends to any file. Blocks that are
+//! commented out by `#` are skipped. A block that a node cannot use is never skipped silently: it
+//! causes a [`Fault`] with its line and the command that converts it.
 
 use std::fmt::{self, Display};
 

@@ -1,11 +1,11 @@
 //! A bounded HTTP/1.1 server for the web pages, the admin API and the metrics.
 //!
-//! The [`Welcome`] of the caller turns a connection into a stream, with or without TLS. Its result about the client is
-//! an extension of every request.
+//! The [`Welcome`] of the caller turns a connection into a stream, with or without TLS. What it
+//! learns about the client is attached to every request as an extension.
 //!
 //! | Bound | Value |
 //! |---|---|
-//! | connections of one listener | given to [`serve`]; past it the one that rested longest is closed, else the next waits |
+//! | connections of one listener | given to [`serve`]; past it, the connection that has been idle longest is closed; if none is idle, the new one waits |
 //! | TLS handshake | 10 s |
 //! | header of a request, waiting for it included | 5 s, 64 KiB |
 //! | requests under way at a stop | 5 s |

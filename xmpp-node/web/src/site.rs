@@ -5,7 +5,7 @@
 //!
 //! | Bound | Value |
 //! |---|---|
-//! | connections | 64; open pages keep half of them, whoever comes |
+//! | connections | 64; up to 32 that serve open pages are never closed for a newcomer |
 //! | body of a form | 64 KiB, that of the log-in 8 KiB; 10 s |
 
 mod login;

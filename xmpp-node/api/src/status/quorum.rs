@@ -1,4 +1,5 @@
-//! Whether a node sees a quorum, and since when it does not. Every program that shows this asks here.
+//! Whether a node sees a quorum, and if not, since when. All programs that show this use this
+//! module.
 
 use super::{MemberRole, NodeRole, NodeStatus};
 use crate::time::Timestamp;

@@ -1,8 +1,9 @@
 //! Backups in a bucket of an S3-compatible store.
 //!
-//! The library signs requests and reads lists; this module sends them, each over a connection of its own. A backup goes
-//! there in one request, so the bucket has either all of it or nothing. The store compares its checksum, which buckets that
-//! lock their objects ask for. Credentials come from the environment only, and no service is asked for any.
+//! The library signs requests and reads lists; this module sends them, each over a connection of
+//! its own. A backup goes there in one request, so the bucket has either all of it or nothing. The
+//! request carries a checksum, which the store verifies and which buckets with object lock require.
+//! Credentials come only from environment variables, never from a service.
 //!
 //! Bounds: 5 GB for a backup, the most that stores take in one request; [`PATIENCE`] for a connection and for an answer; at
 //! least [`SLOWEST`] bytes a second; [`MAX_ANSWER_BYTES`] for a list.

@@ -1,4 +1,5 @@
-//! What seals a backup and what opens it: options, an environment variable for jobs, or a question at the terminal.
+//! Gets the passphrase or the keys that seal and open a backup: from options, from an environment
+//! variable for jobs, or from a prompt at the terminal.
 
 use std::fmt::Display;
 use std::fs::File;

@@ -1,7 +1,8 @@
 //! `xmpp backup`: asks a node for a backup, seals it, and puts it where it belongs.
 //!
-//! It gets its name only when it is complete and on the disk, or in the bucket. So a backup that fails never replaces a
-//! good one, and never counts as one of those that are kept. What is left of one that was killed is removed by the next.
+//! A backup gets its name only when it is complete and on the disk, or in the bucket. So a backup
+//! that fails never replaces a good one, and never counts as one of those that are kept. If the
+//! command is killed, its next run removes the incomplete file.
 
 use std::fs::{self, File};
 use std::io::{self, BufWriter, IsTerminal as _, Write};

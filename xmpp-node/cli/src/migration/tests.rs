@@ -1,4 +1,4 @@
-//! Outputs as administrators paste them, good and bad, and texts that nobody would.
+//! Good and bad output as administrators paste it, and arbitrary text.
 
 use std::collections::BTreeMap;
 

@@ -2,8 +2,9 @@
 //!
 //! - A *recovered* cluster goes on with what one of its members had. Its sessions can be resumed. The other members are
 //!   left behind for good: their commands have no effect, and they are told so when they come back.
-//! - A *restored* cluster is a new one, with the content of a backup. Peers have sent and confirmed more since, so the
-//!   counters of its sessions are outdated and nobody can resume them. What waits for a bridge or a user still waits.
+//! - A *restored* cluster is a new one, with the content of a backup. Peers have sent and confirmed
+//!   more stanzas since the backup was made, so the counters of its sessions are outdated and
+//!   nobody can resume them. What waits for a bridge or a user still waits.
 //!
 //! No entry of the log makes these changes, since there is no other member that would have to decide alike.
 

@@ -5,13 +5,17 @@
 //! [`Command::Raise`](super::Command::Raise) raises it for all members at the same place in the log. It is proposed only
 //! when every member supports the new level, and from then on no member can go back to an older build.
 //!
-//! - **0**: all that has no other level; the build of commit 751e93e knows only this one.
+//! - **0**: everything that is not listed under a higher level; the build of commit 751e93e knows
+//!   only this one.
 //! - **1**: version 6 of the state in a snapshot, which contains the level.
-//! - **2**: version 7 of the state. What several devices of a user need: copies of messages (XEP-0280), blocked addresses
-//!   (XEP-0191), private storage (XEP-0049), sessions that wait as long as their clients ask for, and messages that are not
-//!   stored for users who are away. `node` in discovery, chat rooms, temporary users (ANONYMOUS), relays (XEP-0215).
-//! - **3**: version 8 of the state. Rooms are told of many departures little by little. They protect their owners and
-//!   occupants (`rooms::guards`), and tell everything to a client that enters again.
+//! - **2**: version 7 of the state. Features for users with several devices: copies of messages
+//!   (XEP-0280), blocked addresses (XEP-0191), private storage (XEP-0049), sessions that wait as
+//!   long as their clients ask for, and messages that are not stored for users who are away. Also
+//!   the attribute `node` in service discovery, chat rooms, temporary users (ANONYMOUS) and relays
+//!   (XEP-0215).
+//! - **3**: version 8 of the state. Rooms announce many departures in steps. They protect their
+//!   owners and occupants (`rooms::guards`), and answer an occupant that enters again like a
+//!   newcomer, including the status codes.
 
 use serde::{Deserialize, Serialize};
 

@@ -15,7 +15,7 @@
 //! | `presence` | leaving, and other changes of presence |
 //! | `entering` | who enters under which nick, and what a newcomer is told |
 //! | `telling` | what occupants are told |
-//! | `departures` | how they leave, also if one has no space for what it is told |
+//! | `departures` | how occupants leave, also when their queue is full |
 //! | `departed` | departures of which a room is told later, because there are many |
 //! | `messages` | what is said in a room, or passes through it to one occupant |
 //! | `invitations` | invitations, and requests for the right to speak |

@@ -3,8 +3,8 @@
 //!
 //! A session has an *attachment* while a stream serves it: the run of the node that has the
 //! connection (`attached`), and the number of the request that bound or resumed the session there
-//! (`stream`). Commands of any other attachment are skipped. So what a dead node still had under
-//! way cannot double what the peer sends again on another node.
+//! (`stream`). Commands of any other attachment are skipped. So if the peer sends stanzas again
+//! through another node, late commands of the dead node do not duplicate them.
 //!
 //! A queue belongs to the name, not to the session. A component that binds again takes over what
 //! waits for its name, whether or not the old session could have been resumed.

@@ -1,4 +1,4 @@
-//! Copies of stanzas that go on from another sender, or with more children.
+//! Makes copies of stanzas with another sender address, or with further child elements.
 
 use bytes::{BufMut, BytesMut};
 

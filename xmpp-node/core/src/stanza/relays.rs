@@ -1,8 +1,9 @@
 //! Requests for relays (XEP-0215): the servers for STUN and TURN through which clients reach each other.
 //!
-//! Only a node knows its relays, the secrets that they share with it, and the time. But every answer comes from `apply`, so
-//! that the counters of XEP-0198 and the order of stanzas stay right. So the node writes the answer into the request before
-//! it proposes it, and `apply` sends back what it finds there. Whatever the client has written there is lost.
+//! Only a node knows its relays, the secrets that they share with it, and the time. But every
+//! answer comes from `apply`, so that the counters of XEP-0198 and the order of stanzas stay right.
+//! So the node writes the answer into the request before it proposes it, and `apply` sends back
+//! what it finds there. The node replaces whatever the client has written there.
 //!
 //! | Request to the domain | Answer |
 //! |---|---|

@@ -28,8 +28,9 @@
 //! The mechanisms are those of [`crate::scram`]. EXTERNAL is offered to clients whose certificate
 //! contains the address of a user (XEP-0178), and PLAIN and ANONYMOUS only if the configuration allows them.
 //!
-//! A client that logs in by ANONYMOUS gets a name that nobody can guess. The user of this name begins with its session. If
-//! the client resumes an earlier session instead, it is again who it was, and there never was a user of the new name.
+//! A client that logs in by ANONYMOUS gets a name that nobody can guess. The user of this name
+//! begins with its session. If the client resumes an earlier session instead, it gets its former
+//! name back, and no user of the new name is created.
 //!
 //! Stream ids and nonces are derived from one secret random number that the caller provides, so the
 //! machine itself needs no randomness.

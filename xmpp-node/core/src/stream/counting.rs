@@ -1,8 +1,8 @@
 //! Tells a peer which of its stanzas were accepted (XEP-0198, 4). `h` covers accepted stanzas only.
 //!
 //! `<a/>` is written after 16 accepted stanzas even if the peer did not ask. An `<r/>` is answered
-//! as soon as the stanzas before it are accepted. After a second the caller has it answered with
-//! what is accepted by then ([`Input::AnswerNow`](super::Input::AnswerNow)).
+//! as soon as the stanzas before it are accepted. If that takes more than a second, the caller
+//! triggers an answer with the count so far ([`Input::AnswerNow`](super::Input::AnswerNow)).
 
 use super::{Action, handled};
 use crate::error::{StreamCondition, StreamError};

@@ -5,9 +5,10 @@
 //! |---|---|
 //! | `<stream:stream to='example.test' ...>` | `<open xmlns='urn:ietf:params:xml:ns:xmpp-framing' to='example.test' .../>` |
 //! | `</stream:stream>` | `<close xmlns='urn:ietf:params:xml:ns:xmpp-framing'/>` |
-//! | an element | the same element, which declares the namespaces that the header of a stream declares for all |
+//! | an element | the same element, with the namespace declarations that it would inherit from the stream header |
 //!
-//! The framer checks what comes out of a message like all that a client sends, so nothing is checked here.
+//! This module checks nothing: the translated text goes through the framer, like all input from a
+//! client.
 
 use std::borrow::Cow;
 use std::fmt::Write as _;

@@ -1,4 +1,5 @@
-//! Faults that cannot be made with clocks and defects we have not got: from statuses as nodes would write them.
+//! Faults that a test cannot cause in a real cluster, such as wrong clocks and defects of the
+//! server. The tests use statuses as nodes would write them.
 
 use xmpp_node_api::status::{
     BridgeState, BridgeStatus, BuildStatus, DiskStatus, LevelStatus, MemberRole, NodeId,

@@ -1,4 +1,5 @@
-//! Asks the STUN and TURN servers that clients are told of for an answer (RFC 8489, 6): both kinds give it without a password.
+//! Sends a request to each STUN and TURN server that nodes announce to clients (RFC 8489, 6). Both
+//! kinds answer it without a password.
 //!
 //! Bounds: [`MAX_RELAYS`] servers, [`PATIENCE`] for each.
 

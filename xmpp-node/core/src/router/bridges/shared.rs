@@ -9,7 +9,7 @@
 //! | belongs to a conversation of which a stanza still waits in the queue of a session | that session, attached or not, so that the conversation stays in order |
 //! | answers a request that a session sent | the session that sent the request: no other connection understands the answer |
 //! | answers a request that no session is known to have sent | the oldest session if it is attached: it may have sent the request before the bridge was shared |
-//! | any other | the attached session that has the highest weight for the conversation; if no session is attached, the one of all that has |
+//! | any other | the attached session that has the highest weight for the conversation; if no session is attached, the detached session with the highest weight |
 //!
 //! # Conversations
 //! The weight is a hash of the conversation under the id of the session (rendezvous hashing). A
@@ -21,12 +21,11 @@
 //! one branch a stanza.
 //!
 //! # Requests
-//! Answers find the session that sent the request in a table. Choosing sessions for conversations
-//! so that the answer mostly arrives at the right one would not do, because an answer that reaches
-//! another connection is lost. Connections that run the same software may use the same `id` for
-//! their requests. Of several equal requests, the first one sent gets the first answer. The table
-//! costs a shared bridge two hashes and two look-ups a request, and 64 bytes until the answer
-//! comes; it costs any other bridge the test of a flag.
+//! Answers find the session that sent the request in a table. Routing answers by their conversation
+//! is not enough: some would reach another connection, where they are lost. Connections that run
+//! the same software may use the same `id` for their requests. Of several equal requests, the first
+//! one sent gets the first answer. The table costs a shared bridge two hashes and two look-ups a
+//! request, and 64 bytes until the answer comes; it costs any other bridge the test of a flag.
 //!
 //! # Bounds
 //! A bridge has at most [`MAX_CONNECTIONS`] sessions. The queues bound the conversations in the

@@ -12,8 +12,8 @@
 //! blocked, because a client needs both.
 //!
 //! # Bounds
-//! A user blocks at most [`BLOCKED`] addresses, whose list takes at most
-//! [`LIST_BYTES`]. The lists of all users count as contacts do.
+//! A user blocks at most [`BLOCKED`] addresses, whose list takes at most [`LIST_BYTES`]. The lists
+//! of all users count towards the same limit as their contacts.
 
 use std::collections::BTreeMap;
 use std::ops::Deref;

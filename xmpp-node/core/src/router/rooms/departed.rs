@@ -1,11 +1,13 @@
 //! Departures of which a room is told later.
 //!
-//! One command may remove thousands of occupants: a node dies, the last session of a bridge ends, a room becomes members-only.
-//! They all leave at once. But when the command has caused [`AT_ONCE`] stanzas by that, the news for those who stay is put off.
-//! The leader proposes [`TellDepartures`](crate::router::Command::TellDepartures) until nothing is left.
+//! One command may remove thousands of occupants: a node dies, the last session of a bridge ends, a
+//! room becomes members-only. They all leave at once. But once the command has queued [`AT_ONCE`]
+//! stanzas about departures, the remaining announcements are postponed. The leader proposes
+//! [`TellDepartures`](crate::router::Command::TellDepartures) until nothing is left.
 //!
-//! A room is told of a departure before anybody takes its nick. Whoever has entered meanwhile is told too. What waits counts
-//! among the bytes of the rooms, which admit nobody when these are used up.
+//! A postponed departure is announced before anybody else takes that occupant's nick. Occupants who
+//! have entered meanwhile get the announcement too. Postponed announcements count towards the byte
+//! limit of the rooms, at which rooms admit nobody.
 
 use super::room::{Counted, Counts};
 use crate::router::{ChecksumHasher, ChecksumInput, Context, Level, Router};

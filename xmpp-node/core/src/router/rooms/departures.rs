@@ -1,7 +1,8 @@
 //! How occupants leave a room, and who is told.
 //!
-//! Those who leave together are not told of each other, and whoever has no space is told of nobody else. Otherwise the end of
-//! a thousand of them would cause a million stanzas at once.
+//! Occupants who leave together are not told of each other's departure. An occupant whose queue is
+//! full is told only of its own. Otherwise a thousand departures would cause a million stanzas at
+//! once.
 
 use std::collections::{BTreeMap, VecDeque};
 

@@ -1,8 +1,9 @@
 //! Occupants enter a room (XEP-0045, 7.1 and 7.2).
 //!
-//! A user who enters under the nick that another client of the same user has gets that nick if the other client only
-//! waits to be resumed. If it is connected, the new client gets a nick with a number, and the code 210. An owner of all
-//! rooms always gets its nick, because clients know a program such as Jitsi's focus by it.
+//! A client may ask for a nick that another client of the same user has. If that other client is
+//! disconnected and waits to be resumed, the new client takes the nick over. Otherwise the new
+//! client gets a nick with a number, and the code 210. An owner of all rooms always gets its nick,
+//! because clients know a program such as Jitsi's focus by it.
 
 use std::collections::BTreeMap;
 

@@ -1,7 +1,7 @@
 //! Messages to all occupants, and messages and requests that pass through a room to one of them (XEP-0045, 7.4 and 7.5).
 //!
-//! Answers find their way back by themselves: a request reaches its recipient from the address that the sender has in the
-//! room.
+//! A request reaches its recipient from the sender's address in the room, so the answer returns
+//! through the room like any other stanza.
 
 use std::borrow::Cow;
 

@@ -1,8 +1,8 @@
 //! Users register with a room and reserve a nick there (XEP-0045, 7.10 and 7.12; XEP-0077).
 //!
-//! Nobody else can use a reserved nick. A user who registers becomes a member, if the room is open to everybody; otherwise only
-//! those can reserve a nick whom an admin has made members. A nick stays reserved as long as the affiliation lasts. Temporary
-//! users reserve none.
+//! Nobody else can use a reserved nick. A user who registers becomes a member, if the room is open
+//! to everybody; in other rooms a user can reserve a nick only after an admin has made that user a
+//! member. A nick stays reserved as long as the affiliation lasts. Temporary users reserve none.
 
 use super::settings::{field, fields};
 use super::{Outcome, Visit};

@@ -3,8 +3,8 @@
 //! Everybody gets the same event as one stanza, of which there are at most three forms: one with the real address of its
 //! occupant, one without, and the occupant's own with the code 110.
 //!
-//! An occupant whose queue has no space leaves the room with the code 333. It learns that through the space that queues
-//! reserve for replies.
+//! An occupant whose queue has no space leaves the room with the code 333. The presence that tells
+//! it so uses the space that queues reserve for replies.
 
 use ring::digest::{SHA256, digest};
 

@@ -1,8 +1,9 @@
 //! Stanzas that wait in several queues at once, because everybody in a room gets them.
 //!
-//! The queues share one text. Each session counts it for its own limits, as somebody who reads nothing would otherwise keep
-//! any number of texts. For [`Limits::state_bytes`](crate::router::Limits::state_bytes) it counts once, as it takes memory
-//! once; else one message to a large room could fill the state.
+//! The queues share one text. Each session counts the text towards its own limits; otherwise a peer
+//! that reads nothing could keep any number of texts in memory. For
+//! [`Limits::state_bytes`](crate::router::Limits::state_bytes) the text counts once, since it is in
+//! memory once; otherwise one message to a large room could fill the state.
 
 use std::collections::BTreeMap;
 

@@ -1,8 +1,9 @@
 //! The state without the text of queued stanzas, as all versions of the snapshot since 5 contain it.
 //!
-//! Every later build reads these bytes, so neither the types below nor those of their fields may change. A test compares
-//! the bytes with stored ones. If the state gets a new field, a new version gets an outline of its own, and what it changes
-//! stays here in its present form.
+//! Every later build reads these bytes, so neither the types below nor those of their fields may
+//! change. A test compares the bytes with stored ones. If the state gets a new field, the new
+//! version gets an outline of its own, and this module keeps the present form of each type that
+//! changes.
 
 use std::collections::BTreeMap;
 

@@ -1,6 +1,6 @@
 //! Chat rooms. The tests of each subject are in the files of this folder.
 //!
-//! Length: the place in which all of them happen.
+//! Length: the harness that all tests of rooms share.
 
 mod crowds;
 mod departed;

@@ -7,7 +7,7 @@
 //! | `world` | what may happen, and how often; at the end, everything comes to rest |
 //! | `faults` | what goes wrong |
 //! | `nodes` | a node: pending commands, chunks, its replica of the state, crash and start |
-//! | `connections` | the node's end of a stream, as `connection/serving.rs` of the server handles it |
+//! | `connections` | the node's end of a stream, as `connection/session.rs` of the server handles it |
 //! | `peers` | a component or a client, with or without XEP-0198 |
 //! | `oracle` | checks all invariants after each entry, each read and each acknowledgement |
 //!

@@ -6,13 +6,14 @@
 //! | that a client of the user receives | all others of the user, except the sender |
 //!
 //! Only clients that asked for copies get them, whether or not they are available. A message that
-//! waited for the user reaches one client and is not copied. A client that waits for its stream and
-//! gets copies is the last choice for the message itself, so that a sleeping phone takes no messages
-//! away from the client that somebody looks at.
+//! waited for the user reaches one client and is not copied. A client that gets copies and has lost
+//! its connection is the last choice for the original message, so that a sleeping phone takes no
+//! messages away from the client that is in use.
 //!
 //! A copy is a stanza of the server's own: it does not count as an accepted stanza, and is dropped
-//! with the session of its client. It contains the `stanza-id` of the message, by which a client
-//! recognises a message that it also gets itself, after the session of another client has ended.
+//! with the session of its client. It contains the `stanza-id` of the original. If the session that
+//! had the original ends, the client with the copy may get the original too, and recognises it by
+//! that id.
 
 use crate::jid::Jid;
 use crate::ns;

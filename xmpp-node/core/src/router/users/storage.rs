@@ -3,8 +3,8 @@
 //! The server keeps each element as it was sent, by its name and namespace, and never looks into it.
 //!
 //! # Bounds
-//! A user stores at most [`ELEMENTS`] elements of [`STORED_BYTES`] together. They count as contacts do. A temporary user stores
-//! none.
+//! A user stores at most [`ELEMENTS`] elements of [`STORED_BYTES`] together. They count towards the
+//! same limit as contacts. A temporary user stores none.
 
 use std::sync::Arc;
 

@@ -5,7 +5,7 @@
 //!
 //! | A temporary user | |
 //! |---|---|
-//! | may enter rooms | all, or the one that it was admitted for; it learns nothing of others then |
+//! | may enter rooms | all, or only the one that its token names; it then learns nothing of other rooms |
 //! | may write to users and bridges, and ask them | yes |
 //! | has contacts, subscriptions, blocked addresses, stored elements, reserved nicks, persistent rooms | no: `not-allowed` |
 //! | is among the users that administrators configure | no |
