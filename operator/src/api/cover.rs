@@ -4,6 +4,17 @@
 use ring::digest::{SHA256, digest};
 use serde_json::Value;
 
+/// Fields of a pod that the API server leaves out if they are `false`. In any other field, `false` differs from an absent value.
+const FALSE_IF_ABSENT: [&str; 7] = [
+    "hostIPC",
+    "hostNetwork",
+    "hostPID",
+    "readOnly",
+    "stdin",
+    "stdinOnce",
+    "tty",
+];
+
 /// The hash of an object, in 32 hexadecimal digits. The order of its fields does not matter.
 #[must_use]
 pub fn hash(wanted: &Value) -> String {
@@ -22,7 +33,8 @@ pub(super) fn is_applied(wanted: &Value, found: &Value, annotation: &str, hash: 
 }
 
 /// Whether `found` contains everything in `wanted`. Fields that defaults or other managers have added do not matter, and neither do
-/// items that others have added to a list in which server-side apply tells the items apart by keys.
+/// items that others have added to a list in which server-side apply tells the items apart by keys. Nor does it matter how the API
+/// server stores a value: it leaves out empty ones, and writes quantities as text.
 #[must_use]
 pub fn covers(wanted: &Value, found: &Value) -> bool {
     difference(wanted, found).is_none()
@@ -64,9 +76,10 @@ impl Path {
                         || pairs.any(|(at, (a, b))| self.enter(Part::Index(at), a, b));
                 }
                 wanted.iter().any(|item| {
-                    let same = |other: &&Value| keys.iter().all(|key| other[key] == item[key]);
+                    let same =
+                        |other: &&Value| keys.iter().all(|at| key(other, at) == key(item, at));
                     let found = found.iter().find(same).unwrap_or(&Value::Null);
-                    let names = keys.iter().map(|key| (*key, item[key].clone()));
+                    let names = keys.iter().map(|at| (*at, key(item, at)));
                     self.enter(Part::Item(names.collect()), item, found)
                 })
             }
@@ -75,7 +88,28 @@ impl Path {
                     || quantity(wanted).is_some_and(|wanted| quantity(found) == Some(wanted));
                 !same
             }
+            (Value::Number(wanted), Value::String(found)) => {
+                let wanted = quantity(&wanted.to_string());
+                wanted.is_none() || wanted != quantity(found)
+            }
+            (Value::Null, _) => false,
+            (_, Value::Null) => !self.is_left_out(wanted),
             _ => wanted != found,
+        }
+    }
+
+    /// Whether the API server does not store this value at the end of this path.
+    fn is_left_out(&self, value: &Value) -> bool {
+        match value {
+            Value::Null => true,
+            Value::Bool(set) => {
+                let plain = |name: &str| FALSE_IF_ABSENT.contains(&name);
+                !set && matches!(self.0.last(), Some(Part::Field(name)) if plain(name))
+            }
+            Value::Number(number) => number.as_u64() == Some(0),
+            Value::String(text) => text.is_empty(),
+            Value::Array(items) => items.is_empty(),
+            Value::Object(fields) => fields.is_empty(),
         }
     }
 
@@ -132,6 +166,14 @@ impl Path {
             }
         }
         true
+    }
+}
+
+/// A key of an item of a list. A port without a protocol gets TCP.
+fn key(item: &Value, name: &str) -> Value {
+    match (name, &item[name]) {
+        ("protocol", Value::Null) => "TCP".into(),
+        (_, value) => value.clone(),
     }
 }
 
@@ -224,6 +266,38 @@ mod tests {
         found["ingress"][0]["ports"] =
             json!([{ "protocol": "TCP", "port": 1 }, { "protocol": "TCP", "port": 2 }]);
         assert!(!covers(&wanted, &found));
+    }
+
+    #[test]
+    fn the_form_in_which_the_server_stores_a_value_is_no_difference() {
+        let wanted = json!({
+            "nodeSelector": {}, "tolerations": [], "priorityClassName": "", "hostNetwork": false, "enableServiceLinks": false,
+            "containers": [{
+                "name": "agent",
+                "securityContext": null,
+                "ports": [{ "containerPort": 8080, "hostPort": 0 }],
+                "resources": { "limits": { "cpu": 1 }, "requests": { "cpu": 0.5 } },
+            }],
+        });
+        let found = json!({
+            "enableServiceLinks": false,
+            "containers": [{
+                "name": "agent",
+                "securityContext": {},
+                "ports": [{ "containerPort": 8080, "protocol": "TCP" }],
+                "resources": { "limits": { "cpu": "1" }, "requests": { "cpu": "500m" } },
+            }],
+        });
+        assert_eq!(difference(&wanted, &found), None);
+        for (pointer, value) in [
+            ("/enableServiceLinks", Value::Null),
+            ("/containers/0/ports/0/protocol", json!("UDP")),
+            ("/containers/0/resources/limits/cpu", json!("2")),
+        ] {
+            let mut other = found.clone();
+            *other.pointer_mut(pointer).expect("it is there") = value;
+            assert!(!covers(&wanted, &other), "{pointer}");
+        }
     }
 
     #[test]

@@ -8,7 +8,6 @@ use k8s_openapi::api::core::v1::PodSpec;
 use serde_json::{Value, json};
 
 use super::pods::{DATA_DIR, GRACE_SECONDS};
-use crate::api::difference;
 use crate::cluster::Cluster;
 use crate::crd::TemplateMetadata;
 use crate::names::CONTAINER;
@@ -90,10 +89,55 @@ pub(super) fn merge_pod(cluster: &Cluster, mut template: Value) -> anyhow::Resul
     let spec = &template["spec"];
     let typed: PodSpec =
         serde_json::from_value(spec.clone()).with_context(|| format!("{at}.spec"))?;
-    if let Some(field) = difference(spec, &json!(typed)) {
-        bail!("{at}.spec.{field}: pods have no such field");
+    if let Some(field) = unknown_field(spec, &json!(typed)) {
+        bail!("{at}.spec{field}: pods have no such field");
     }
+    check_names(spec)?;
     Ok(template)
+}
+
+/// The path to the first field of `given` that `known` lacks.
+fn unknown_field(given: &Value, known: &Value) -> Option<String> {
+    match given {
+        Value::Object(fields) => fields.iter().find_map(|(name, value)| {
+            let rest = match known.get(name) {
+                Some(known) => unknown_field(value, known)?,
+                None if value.is_null() => return None,
+                None => String::new(),
+            };
+            Some(format!(".{name}{rest}"))
+        }),
+        Value::Array(items) => items.iter().enumerate().find_map(|(at, item)| {
+            let rest = unknown_field(item, &known[at])?;
+            Some(format!("[{at}]{rest}"))
+        }),
+        _ => None,
+    }
+}
+
+/// Refuses a pod that would not ask the name servers of the Kubernetes cluster.
+fn check_names(spec: &Value) -> anyhow::Result<()> {
+    let at = "spec.podTemplate.spec";
+    let reason = "members find each other by names that only the name servers of the Kubernetes cluster know";
+    match spec["dnsPolicy"].as_str() {
+        Some("Default") => bail!("{at}.dnsPolicy: cannot be Default: {reason}"),
+        None | Some("" | "ClusterFirst") if spec["hostNetwork"] == true => {
+            bail!("{at}.hostNetwork: needs dnsPolicy: ClusterFirstWithHostNet: {reason}")
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Refuses `null` for a list of which the member needs items.
+fn check_kept(given: &Value, at: &str, lists: [&str; 2]) -> anyhow::Result<()> {
+    for list in lists {
+        if given.get(list).is_some_and(Value::is_null) {
+            bail!(
+                "{at}.{list}: cannot be null, which would remove those of the member itself: leave it out"
+            );
+        }
+    }
+    Ok(())
 }
 
 /// *Pure.* Adds the owner's labels and annotations, which `at` has in the resource.
@@ -153,6 +197,7 @@ fn check(ours: &Value, given: &Value) -> anyhow::Result<()> {
             bail!("{at}.{field}: cannot be set: {reason}");
         }
     }
+    check_kept(given, at, ["containers", "volumes"])?;
     let grace = given.get("terminationGracePeriodSeconds");
     if grace.is_some_and(|grace| grace.as_i64().is_none_or(|grace| grace < GRACE_SECONDS)) {
         bail!(
@@ -201,6 +246,7 @@ fn check_member(ours: &Value, given: &Value) -> anyhow::Result<()> {
             bail!("{at}.{field}: the operator decides how a member runs: only {open} can be set");
         }
     }
+    check_kept(given, &at, ["env", "volumeMounts"])?;
     let items = |value: &Value, list: &str| value[list].as_array().cloned().unwrap_or_default();
     for variable in items(given, "env") {
         let name = &variable["name"];
@@ -228,6 +274,7 @@ fn check_member(ours: &Value, given: &Value) -> anyhow::Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::api::difference;
     use crate::build::pods::template;
     use crate::build::tests::cluster;
 
@@ -253,7 +300,7 @@ mod tests {
                 ],
                 "volumes": [{ "name": "scratch", "emptyDir": {} }],
                 "containers": [
-                    { "name": "agent", "image": "agent:1" },
+                    { "name": "agent", "image": "agent:1", "resources": { "limits": { "cpu": 1 } } },
                     { "name": "xmpp-node", "env": [{ "name": "TZ", "value": "UTC" }],
                         "volumeMounts": [{ "name": "scratch", "mountPath": "/scratch" }] },
                 ],
@@ -304,6 +351,14 @@ mod tests {
                 "spec.afinity: pods have no such field",
             ),
             (spec("tolerations", json!("all")), "spec.podTemplate.spec"),
+            (spec("volumes", Value::Null), "volumes: cannot be null"),
+            (node("env", Value::Null), "env: cannot be null"),
+            (spec("dnsPolicy", json!("Default")), "dnsPolicy: cannot be"),
+            (spec("hostNetwork", json!(true)), "hostNetwork: needs"),
+            (
+                spec("containers", json!([{ "name": "a", "imag": "" }])),
+                "spec.containers[1].imag: pods have no such field",
+            ),
             (node("image", json!("mine")), "set spec.image"),
             (node("args", json!([])), "args: the operator decides"),
             (
