@@ -11,7 +11,7 @@
 //! | 6 | a member is unreachable, and no pod can have its name | remove it |
 //! | 7 | a pod's node does not vote yet | let it join, first as a learner, then as a voter; one at a time |
 //! | 8 | there are more members than wanted | drain their pods, transfer leadership, take all their votes in one joint change, remove them, and only then delete their pods and volumes |
-//! | 9 | an administrator asked for a member to be replaced | drain its pod, remove the member, delete its volume and its pod |
+//! | 9 | an administrator asked for a member to be replaced, or deleted its claim | drain its pod, remove the member, delete its volume and its pod; one at a time |
 //! | 10 | a pod is outdated | drain and restart it: followers first, from the highest ordinal down; the leader last, once another member leads |
 //! | 11 | a drained pod is to stay after all | let it serve again |
 //!
@@ -23,7 +23,8 @@
 //!
 //! **No volume is deleted but here**, by the steps 8 and 9, and only when the leader says that its member has left. Anybody may lower the
 //! StatefulSet's number of replicas, or delete it. While there is no leader, there is a pod for every volume, since any of them may hold
-//! the member that is missing for a majority.
+//! the member that is missing for a majority. Kubernetes keeps a deleted claim until its pod ends, so such a pod is neither restarted nor
+//! hibernated before its member has left.
 //!
 //! **Members join one at a time.** Each new voter raises the number of live members together with the majority that is needed. A
 //! cluster on its way from three members over four to five therefore never survives fewer failures than it did before.
@@ -85,7 +86,8 @@ fn next(names: &Names, view: &View) -> Next {
             "spec.paused is true: nothing is changed until it is false",
         );
     }
-    if view.hibernated {
+    let last_use = |pod: &Pod| pod.claim_deleted && !pod.terminating;
+    if view.hibernated && !view.pods.iter().any(last_use) {
         return wait(
             Waiting::Hibernated,
             "spec.hibernated is true: there are no pods, and everything else stays until it is false",
@@ -104,7 +106,7 @@ fn next(names: &Names, view: &View) -> Next {
     };
     let Some(group) = view.group() else {
         let remains = view.remains.as_ref().map(Remains::next);
-        return remains.unwrap_or_else(|| leaderless(view, id));
+        return remains.unwrap_or_else(|| leaderless(names, view, id));
     };
     let steps = [
         group::remove_ghost,
@@ -138,7 +140,8 @@ fn wait(what: Waiting, why: impl Into<String>) -> Next {
 /// corrected image or resource request can take effect.
 fn broken(view: &View) -> Option<Next> {
     let dead = |pod: &&Pod| pod.outdated && !pod.running && !pod.terminating && pod.node.is_none();
-    let pod = view.pods.iter().find(dead)?;
+    let mut lasting = view.pods.iter().filter(|pod| !pod.claim_deleted);
+    let pod = lasting.find(dead)?;
     let trouble = pod
         .trouble
         .as_ref()
@@ -204,10 +207,17 @@ fn recover_record(view: &View) -> Next {
         );
     }
     if all_empty(view) {
-        return (
-            Step::StartAnew,
-            "there is no record, and every volume is empty".to_owned(),
-        );
+        return match &view.noted_id {
+            // The cluster had data, so it starts empty only after a confirmation.
+            Some(id) => (
+                Step::Record { id: id.clone() },
+                "the record was lost; the resource tells the cluster's id".to_owned(),
+            ),
+            None => (
+                Step::StartAnew,
+                "there is no record, and every volume is empty".to_owned(),
+            ),
+        };
     }
     wait(
         Waiting::Pods,
@@ -223,7 +233,7 @@ fn all_empty(view: &View) -> bool {
     pods.peek().is_some() && pods.all(|pod| pod.is_some_and(Pod::is_empty))
 }
 
-fn leaderless(view: &View, id: &str) -> Next {
+fn leaderless(names: &Names, view: &View, id: &str) -> Next {
     if all_empty(view) {
         if view.start_empty {
             return (
@@ -235,7 +245,8 @@ fn leaderless(view: &View, id: &str) -> Next {
             Waiting::Confirmation,
             format!(
                 "every volume of cluster {id} is empty: restore a volume, or accept the loss of all data with `kubectl \
-                 annotate xmppcluster NAME xmppcluster.dev/start-empty={id}`"
+                 annotate xmc {} -n {} --overwrite xmppcluster.dev/start-empty={id}`",
+                names.cluster, names.namespace
             ),
         );
     }

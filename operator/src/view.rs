@@ -26,6 +26,8 @@ pub struct View {
     pub hibernated: bool,
     /// The operator's record of the cluster.
     pub record: Record,
+    /// The id that the resource itself has noted when the cluster was started.
+    pub noted_id: Option<String>,
     /// An administrator confirmed, by typing this cluster's id, that it may start anew with empty volumes.
     pub start_empty: bool,
     /// The pods, by ordinal.
@@ -97,8 +99,10 @@ pub struct Pod {
     pub running: bool,
     /// Kubernetes counts it as ready, so that the Services include it. Its node knows that earlier, as it answers the probe.
     pub ready: bool,
-    /// An administrator asked, by annotation, for its member to be replaced and its volume to be deleted.
+    /// An administrator asked for its member to be replaced and its volume to be deleted: by annotation, or by deleting its claim.
     pub replace: bool,
+    /// Its claim was deleted, so its volume lasts only as long as this pod.
+    pub claim_deleted: bool,
     /// Why it does not run or is not ready, according to the API server.
     pub trouble: Option<Trouble>,
     /// The status that its node reported, if it answered.

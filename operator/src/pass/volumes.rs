@@ -40,7 +40,7 @@ impl Reconciler {
     }
 }
 
-/// *Pure.* Finds a claim without a volume, a storage class that came too late, or a volume that is still growing.
+/// *Pure.* Finds a claim that was deleted or has no volume, a storage class that came too late, or a volume that is still growing.
 pub(super) fn fault(cluster: &Cluster, observed: &Observed, view: &View) -> Option<VolumeFault> {
     let without = view.pods.iter().find_map(|pod| {
         let trouble = pod.trouble.as_ref()?;
@@ -75,8 +75,28 @@ pub(super) fn fault(cluster: &Cluster, observed: &Observed, view: &View) -> Opti
         (claim.0["status"]["phase"] == "Bound" && grows).then(|| growing_claim(claim, has, asked))
     };
     without
+        .or_else(|| deleted(cluster, view))
         .or_else(fixed)
         .or_else(|| observed.claims.iter().find_map(growing))
+}
+
+/// Claims that Kubernetes keeps only until their pods end.
+fn deleted(cluster: &Cluster, view: &View) -> Option<VolumeFault> {
+    // The operator itself deletes the claim of a pod that it replaces.
+    let mut pods = view.pods.iter().filter(|pod| !pod.terminating);
+    let pod = pods.find(|pod| pod.claim_deleted)?;
+    let remedy = match view.wanted {
+        1 => "set spec.replicas to 3, so that other members take over its data",
+        _ => {
+            "do not delete the pod: the operator gives the member a new volume while the others keep the data"
+        }
+    };
+    let message = format!(
+        "claim {} was deleted, and its volume goes when {} ends: {remedy}",
+        cluster.names.claim(pod.ordinal),
+        pod.name
+    );
+    Some(("VolumeDeleted", message))
 }
 
 fn growing_claim(claim: &Object, has: Option<&str>, asked: Option<&str>) -> VolumeFault {
@@ -126,6 +146,23 @@ mod tests {
     use super::*;
     use crate::build::tests::cluster;
     use serde_json::json;
+
+    #[test]
+    fn a_claim_that_was_deleted_under_its_pod_is_told_of() {
+        let claim = json!({ "metadata": { "name": "data-xmpp-0", "deletionTimestamp": "2026-03-01T12:00:00Z" } });
+        let pod = json!({ "metadata": { "name": "xmpp-0" } });
+        let observed = Observed {
+            claims: vec![Object(claim)],
+            pods: vec![serde_json::from_value(pod).expect("a pod")],
+            ..Observed::default()
+        };
+        let (cluster, answers) = (cluster("small"), crate::members::Answers::new());
+        let view = crate::view::judge(&cluster, &observed, &answers, jiff::Timestamp::now());
+        assert!(view.pods[0].replace);
+        let (reason, message) = fault(&cluster, &observed, &view).expect("it is told of");
+        assert_eq!(reason, "VolumeDeleted");
+        assert!(message.contains("data-xmpp-0"), "{message}");
+    }
 
     #[test]
     fn a_storage_class_that_was_added_later_is_told_of() {

@@ -90,6 +90,11 @@ pub(super) fn scale_down(names: &Names, view: &View, group: &Group) -> Option<Ne
         if !enough {
             return Some(wait(Waiting::Members, "not all remaining members vote yet"));
         }
+        let mut staying = view.pods.iter().filter(|pod| pod.ordinal < view.wanted);
+        if let Some(pod) = staying.find(|pod| pod.claim_deleted) {
+            let why = format!("{} is to remain, but its claim was deleted", pod.name);
+            return Some(wait(Waiting::Members, why));
+        }
         let surplus: Vec<&Pod> = view
             .pods
             .iter()
@@ -148,7 +153,7 @@ pub(super) fn delete_volume(names: &Names, view: &View, group: &Group) -> Option
 }
 
 /// Replaces a member for which an administrator asked.
-pub(super) fn replace(_: &Names, view: &View, group: &Group) -> Option<Next> {
+pub(super) fn replace(names: &Names, view: &View, group: &Group) -> Option<Next> {
     let asked = || {
         view.pods
             .iter()
@@ -188,6 +193,13 @@ pub(super) fn replace(_: &Names, view: &View, group: &Group) -> Option<Next> {
             format!("{asked}, but not all others are reachable and have caught up"),
         ));
     }
+    // Otherwise a cluster whose members are all to be replaced would shrink to one voter.
+    if member.is_good() && !all_vote(names, view, group) {
+        return Some(wait(
+            Waiting::Members,
+            format!("{asked}, but another member is still to join"),
+        ));
+    }
     if let Some(drain) = drain(view, &[pod]) {
         return Some(drain);
     }
@@ -203,23 +215,30 @@ pub(super) fn replace(_: &Names, view: &View, group: &Group) -> Option<Next> {
     ))
 }
 
+/// Whether each member that is wanted votes.
+fn all_vote(names: &Names, view: &View, group: &Group) -> bool {
+    (0..view.wanted).all(|ordinal| {
+        let member = group.member(&names.pod(ordinal));
+        member.is_some_and(|member| member.votes)
+    })
+}
+
 /// Restarts outdated pods, one at a time.
 pub(super) fn roll(names: &Names, view: &View, group: &Group) -> Option<Next> {
-    let mut outdated: Vec<&Pod> = view.pods.iter().filter(|pod| pod.outdated).collect();
+    let lasting = view.pods.iter().filter(|pod| !pod.claim_deleted);
+    let mut outdated: Vec<&Pod> = lasting.filter(|pod| pod.outdated).collect();
     if outdated.is_empty() {
         return None;
     }
     // While a member is still to join there are too few voters. `join` names it.
-    let votes = |ordinal| {
-        group
-            .member(&names.pod(ordinal))
-            .is_some_and(|member| member.votes)
-    };
-    if !(0..view.wanted).all(votes) {
+    if !all_vote(names, view, group) {
         return None;
     }
-    // A silent pod comes first and the leader last; the others follow from the highest ordinal down.
-    outdated.sort_by_key(|pod| (pod.node.is_some(), pod.name == group.leader, -pod.ordinal));
+    // A silent pod comes first, then one that is not ready, and the leader last; the others follow from the highest ordinal down.
+    outdated.sort_by_key(|pod| {
+        let leads = pod.name == group.leader;
+        (pod.node.is_some(), pod.ready, leads, -pod.ordinal)
+    });
     let pod = *outdated.first()?;
     if let Some(other) = view.pods.iter().find(|pod| pod.terminating) {
         return Some(wait(
@@ -252,7 +271,8 @@ pub(super) fn roll(names: &Names, view: &View, group: &Group) -> Option<Next> {
     }
     let unready = view.pods.iter().find(|other| {
         let ready = other.node.as_ref().is_some_and(|node| node.ready.ok);
-        other.name != pod.name && !ready
+        // A container beside the member can keep a pod out of the Services. A template that does so must not reach all pods.
+        other.name != pod.name && (!ready || (pod.ready && !other.ready))
     });
     if let Some(unready) = unready {
         return Some(wait(

@@ -9,6 +9,8 @@ use xmpp_node_api::time::Timestamp;
 use super::*;
 use crate::view::{Trouble, Volume};
 
+mod mishaps;
+
 pub(crate) fn names() -> Names {
     Names {
         cluster: "xmpp".to_owned(),
@@ -30,6 +32,7 @@ pub(crate) fn pod(ordinal: i32) -> Pod {
         running: true,
         ready: true,
         replace: false,
+        claim_deleted: false,
         machine: None,
         trouble: None,
         node: None,
@@ -160,7 +163,8 @@ fn a_cluster_that_lost_all_volumes_waits_for_a_person() {
     view.pods = vec![empty(0), empty(1), empty(2)];
     let waiting = plan(&names(), &view);
     assert_eq!(waiting.step, Step::Wait(Waiting::Confirmation));
-    assert!(waiting.why.contains("start-empty=c1"), "{}", waiting.why);
+    let command = "xmc xmpp -n calls --overwrite xmppcluster.dev/start-empty=c1";
+    assert!(waiting.why.contains(command), "{}", waiting.why);
     view.start_empty = true;
     assert_eq!(step(&view), Step::StartAnew);
     // One that does not answer may hold everything.

@@ -115,7 +115,7 @@ const FIXES: [(&str, &str, Severity, &str); 9] = [
         "Available",
         "False",
         Severity::Fault,
-        "bring a majority of the members back: `kubectl xmpp status NAME` shows which ones are missing; state and queues are intact",
+        "follow the message, or bring a majority of the members back: `kubectl xmpp status NAME` shows which ones are missing",
     ),
     (
         "CertificatesReady",

@@ -246,6 +246,18 @@ fn the_doctor_names_object_and_fix_and_says_by_its_code_that_it_found_something(
 }
 
 #[test]
+fn the_doctor_promises_no_data_to_a_cluster_that_has_lost_its_volumes() {
+    let mut picture = picture();
+    let status = picture.resource.status.as_mut().expect("made");
+    let lost = &mut status.conditions[0];
+    (lost.type_, lost.status) = ("Available".to_owned(), "False".to_owned());
+    lost.message = "xmpp-1 and xmpp-2 lost their volumes".to_owned();
+    let text = doctor::answer(&picture, Output::Text).text;
+    assert!(text.contains("lost their volumes"), "{text}");
+    assert!(!text.contains("intact"), "{text}");
+}
+
+#[test]
 fn a_certificate_that_the_operator_renews_in_time_is_no_finding() {
     let codes = |days: i64, given: bool| -> Vec<String> {
         let mut picture = picture();

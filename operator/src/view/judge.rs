@@ -7,7 +7,7 @@ use super::{Pod, View, Volume};
 use crate::api::Object;
 use crate::cluster::Cluster;
 use crate::members::Answers;
-use crate::names::{DRAINING_SINCE, MOST_MEMBERS, REPLACE, SERVING, START_EMPTY};
+use crate::names::{CLUSTER_ID, DRAINING_SINCE, MOST_MEMBERS, REPLACE, SERVING, START_EMPTY};
 use crate::observe::{Observed, is_past, is_ready, is_running};
 use crate::trouble;
 
@@ -34,6 +34,7 @@ pub fn judge(cluster: &Cluster, observed: &Observed, answers: &Answers, now: Tim
         hibernated: cluster.spec.hibernated,
         start_empty: confirmed.is_some() && confirmed == record.id(),
         record,
+        noted_id: cluster.annotations.get(CLUSTER_ID).cloned(),
         pods,
         volumes: volumes(cluster, observed),
         creation_trouble: trouble::of_creation(
@@ -79,6 +80,8 @@ fn pod(
     let claim = cluster.names.claim(ordinal);
     let events = observed.events_of("PersistentVolumeClaim", &claim);
     let claim = observed.claims.iter().find(|found| found.name() == claim);
+    let claim_deleted =
+        claim.is_some_and(|claim| !claim.0["metadata"]["deletionTimestamp"].is_null());
     let answer = answers.get(&name);
     let answered = answer.is_some_and(Result::is_ok);
     Some(Pod {
@@ -94,7 +97,8 @@ fn pod(
         drained: !serving && draining.is_none_or(|since| is_past(since, cluster.spec.drain(), now)),
         running: is_running(found),
         ready: is_ready(found),
-        replace: annotation(REPLACE).is_some_and(|value| value == "volume"),
+        replace: claim_deleted || annotation(REPLACE).is_some_and(|value| value == "volume"),
+        claim_deleted,
         trouble: trouble::of_pod(found, claim, events, answered, now),
         node: answer.and_then(|answer| answer.as_ref().ok().cloned()),
         silence: answer.and_then(|answer| answer.as_ref().err().cloned()),

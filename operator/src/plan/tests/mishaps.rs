@@ -1,0 +1,72 @@
+//! Decisions after ordinary commands that would cost the data or the service: deleted claims, a lost record, a faulty template.
+
+use super::*;
+
+fn delete_claims(view: &mut View) {
+    for pod in &mut view.pods {
+        (pod.claim_deleted, pod.replace) = (true, true);
+        (pod.serving, pod.drained) = (false, true);
+    }
+}
+
+#[test]
+fn members_whose_claims_were_deleted_are_replaced_one_at_a_time_before_anything_else() {
+    for (hibernated, wanted) in [(false, 3), (true, 3), (false, 1)] {
+        let mut view = three();
+        delete_claims(&mut view);
+        (view.hibernated, view.wanted) = (hibernated, wanted);
+        let found = plan(&names(), &view);
+        let to = "xmpp-1".to_owned();
+        assert_eq!((found.replicas, found.step), (3, Step::Transfer { to }));
+    }
+    // The third has left, and its successor has not joined yet.
+    let mut view = three();
+    delete_claims(&mut view);
+    view.pods[2] = pod(2);
+    let peers = [("xmpp-1".to_owned(), 2, true, true, true)];
+    view.pods[0].node = Some(node("xmpp-0", 1, true, true, &peers));
+    assert_eq!(step(&view), Step::Wait(Waiting::Pods));
+}
+
+#[test]
+fn the_only_member_keeps_its_pod_if_its_claim_was_deleted() {
+    let mut view = three();
+    (view.wanted, view.replicas) = (1, 1);
+    view.pods.truncate(1);
+    view.pods[0].node = Some(node("xmpp-0", 1, true, true, &[]));
+    delete_claims(&mut view);
+    view.pods[0].outdated = true;
+    assert_eq!(step(&view), Step::Wait(Waiting::Members));
+    (view.pods[0].running, view.pods[0].node) = (false, None);
+    assert_eq!(step(&view), Step::Wait(Waiting::Quorum));
+}
+
+#[test]
+fn a_cluster_that_lost_its_record_with_its_volumes_does_not_start_empty_in_silence() {
+    let mut view = three();
+    view.record = Record::Lost;
+    view.pods = vec![empty(0), empty(1), empty(2)];
+    assert_eq!(step(&view), Step::StartAnew, "it never had data");
+    view.noted_id = Some("c1".to_owned());
+    let id = "c1".to_owned();
+    assert_eq!(step(&view), Step::Record { id });
+}
+
+#[test]
+fn a_template_that_keeps_a_pod_out_of_the_services_reaches_no_other_pod() {
+    let mut view = three();
+    (view.pods[0].outdated, view.pods[1].outdated) = (true, true);
+    view.pods[2].ready = false;
+    let found = plan(&names(), &view);
+    assert_eq!(found.step, Step::Wait(Waiting::Members));
+    assert!(found.why.contains("xmpp-2 is not ready"), "{}", found.why);
+
+    // Once the template is corrected, such pods come first, however many there are.
+    view.pods[2].outdated = true;
+    for (ready, first) in [([true, false, true], "xmpp-1"), ([false; 3], "xmpp-2")] {
+        for (pod, ready) in view.pods.iter_mut().zip(ready) {
+            pod.ready = ready;
+        }
+        assert_eq!(step(&view).pod(), Some(first));
+    }
+}
