@@ -164,6 +164,7 @@ async fn reconcile(
         Requeue::Slowly => ("waits", SLOWLY),
         Requeue::Rest => ("rests", AT_REST),
     };
+    let result = if outcome.refused { "failed" } else { result };
     context.reconciler.metrics.passed(result);
     context.watched().insert(
         key,

@@ -8,7 +8,7 @@
 //! | 2 | create | `create` | *writes* the cluster's id, CAs and bridges' secrets, if they are missing; the pass then ends | `Observed` | |
 //! | 3 | ask | [`crate::members`] | *reads* the status of each member | `Observed` | `Answers` |
 //! | 4 | judge | [`crate::view`] | *pure*: the state of each member and its pod | `Observed`, `Answers` | [`View`] |
-//! | 5 | plan | [`crate::plan`] | *pure*: the one next step | `View` | [`Plan`](crate::plan::Plan) |
+//! | 5 | plan | [`crate::plan`] | *pure*: the one next step | `View` | [`Plan`] |
 //! | 6 | build | `build` | *pure*: all objects that there should be | `Observed`, `Plan` | objects |
 //! | 7 | keep | `keep` | *writes* owners of objects that must last, and what a later resource has to know | `Observed` | |
 //! | 8 | apply | `apply`, `trust` | *writes* these objects, **the StatefulSet included** | objects | [`Done`] |
@@ -22,7 +22,8 @@
 //! No other step than *apply* writes a StatefulSet. While `spec.paused` is true, only certificates are renewed and the status is written.
 //!
 //! A pass may end after any write, and the next one goes on from what it then finds. At most one step that cannot be undone is
-//! taken, and none in a pass that has just changed an object on which the plan stands.
+//! taken, and none in a pass that has just changed an object on which the plan stands. What the API server refuses, or what cannot be
+//! built from the spec, holds back only what depends on it: the pass goes on, and reports it.
 
 use std::collections::BTreeSet;
 
@@ -39,7 +40,7 @@ use crate::keyring::Keyring;
 use crate::members::Members;
 use crate::metrics::Metrics;
 use crate::observe::{Observed, observe};
-use crate::plan::{Step, Waiting, plan};
+use crate::plan::{Plan, Step, Waiting, plan};
 use crate::report::Findings;
 use crate::update::Update;
 use crate::view::{Record, View, judge};
@@ -109,6 +110,8 @@ struct Pass<'a> {
 #[derive(Default)]
 struct Done {
     applied: Applied,
+    /// The first thing that was refused: a reason in one word, and a message.
+    refused: Option<(String, String)>,
     /// A claim that the API server does not let grow.
     volumes: Option<VolumeFault>,
     bridges: SettledBridges,
@@ -128,6 +131,8 @@ struct Done {
 pub struct Outcome {
     /// When the next pass is due.
     pub requeue: Requeue,
+    /// Something that the resource asks for was refused.
+    pub refused: bool,
     /// The members, so that the controller can ask them between passes.
     pub members: Option<Members>,
     /// The [`fingerprint()`] of the members' answers.
@@ -194,7 +199,11 @@ impl Reconciler {
         if let Some(misfit) = observed.misfit(cluster) {
             return Err(PassError::Misfit(misfit));
         }
-        if self.create_missing(cluster, &observed, now).await? {
+        let mut done = Done::default();
+        if self
+            .create_missing(cluster, &observed, now, &mut done)
+            .await?
+        {
             return Ok(Outcome::incomplete());
         }
         if cluster.spec.paused && observed.record(cluster).is_none() {
@@ -208,7 +217,7 @@ impl Reconciler {
         let secrets = &observed.secrets;
         view.restoring = restoring::progress(cluster, &copying, secrets, &view.record, now);
         view.remains = recovery::ask(cluster, &members, &view).await;
-        let mut plan = plan(&cluster.names, &view);
+        let plan = plan(&cluster.names, &view);
         let pass = Pass {
             resource,
             cluster,
@@ -220,37 +229,7 @@ impl Reconciler {
             now,
         };
 
-        let mut done = Done::default();
-        let secrets = pass
-            .keyring
-            .renewed(pass.cluster, &pass.observed.secrets, now)?;
-        if cluster.spec.paused {
-            self.turns.give_up(cluster);
-            self.renew_certificates(&pass, &secrets).await?;
-            self.correct_trust(&pass).await?;
-        } else {
-            let built = self.build(&pass, &plan, secrets);
-            let built = built.map_err(PassError::Build)?;
-            done.update = Some(built.update);
-            let objects = built.objects;
-            self.keep(&pass).await?;
-            done.applied = self.apply(&pass, &objects).await?;
-            self.correct_trust(&pass).await?;
-            done.volumes = self.grow_volumes(&pass).await?;
-            done.bridges = self.settle_bridges(&pass).await?;
-            done.users = self.settle_users(&pass).await?;
-            done.rooms = self.settle_rooms(&pass).await?;
-            done.backups = self.settle_backups(&pass).await?;
-            done.foreign = self.settle_foreign(&pass).await?;
-            done.applied.refused = done.applied.refused.take().or(built.refused);
-            (plan, done.step) = match done.applied.changed {
-                true => (plan.after_changes(), false),
-                // Of two operators, one has to stand back.
-                false if stands_back(cluster, &done.applied.conflicts) => (plan, false),
-                false => self.take_step(&pass, plan).await?,
-            };
-        }
-
+        let plan = self.write(&pass, plan, &mut done).await?;
         let changed = done.changed();
         let dns = match !changed && plan.step == Step::Rest {
             true => Some(self.look_up(&pass).await),
@@ -260,9 +239,56 @@ impl Reconciler {
         let complete = self.report(&pass, &findings).await?;
         Ok(Outcome {
             requeue: requeue(&findings, changed, complete),
+            refused: findings.refused_object.is_some(),
             fingerprint: fingerprint(&answers),
             members: Some(pass.members),
         })
+    }
+
+    /// The steps from *build* to *take*. Returns the plan with what has become of it.
+    async fn write(&self, pass: &Pass<'_>, plan: Plan, done: &mut Done) -> Result<Plan, PassError> {
+        let cluster = pass.cluster;
+        let secrets = &pass.observed.secrets;
+        let secrets = pass.keyring.renewed(cluster, secrets, pass.now)?;
+        if cluster.spec.paused {
+            self.turns.give_up(cluster);
+            done.note(self.renew_certificates(pass, &secrets).await)?;
+            done.note(self.correct_trust(pass).await)?;
+            return Ok(plan);
+        }
+        let built = self.build(pass, &plan, secrets);
+        self.keep(pass, done).await?;
+        done.applied = self.apply(pass, &built.objects).await?;
+        done.refused = done.refused.take().or_else(|| done.applied.refused.take());
+        if built.complete {
+            done.update = Some(built.update);
+            done.note(self.delete_unneeded(pass, &built.objects).await)?;
+        }
+        done.note(self.correct_trust(pass).await)?;
+        done.volumes = self.grow_volumes(pass).await?;
+        done.bridges = self.settle_bridges(pass).await?;
+        done.users = match self.settle_users(pass).await {
+            Err(PassError::Api(error)) if error.is_refusal() => SettledUsers::refused(&error),
+            other => other?,
+        };
+        done.rooms = self.settle_rooms(pass).await?;
+        if built.complete {
+            let refusal = done.note(self.settle_backups(pass).await)?;
+            done.backups = refusal.flatten();
+        }
+        done.foreign = self.settle_foreign(pass).await?;
+        done.refused = done.refused.take().or(built.refused);
+        if done.applied.changed {
+            return Ok(plan.after_changes());
+        }
+        // Of two operators, one has to stand back.
+        if stands_back(cluster, &done.applied.conflicts) {
+            return Ok(plan);
+        }
+        let taken = done.note(self.take_step(pass, plan.clone()).await)?;
+        let (plan, step) = taken.unwrap_or((plan, false));
+        done.step = step;
+        Ok(plan)
     }
 }
 
@@ -285,6 +311,18 @@ impl Pass<'_> {
 }
 
 impl Done {
+    /// Notes it if the API server has refused a request, and then returns `None`. Any other error ends the pass.
+    fn note<T>(&mut self, result: Result<T, PassError>) -> Result<Option<T>, PassError> {
+        match result {
+            Err(PassError::Api(error)) if error.is_refusal() => {
+                let refused = (error.reason().to_owned(), error.to_string());
+                self.refused.get_or_insert(refused);
+                Ok(None)
+            }
+            other => other.map(Some),
+        }
+    }
+
     const fn changed(&self) -> bool {
         self.applied.changed
             || self.step
@@ -299,6 +337,7 @@ impl Outcome {
     const fn incomplete() -> Self {
         Self {
             requeue: Requeue::Soon,
+            refused: false,
             members: None,
             fingerprint: 0,
         }

@@ -48,7 +48,7 @@ pub struct Findings<'a> {
     pub volumes: Option<(&'static str, String)>,
     /// The state of the SRV records, if they were looked up.
     pub dns: Option<DnsFinding>,
-    /// The update of the pods that waits for the owner. It is not known while the cluster is paused.
+    /// The update of the pods that waits for the owner. It is not known while the cluster is paused, or its spec is not valid.
     pub update: Option<Option<Update>>,
     /// Bridges with two accepted secrets, each with the time since when.
     pub rotating: BTreeMap<String, Timestamp>,

@@ -105,6 +105,15 @@ pub fn build(
     Ok((objects, Some(update).filter(|_| now != Some(built))))
 }
 
+/// *Pure.* Stands for a StatefulSet that was deleted, and of which only the image is known. Its pods are built anew with that image.
+#[must_use]
+pub fn former_set(image: &str) -> Object {
+    Object(json!({
+        "metadata": { "annotations": { ASKED: "", BUILT: "" } },
+        "spec": { "template": { "spec": { "containers": [{ "name": CONTAINER, "image": image }] } } },
+    }))
+}
+
 impl Running<'_> {
     /// The update, if the template would change and its owner has not let it yet.
     fn update(&self, cluster: &Cluster, objects: &mut [Value], built: &str) -> Option<Update> {

@@ -24,7 +24,7 @@ pub(super) struct Applied {
 }
 
 impl Reconciler {
-    /// *Writes.* Applies the objects that differ from those that were built, and deletes those that the resource no longer needs.
+    /// *Writes.* Applies the objects that differ from those that were built.
     pub(super) async fn apply(
         &self,
         pass: &Pass<'_>,
@@ -67,7 +67,6 @@ impl Reconciler {
             }
         }
         applied.conflicts = conflicts();
-        self.delete_unneeded(pass, objects).await?;
         Ok(applied)
     }
 
@@ -92,8 +91,12 @@ impl Reconciler {
         Ok(())
     }
 
-    /// Deletes what the resource no longer asks for.
-    async fn delete_unneeded(&self, pass: &Pass<'_>, wanted: &[Value]) -> Result<(), PassError> {
+    /// *Writes.* Deletes what the resource no longer asks for.
+    pub(super) async fn delete_unneeded(
+        &self,
+        pass: &Pass<'_>,
+        wanted: &[Value],
+    ) -> Result<(), PassError> {
         let namespace = &pass.cluster.names.namespace;
         for ((kind, name), object) in &pass.observed.objects {
             let is_wanted = || {

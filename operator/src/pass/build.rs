@@ -1,11 +1,14 @@
 //! The step *build* of a pass: builds all objects that the cluster should have.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use serde_json::Value;
 
+use super::keep::{IMAGE, LEVEL};
 use super::turns::Progress;
 use super::{Pass, Reconciler};
+use crate::api::Object;
 use crate::build::{self, Inputs};
 use crate::cluster::Cluster;
 use crate::crd::UpdatePolicy;
@@ -20,6 +23,8 @@ use crate::view::Record;
 pub(super) struct Built {
     /// In the order in which they are applied.
     pub(super) objects: Vec<Value>,
+    /// These are all objects. Otherwise the spec is not valid, and they are only the Secrets.
+    pub(super) complete: bool,
     /// The update of the pods that waits for the owner or for its turn.
     pub(super) update: Option<Update>,
     /// Why a field of the spec has no effect: a reason in one word, and a message.
@@ -29,12 +34,19 @@ pub(super) struct Built {
 impl Reconciler {
     /// Builds the objects in the order in which they are applied: after `secrets`, which are to be renewed, and with the StatefulSet at the
     /// end, since its pods mount the others.
-    pub(super) fn build(
-        &self,
-        pass: &Pass<'_>,
-        plan: &Plan,
-        secrets: Vec<Value>,
-    ) -> anyhow::Result<Built> {
+    pub(super) fn build(&self, pass: &Pass<'_>, plan: &Plan, mut secrets: Vec<Value>) -> Built {
+        let mut built = self.try_build(pass, plan).unwrap_or_else(|fault| Built {
+            objects: Vec::new(),
+            complete: false,
+            update: None,
+            refused: Some(("InvalidSpec".to_owned(), format!("{fault:#}"))),
+        });
+        secrets.append(&mut built.objects);
+        built.objects = secrets;
+        built
+    }
+
+    fn try_build(&self, pass: &Pass<'_>, plan: &Plan) -> anyhow::Result<Built> {
         let (mut built, mut update) = build(pass, plan, false)?;
         let mut refused = None;
         if pass.cluster.spec.update_policy != Some(UpdatePolicy::Automatic)
@@ -50,13 +62,12 @@ impl Reconciler {
                 (Err(fault), _) => refused = Some(("InvalidSpec".to_owned(), fault)),
             }
         }
-        let mut objects = secrets;
-        objects.extend(built);
         let refused = refused
             .or_else(|| too_old(pass))
-            .or_else(|| too_new(pass.cluster, &objects, &releases(pass)));
+            .or_else(|| too_new(pass.cluster, &built, &releases(pass)));
         Ok(Built {
-            objects,
+            objects: built,
+            complete: true,
             update,
             refused,
         })
@@ -104,27 +115,43 @@ fn level(pass: &Pass<'_>) -> Option<i32> {
     let said = pass.view.statuses().into_iter();
     let said = said.filter_map(|node| Some(node.level.as_ref()?.current.into()));
     let last = pass.resource.status.as_ref();
-    said.chain(last.and_then(|status| status.level)).max()
+    let said = said.chain(last.and_then(|status| status.level)).max();
+    said.or_else(|| recorded(pass, LEVEL)?.parse().ok())
+}
+
+fn recorded<'a>(pass: &'a Pass<'_>, key: &str) -> Option<&'a str> {
+    let name = pass.cluster.names.record();
+    pass.observed.object("ConfigMap", &name)?.0["data"][key].as_str()
+}
+
+/// The StatefulSet of a cluster that has been started, or what the record knows of it if it was deleted.
+fn stateful_set<'a>(pass: &'a Pass<'_>) -> Option<Cow<'a, Object>> {
+    match (&pass.view.record, pass.observed.stateful_set(pass.cluster)) {
+        (Record::New(_), _) => None,
+        (Record::Started(_) | Record::Lost, Some(set)) => Some(Cow::Borrowed(set)),
+        (Record::Started(_) | Record::Lost, None) => {
+            recorded(pass, IMAGE).map(|image| Cow::Owned(update::former_set(image)))
+        }
+    }
 }
 
 /// The members on which an update has an effect.
-fn running<'a>(pass: &'a Pass<'_>) -> Option<Running<'a>> {
+fn running<'a>(pass: &'a Pass<'_>, set: &'a Object) -> Running<'a> {
     let (cluster, observed) = (pass.cluster, &pass.observed);
-    let started = matches!(pass.view.record, Record::Started(_));
-    let set = observed.stateful_set(cluster).filter(|_| started)?;
     let seen = pass.resource.status.as_ref();
     let seen = seen.and_then(|status| status.observed_generation);
-    Some(Running {
+    Running {
         set,
         config: observed.object("ConfigMap", &cluster.names.config()),
         spec_was_seen: seen == Some(cluster.generation),
         level: level(pass),
-    })
+    }
 }
 
 /// An image of the spec that the members cannot go back to, as a refusal.
 fn too_old(pass: &Pass<'_>) -> Option<(String, String)> {
-    let message = running(pass)?.refuses(pass.cluster)?;
+    let set = stateful_set(pass)?;
+    let message = running(pass, &set).refuses(pass.cluster)?;
     Some(("ImageTooOld".to_owned(), message))
 }
 
@@ -184,7 +211,8 @@ fn build(
         lacks_keys: keyring::client_keys(cluster, &observed.secrets).lacking,
         releases: releases(pass),
     };
-    let running = running(pass);
+    let set = stateful_set(pass);
+    let running = set.as_deref().map(|set| running(pass, set));
     let (mut objects, update) =
         update::build(cluster, running, |cluster| build::objects(cluster, &inputs))?;
     let mut sets = objects.iter_mut();

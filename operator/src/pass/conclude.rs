@@ -30,7 +30,7 @@ pub(super) fn conclude<'a>(
         cluster,
         view: &pass.view,
         plan,
-        refused_object: done.applied.refused.or(done.foreign.refused),
+        refused_object: done.refused.or(done.foreign.refused),
         conflicts: done.applied.conflicts,
         certificate: keyring::certificate_fault(cluster, secrets, now)
             .map(|fault| with_reason(fault, done.foreign.certificate.as_deref()))

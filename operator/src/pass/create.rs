@@ -3,22 +3,24 @@
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
-use super::{PassError, Reconciler};
+use super::{Done, PassError, Reconciler};
 use crate::api::ApiError;
 use crate::backup::restoring::RESTORED;
 use crate::cluster::Cluster;
 use crate::keyring;
-use crate::names::CLUSTER_ID;
+use crate::names::{BRIDGE, CLUSTER_ID};
 use crate::observe::Observed;
 
 impl Reconciler {
     /// *Writes.* Creates what is missing of the cluster's record, its CAs and the bridges' secrets. Returns whether something was
-    /// missing; the pass then ends, so that the next one reads the new objects.
+    /// created; the pass then ends, so that the next one reads the new objects. The cluster can do without the secret of a bridge, so
+    /// a refusal of that is only noted.
     pub(super) async fn create_missing(
         &self,
         cluster: &Cluster,
         observed: &Observed,
         now: Timestamp,
+        done: &mut Done,
     ) -> Result<bool, PassError> {
         if cluster.spec.paused {
             return Ok(false);
@@ -33,23 +35,25 @@ impl Reconciler {
             };
             missing.insert(0, record);
         }
+        let mut created = false;
         for object in &missing {
-            match self.access.create(object).await {
+            let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
+            let result = match self.access.create(object).await {
                 // The object belongs to somebody else, so the next pass would fail in the same way.
-                Err(error) if error.reason() == "Conflict" => {
-                    return Err(ApiError::Taken {
-                        kind: object["kind"].as_str().unwrap_or_default().to_owned(),
-                        name: object["metadata"]["name"]
-                            .as_str()
-                            .unwrap_or_default()
-                            .to_owned(),
-                    }
-                    .into());
-                }
-                other => other?,
+                Err(error) if error.reason() == "Conflict" => Err(ApiError::Taken {
+                    kind: text(&object["kind"]),
+                    name: text(&object["metadata"]["name"]),
+                }),
+                other => other,
+            };
+            created |= result.is_ok();
+            if object["metadata"]["labels"][BRIDGE].is_string() {
+                done.note(result.map_err(PassError::Api))?;
+            } else {
+                result?;
             }
         }
-        Ok(!missing.is_empty())
+        Ok(created)
     }
 }
 

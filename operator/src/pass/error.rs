@@ -31,9 +31,6 @@ pub enum PassError {
     /// The data of an earlier resource of the same name cannot be served by this one.
     #[error("{0}")]
     Misfit(String),
-    /// An object cannot be built from the resource.
-    #[error("{0:#}")]
-    Build(anyhow::Error),
 }
 
 impl PassError {
@@ -46,7 +43,6 @@ impl PassError {
             Self::Member { .. } => "MemberRefused",
             Self::Paused => "Paused",
             Self::Misfit(_) => "OtherDomain",
-            Self::Build(_) => "InvalidSpec",
         }
     }
 
@@ -65,7 +61,7 @@ impl PassError {
                 )
             }
             Self::Member { .. } => true,
-            Self::Key(_) | Self::Paused | Self::Misfit(_) | Self::Build(_) => false,
+            Self::Key(_) | Self::Paused | Self::Misfit(_) => false,
         }
     }
 }

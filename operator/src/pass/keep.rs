@@ -5,19 +5,25 @@
 //! Their owners are corrected in each pass: the field may have changed, and objects that come from a backup name owners that no longer
 //! exist, for which Kubernetes deletes them.
 
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 
-use super::{Pass, PassError, Reconciler};
+use super::{Done, Pass, PassError, Reconciler};
 use crate::api::Object;
 use crate::cluster::Cluster;
 use crate::crd::Retention;
 use crate::names::{BRIDGE, CLUSTER_ID, NOT_PRUNED};
+use crate::update;
 use crate::view::Record;
+
+/// Key of the cluster's record: the image of the members.
+pub(super) const IMAGE: &str = "image";
+/// Key of the cluster's record: its level.
+pub(super) const LEVEL: &str = "level";
 
 impl Reconciler {
     /// *Writes.* Corrects owners and annotations of the cluster's objects, and notes in the resource and in the record what a later
     /// resource of the same name has to know.
-    pub(super) async fn keep(&self, pass: &Pass<'_>) -> Result<(), PassError> {
+    pub(super) async fn keep(&self, pass: &Pass<'_>, done: &mut Done) -> Result<(), PassError> {
         let Pass {
             cluster, observed, ..
         } = pass;
@@ -26,11 +32,18 @@ impl Reconciler {
             if let Some(metadata) = correction(cluster, object) {
                 let kind = object.0["kind"].as_str().unwrap_or_default();
                 let what = (kind, namespace, object.name());
-                self.access
-                    .patch(what, object.uid(), json!({ "metadata": metadata }))
-                    .await?;
+                let patch = json!({ "metadata": metadata });
+                let patched = self.access.patch(what, object.uid(), patch).await;
+                done.note(patched.map_err(PassError::Api))?;
             }
         }
+        done.note(self.keep_record(pass).await)?;
+        Ok(())
+    }
+
+    async fn keep_record(&self, pass: &Pass<'_>) -> Result<(), PassError> {
+        let (cluster, observed) = (pass.cluster, &pass.observed);
+        let namespace = cluster.names.namespace.as_str();
         let Record::Started(id) = &pass.view.record else {
             return Ok(());
         };
@@ -45,8 +58,31 @@ impl Reconciler {
                 .patch(what, &cluster.uid, json!({ "metadata": metadata }))
                 .await?;
         }
+        if let Some(record) = record {
+            let mut data = release(pass);
+            data.retain(|key, value| record.0["data"][key] != *value);
+            if !data.is_empty() {
+                let what = ("ConfigMap", namespace, record.name());
+                self.access
+                    .patch(what, record.uid(), json!({ "data": data }))
+                    .await?;
+            }
+        }
         Ok(())
     }
+}
+
+/// The image and the level of the members, as far as they are known now. The record has them for times without a StatefulSet or without
+/// pods, in which the members must not get another release by accident either.
+fn release(pass: &Pass<'_>) -> Map<String, Value> {
+    let set = pass.observed.stateful_set(pass.cluster);
+    let image = set.map(|set| update::image(&set.0["spec"]["template"]).to_owned());
+    let level = pass.view.leader().and_then(|node| node.level.as_ref());
+    let level = level.map(|level| i32::from(level.current).to_string());
+    let known = [(IMAGE, image), (LEVEL, level)].into_iter();
+    known
+        .filter_map(|(key, value)| Some((key.to_owned(), Value::from(value?))))
+        .collect()
 }
 
 /// Whether the cluster cannot do without the object, even if its resource is deleted and created anew.
@@ -103,7 +139,7 @@ fn correction(cluster: &Cluster, object: &Object) -> Option<Value> {
     if kept && found["annotations"][key] != value {
         metadata["annotations"] = json!({ key: value });
     }
-    let nothing = metadata.as_object().is_none_or(serde_json::Map::is_empty);
+    let nothing = metadata.as_object().is_none_or(Map::is_empty);
     (!nothing).then_some(metadata)
 }
 

@@ -4,6 +4,7 @@
 
 #[cfg(target_os = "linux")]
 mod member;
+mod mishaps;
 mod server;
 mod trust;
 
@@ -37,6 +38,8 @@ struct World {
     server: Server,
     reconciler: Reconciler,
     resource: XmppCluster,
+    /// The operator's default image.
+    image: &'static str,
 }
 
 impl World {
@@ -56,6 +59,7 @@ impl World {
             server,
             reconciler: Reconciler::new(access, metrics, Dns::default(), Turns::default()),
             resource,
+            image: "xmpp-node:0.2.0",
         }
     }
 
@@ -71,7 +75,7 @@ impl World {
         let annotations = found["metadata"]["annotations"].clone();
         self.resource.metadata.annotations = serde_json::from_value(annotations).expect("a map");
         let settings = Settings {
-            image: "xmpp-node:0.2.0".to_owned(),
+            image: self.image.to_owned(),
             zone: "cluster.local".to_owned(),
             namespace: "xmpp-operator".to_owned(),
             assigns_users: false,
@@ -334,6 +338,7 @@ async fn a_manifest_becomes_a_cluster_step_by_step() {
         (
             &[
                 "patch xmppclusters xmpp",
+                "patch configmaps xmpp-cluster",
                 "xmpp-0: list_bridges",
                 "xmpp-0: put_bridge cb1",
                 "event BridgeAdded",

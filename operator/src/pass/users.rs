@@ -8,7 +8,7 @@ use xmpp_node_client::admin::ClientError;
 
 use super::memory::Remembered;
 use super::{Pass, PassError, Reconciler};
-use crate::api::NewEvent;
+use crate::api::{ApiError, NewEvent};
 use crate::cluster::Cluster;
 use crate::keyring::{self, WantedUsers};
 use crate::report::UsersState;
@@ -20,6 +20,14 @@ pub(super) struct SettledUsers {
     pub(super) state: UsersState,
     /// A user was created, changed or removed.
     pub(super) changed: bool,
+}
+
+impl SettledUsers {
+    /// The state if the API server does not let the operator write its record of users.
+    pub(super) fn refused(error: &ApiError) -> Self {
+        let (reason, message) = (error.reason(), error.to_string());
+        unchanged(UsersState::Faulty { reason, message })
+    }
 }
 
 impl Reconciler {

@@ -12,8 +12,7 @@ mod spread;
 mod updates;
 
 /// The types that stay as they are after a failed pass.
-const KEPT: [&str; 10] = [
-    "Available",
+const KEPT: [&str; 9] = [
     "Conflict",
     "Degraded",
     "CertificatesReady",
@@ -118,6 +117,9 @@ pub(super) fn of_failure(
     conditions.set("Reconciled", Some(false), reason, message);
     conditions.set("Ready", Some(false), reason, message);
     conditions.set("Progressing", Some(true), reason, message);
+    // The members may fail at any time, and the operator would not notice.
+    let unknown = "the last pass failed before it could report the state of the members";
+    conditions.set("Available", None, "NotKnown", unknown);
     for kind in KEPT {
         let old = before.and_then(|before| before.conditions.iter().find(|old| old.type_ == kind));
         match old {

@@ -337,7 +337,8 @@ fn a_failed_pass_keeps_what_was_known_and_the_cluster_is_not_ready() {
     is(&after, "Reconciled", "False", "Forbidden");
     is(&after, "Ready", "False", "Forbidden");
     is(&after, "Progressing", "True", "Forbidden");
-    is(&after, "Available", "True", "QuorumHolds");
+    is(&after, "Available", "Unknown", "NotKnown");
+    is(&after, "Degraded", "False", "NoTrouble");
     assert_eq!(after.plan.expect("it waits").message, "list secrets");
     let first = failed(&world.cluster, "Forbidden", "list secrets", None, now());
     is(&first, "Ready", "False", "Forbidden");

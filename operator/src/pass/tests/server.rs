@@ -145,6 +145,9 @@ async fn answer(State(server): State<Server>, method: Method, uri: Uri, body: St
     if content.refused == Some(resource) {
         return failure(StatusCode::FORBIDDEN, "Forbidden", "denied by a policy");
     }
+    if verb == "create" && content.objects.contains_key(&key) {
+        return failure(StatusCode::CONFLICT, "AlreadyExists", "it exists");
+    }
     if verb == "delete" {
         let gone = content.objects.remove(&key);
         return gone.map_or_else(missing, |gone| Json(gone).into_response());

@@ -38,6 +38,9 @@ pub(super) fn told(found: &Findings<'_>, conditions: &mut Conditions<'_>) {
             "the pods are as this operator makes them",
         ),
         (None, Some(old)) => conditions.made.push(old),
-        (None, None) => conditions.set(kind, None, "Paused", "spec.paused is true"),
+        (None, None) if found.cluster.spec.paused => {
+            conditions.set(kind, None, "Paused", "spec.paused is true");
+        }
+        (None, None) => conditions.set(kind, None, "NotKnown", "the spec is not valid"),
     }
 }
