@@ -8,7 +8,7 @@ use crate::api::hash;
 use crate::build::{container_security, pod_security};
 use crate::cluster::Cluster;
 use crate::crd::{BackupSpec, Named, PullPolicy, RestoreSpec, S3Spec};
-use crate::names::ADMIN_PORT;
+use crate::names::{ADMIN_PORT, NOT_PRUNED};
 
 /// Component in the labels of Jobs that make backups.
 pub const BACKUP: &str = "backup";
@@ -119,6 +119,7 @@ pub fn restore(cluster: &Cluster, restore: &RestoreSpec, id: &str) -> Value {
 pub fn claim(cluster: &Cluster) -> Option<Value> {
     let volume = cluster.spec.backup.as_ref()?.volume.as_ref()?;
     let size = volume.size.as_deref()?;
+    let (key, value) = NOT_PRUNED;
     let mut claim = json!({
         "apiVersion": "v1",
         "kind": "PersistentVolumeClaim",
@@ -126,6 +127,7 @@ pub fn claim(cluster: &Cluster) -> Option<Value> {
             "name": cluster.names.backups_claim(),
             "namespace": cluster.names.namespace,
             "labels": cluster.names.backup_labels(BACKUP),
+            "annotations": { key: value },
         },
         "spec": {
             "accessModes": ["ReadWriteOnce"],
