@@ -175,6 +175,20 @@ tests:
               summary: No replica of the XMPP operator in xmpp-operator acts, so failed members are not replaced.
               runbook_url: monitoring.md#xmppoperatoridle
 
+  # The operator's pods are gone, and their metrics with them.
+  - interval: 1m
+    input_series:
+      - {series: 'xmpp_operator_leads{namespace="xmpp-operator", job="xmpp-operator", pod="a"}', values: 1x10 stale}
+    alert_rule_test:
+      - {eval_time: 14m, alertname: XmppOperatorIdle}
+      - eval_time: 3h
+        alertname: XmppOperatorIdle
+        exp_alerts:
+          - exp_labels: {namespace: xmpp-operator, job: xmpp-operator, severity: warning}
+            exp_annotations:
+              summary: No replica of the XMPP operator in xmpp-operator acts, so failed members are not replaced.
+              runbook_url: monitoring.md#xmppoperatoridle
+
   - interval: 1m
     input_series:
       - {series: 'xmpp_operator_passes_total{namespace="xmpp-operator", job="xmpp-operator", kind="failed"}', values: 0x20 2x20 3+1x30}

@@ -76,7 +76,7 @@ groups:
   - name: xmpp-operator
     rules:
       - alert: XmppOperatorIdle
-        expr: sum by (namespace, job) (xmpp_operator_leads) == 0
+        expr: group by (namespace, job) (last_over_time(xmpp_operator_leads[1d])) unless group by (namespace, job) (xmpp_operator_leads == 1)
         for: 5m
         labels: {severity: warning}
         annotations:
