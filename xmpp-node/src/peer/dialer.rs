@@ -193,8 +193,7 @@ struct Pause {
     first: Duration,
     most: Duration,
     next: Duration,
-    /// State of an xorshift generator, never 0.
-    random: u64,
+    random: fastrand::Rng,
 }
 
 impl Pause {
@@ -204,7 +203,7 @@ impl Pause {
             first,
             most,
             next: first,
-            random: seed | 1,
+            random: fastrand::Rng::with_seed(seed),
         }
     }
 
@@ -213,13 +212,9 @@ impl Pause {
     }
 
     fn next(&mut self) -> Duration {
-        self.random ^= self.random << 13;
-        self.random ^= self.random >> 7;
-        self.random ^= self.random << 17;
         let whole = self.next;
         self.next = (whole * 2).min(self.most);
-        let share = u32::try_from(self.random % 1024).unwrap_or(0);
-        whole - whole / 2 * share / 1024
+        whole - (whole / 2).mul_f64(self.random.f64())
     }
 }
 
