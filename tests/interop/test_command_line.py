@@ -84,6 +84,20 @@ def test_an_interrupt_at_a_question_leaves_a_terminal_that_shows_what_is_typed(n
     os.close(terminal)
 
 
+@pytest.mark.parametrize(
+    "pasted, said",
+    [("one\ntwo\n", "2 lines"), ("one\ntwo", "2 lines"), ("one\u200btwo\n", "U+200B"), ("\u200eone\n", "U+200E")],
+)
+def test_a_pasted_secret_is_not_changed(node, pasted, said):
+    process, controller, terminal = asked(node, "callbridge add-secret cb2", stderr=subprocess.PIPE)
+    eventually(lambda: not echoes(terminal), "it asks")
+    os.write(controller, pasted.encode())
+    _, errors = process.communicate(timeout=CEILING)
+    assert process.returncode == 2 and said in errors.decode(), errors
+    os.close(controller)
+    os.close(terminal)
+
+
 def test_a_question_that_nobody_sees_can_still_be_answered(node):
     with open("/dev/full", "w") as full:
         process, controller, terminal = asked(node, "callbridge add-secret cb2", stderr=full)

@@ -5,7 +5,7 @@
 
 use std::fs::{self, OpenOptions};
 use std::io;
-use std::os::unix::fs::OpenOptionsExt as _;
+use std::os::unix::fs::{OpenOptionsExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -26,7 +26,10 @@ pub fn open(path: &Path) -> io::Result<fs::File> {
         fs::rename(path, path.with_extension("log.1"))?;
     }
     let mut options = OpenOptions::new();
-    options.append(true).create(true).mode(0o600).open(path)
+    let file = options.append(true).create(true).mode(0o600).open(path)?;
+    // `logrotate` may have created it, also as another user, who then decides.
+    let _ = file.set_permissions(fs::Permissions::from_mode(0o600));
+    Ok(file)
 }
 
 /// Keeps the log of this process in the file: opens it anew on SIGHUP, as `logrotate` sends it, and when it is too large.
@@ -54,4 +57,34 @@ fn reopen(path: &Path) -> io::Result<()> {
     dup2_stdout(&file)?;
     dup2_stderr(&file)?;
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_file_is_continued_up_to_its_bound_and_is_never_left_open_to_others() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let (path, last) = (dir.path().join("n.log"), dir.path().join("n.log.1"));
+        let size = |path: &Path| fs::metadata(path).map(|it| it.len()).ok();
+        for (found, mode, now, kept) in [
+            (None, 0, 0, None),
+            (Some(0), 0o644, 0, None),
+            (Some(100), 0o666, 100, None),
+            (Some(MOST_BYTES), 0o640, MOST_BYTES, None),
+            (Some(MOST_BYTES + 1), 0o600, 0, Some(MOST_BYTES + 1)),
+            (Some(MOST_BYTES * 3), 0o600, 0, Some(MOST_BYTES * 3)),
+        ] {
+            if let Some(bytes) = found {
+                let file = fs::File::create(&path).expect("made");
+                file.set_len(bytes).expect("grown");
+                let mode = fs::Permissions::from_mode(mode);
+                file.set_permissions(mode).expect("ours");
+            }
+            let opened = open(&path).and_then(|it| it.metadata()).expect("opened");
+            assert_eq!((opened.len(), size(&last)), (now, kept), "{found:?}");
+            assert_eq!(opened.permissions().mode() & 0o777, 0o600);
+        }
+    }
 }

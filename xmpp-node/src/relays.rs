@@ -11,6 +11,7 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use ring::hmac;
 use xmpp_core::stanza::{RelayLogin, RelayOffer};
+use xmpp_files::text;
 use xmpp_node_api::config::{self, Fault};
 use xmpp_node_api::status::RelayStatus;
 
@@ -78,7 +79,8 @@ impl Relays {
 
 /// Reads a secret. The end of its line does not belong to it.
 fn secret(content: &[u8]) -> Result<hmac::Key, String> {
-    match content.trim_ascii_end() {
+    let secret = text::value(content).map_err(|fault| fault.to_string())?;
+    match secret.as_bytes().trim_ascii_end() {
         [] => Err("is empty".to_owned()),
         secret => Ok(hmac::Key::new(hmac::HMAC_SHA1_FOR_LEGACY_USE_ONLY, secret)),
     }
@@ -106,7 +108,7 @@ mod tests {
     #[test]
     fn a_password_is_the_one_that_coturn_computes() {
         // By `printf 1433895918:ann | openssl dgst -sha1 -hmac north -binary | base64`.
-        let secret = secret(b"north\n").expect("a secret");
+        let secret = secret(b"n\0o\0r\0t\0h\0\n\0").expect("a secret in UTF-16");
         let ends = SystemTime::UNIX_EPOCH + Duration::from_secs(1_433_895_918);
         let login = login(&secret, "ann", ends);
         assert_eq!(login.username, "1433895918:ann");
@@ -121,6 +123,8 @@ mod tests {
         let faults = Relays::load(vec![relay], Path::new("/nowhere")).expect_err("no file");
         assert_eq!(faults[0].key, "relay.secret");
         assert!(faults[0].reason.contains("/nowhere/none"), "{}", faults[0]);
-        assert!(secret(b" \n").is_err());
+        for content in [" \n", "north\r\n# for meet\r\n", "north\u{200b}"] {
+            assert!(secret(content.as_bytes()).is_err(), "{content:?}");
+        }
     }
 }

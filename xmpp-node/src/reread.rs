@@ -7,7 +7,6 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::SystemTime;
 
-use xmpp_files::text;
 use zeroize::Zeroizing;
 
 /// The largest file.
@@ -78,16 +77,7 @@ fn read<T>(path: &Path, make: fn(&[u8]) -> Result<T, String>) -> Result<T, Strin
     }
     let content =
         std::fs::read(path).map_err(|error| wrong(&format!("cannot be read: {error}")))?;
-    let content = Zeroizing::new(content);
-    // Some editors put a byte order mark in front of a text, or save it as UTF-16. That changes no key.
-    let marks: [&[u8]; 3] = [b"\xef\xbb\xbf", b"\xff\xfe", b"\xfe\xff"];
-    let marked = marks.iter().any(|mark| content.starts_with(mark));
-    let decoded = text::decode(&content).ok().filter(|_| marked);
-    let content = match &decoded {
-        Some(text) => text.as_bytes(),
-        None => content.as_slice(),
-    };
-    make(content).map_err(|reason| wrong(&reason))
+    make(&Zeroizing::new(content)).map_err(|reason| wrong(&reason))
 }
 
 #[cfg(test)]
@@ -106,7 +96,7 @@ mod tests {
         assert!(missing.contains("number: cannot be read"), "{missing}");
         std::fs::write(&path, "1").expect("written");
         let file = Reread::open(path.clone(), number).expect("a number");
-        for (content, value) in [("22", 22), ("x", 22), ("\u{feff}333", 333)] {
+        for (content, value) in [("22", 22), ("x", 22), ("333", 333)] {
             std::fs::write(&path, content).expect("written");
             assert_eq!(*file.current(), value, "{content}");
         }

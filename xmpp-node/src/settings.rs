@@ -3,6 +3,8 @@
 //! All faults are reported together, each with file, key and reason. Code takes the part that it needs, not the whole.
 //! The bounds of the values are in [`xmpp_node_api::config`], where they are declared.
 
+mod file;
+
 use std::fmt;
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -220,8 +222,8 @@ impl Settings {
 /// # Errors
 /// [`SettingsError`] with the first fault.
 pub fn read(path: &Path) -> Result<Config, SettingsError> {
-    read_text(path)
-        .and_then(|text| parse(&text))
+    file::read_text(path)
+        .and_then(|text| file::parse(&text))
         .map_err(|fault| SettingsError {
             file: path.to_owned(),
             faults: vec![fault],
@@ -258,57 +260,6 @@ impl fmt::Display for SettingsError {
 }
 
 impl std::error::Error for SettingsError {}
-
-fn read_text(path: &Path) -> Result<String, Fault> {
-    let fault = |reason: String| Fault::new("(file)", reason);
-    let size = std::fs::metadata(path)
-        .map_err(|e| fault(format!("cannot be read: {e}")))?
-        .len();
-    if size > MAX_FILE_BYTES {
-        return Err(fault(format!("is larger than {MAX_FILE_BYTES} bytes")));
-    }
-    let bytes = std::fs::read(path).map_err(|e| fault(format!("cannot be read: {e}")))?;
-    let text = xmpp_files::text::decode(&bytes).map_err(|e| fault(e.to_string()))?;
-    Ok(text.to_string())
-}
-
-fn parse(text: &str) -> Result<Config, Fault> {
-    toml::from_str(text).map_err(|error| {
-        let at = error.span().map_or(0, |span| span.start.min(text.len()));
-        let line = text.get(..at).unwrap_or_default().matches('\n').count() + 1;
-        let mut reason = error.message().replace('\n', ", ");
-        if reason.starts_with("unknown field") {
-            reason.push_str("; if a newer release wrote it, start that one");
-        }
-        Fault::new(key_at(text, line), format!("line {line}: {reason}"))
-    })
-}
-
-/// The key in a line of TOML, with its section.
-fn key_at(text: &str, line: usize) -> String {
-    let upto = || text.lines().take(line);
-    let header = |line: &str| {
-        Some(
-            line.trim()
-                .strip_prefix('[')?
-                .split_once(']')?
-                .0
-                .trim()
-                .to_owned(),
-        )
-    };
-    let section = upto().filter_map(header).last();
-    let last = upto().last().unwrap_or_default();
-    let key = last
-        .split_once('=')
-        .map(|(key, _)| key.trim().to_owned())
-        .filter(|key| !key.is_empty());
-    match (section, key) {
-        (Some(section), Some(key)) => format!("{section}.{key}"),
-        (Some(one), None) | (None, Some(one)) => one,
-        (None, None) => "(file)".to_owned(),
-    }
-}
 
 fn dir_fault(dir: &Path) -> Option<Fault> {
     let exists = dir.exists();
@@ -372,7 +323,8 @@ fn sealing_key(path: &Path) -> Result<SealingKey, Fault> {
         return Ok(SealingKey::new(key));
     }
     let wrong = || fault("is neither 32 bytes nor 64 hexadecimal digits");
-    let digits = content.trim_ascii();
+    let digits = xmpp_files::text::decode(&content).map_err(|_| wrong())?;
+    let digits = digits.trim().as_bytes();
     if digits.len() != 2 * key.len() {
         return Err(wrong());
     }
@@ -387,9 +339,6 @@ fn sealing_key(path: &Path) -> Result<SealingKey, Fault> {
 
 /// File in a node's directory with the people who may log in to its pages, unless `web.passwords` names another one.
 pub const PASSWORDS: &str = "web-passwords";
-
-/// A configuration is some hundred lines; more is another kind of file.
-const MAX_FILE_BYTES: u64 = 1 << 20;
 
 /// `sun_path` is 108 bytes on Linux, 104 elsewhere, with a final zero.
 const MAX_SOCKET_PATH_BYTES: usize = 100;

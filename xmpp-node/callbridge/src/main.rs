@@ -32,6 +32,11 @@ async fn main() -> ExitCode {
             Err(_) => ExitCode::FAILURE,
         };
     }
+    let given: Vec<_> = std::env::args_os().collect();
+    if let Some(fault) = xmpp_node_client::arguments::pasted_key(&Arguments::command(), &given) {
+        eprintln!("callbridge: {fault}");
+        return ExitCode::from(2);
+    }
     let arguments = Arguments::parse();
     let filter = EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new("info"));
     xmpp_web::log::start(filter, arguments.log_format == LogFormat::Json);

@@ -166,9 +166,9 @@ pub fn main() -> ExitCode {
 /// Runs a command line, which begins with the name of the program.
 pub fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     let arguments: Vec<OsString> = arguments.into_iter().collect();
-    let cli = match Cli::try_parse_from(&arguments) {
+    let cli: Cli = match parsed(&arguments) {
         Ok(cli) => cli,
-        Err(error) => return unparsed(&error, &arguments),
+        Err(code) => return code,
     };
     let output = cli.output;
     let mut runtime = match cli.command {
@@ -184,8 +184,17 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     finish(outcome, output)
 }
 
+/// Parses a command line, or else prints why not and returns the exit code.
+pub(crate) fn parsed<T: Parser>(arguments: &[OsString]) -> Result<T, ExitCode> {
+    if let Some(fault) = arguments::pasted_key(&T::command(), arguments) {
+        let output = arguments::output(arguments).unwrap_or(Output::Text);
+        return Err(finish(Err(Failure::Usage(fault)), output));
+    }
+    T::try_parse_from(arguments).map_err(|error| unparsed(&error, arguments))
+}
+
 /// Prints the error of a command line that cannot be parsed, or the requested help. Returns the exit code.
-pub(crate) fn unparsed(error: &clap::Error, arguments: &[OsString]) -> ExitCode {
+fn unparsed(error: &clap::Error, arguments: &[OsString]) -> ExitCode {
     match (arguments::output(arguments), arguments::fault(error)) {
         (Some(output @ (Output::Json | Output::Yaml)), Some(fault)) => {
             finish(Err(Failure::Usage(fault)), output)

@@ -30,7 +30,7 @@ use self::inspect::InspectCommand;
 use self::matching::MatchCommand;
 use self::selfsigned::SelfsignedCommand;
 use self::verify::VerifyCommand;
-use crate::{Answer, Failure, Output, finish, unparsed};
+use crate::{Answer, Failure, Output, finish, parsed};
 
 /// Creates and checks certificates and keys of XMPP nodes.
 #[derive(Debug, Parser)]
@@ -88,12 +88,12 @@ pub fn main() -> ExitCode {
 /// Runs a command line, which begins with the name of the program.
 pub fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     let arguments: Vec<OsString> = arguments.into_iter().collect();
-    match Cli::try_parse_from(&arguments) {
+    match parsed::<Cli>(&arguments) {
         Ok(cli) => {
             let output = cli.output;
             finish(cli.execute(), output)
         }
-        Err(error) => unparsed(&error, &arguments),
+        Err(code) => code,
     }
 }
 

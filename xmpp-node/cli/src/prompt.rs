@@ -3,7 +3,7 @@
 //! A secret is never an argument, since every user of the machine can read those. It comes from a file, from standard
 //! input, or from the terminal.
 
-use std::io::{IsTerminal as _, Read as _};
+use std::io::{BufRead as _, IsTerminal as _, Read as _};
 use std::path::Path;
 use std::sync::mpsc;
 
@@ -70,14 +70,30 @@ pub(super) fn unseen(question: &str) -> Result<String, Failure> {
     // This comes before the question, since a program may answer at once: its input must be neither shown nor lost.
     tcsetattr(&terminal, OptionalActions::Flush, &hidden).map_err(|error| local(error.into()))?;
     say(question);
-    let mut line = String::new();
-    let read = terminal.read_line(&mut line);
+    let mut typed = Zeroizing::new(Vec::new());
+    let read = terminal.lock().read_until(b'\n', &mut typed);
+    let read = read.and_then(|_| pasted_with_it(&hidden, &mut typed));
     // The echo must come back even if reading failed.
     let restored = tcsetattr(&terminal, OptionalActions::Flush, &shown);
     say("\n");
     read.map_err(local)?;
     restored.map_err(|error| local(error.into()))?;
-    Ok(line.trim_end_matches(['\r', '\n']).to_owned())
+    match text::value(&typed) {
+        Ok(line) => Ok(line.to_string()),
+        Err(TextFault::Empty) => Ok(String::new()),
+        Err(fault) => Err(Failure::Usage(format!("what was typed {fault}"))),
+    }
+}
+
+/// Adds what waits at the terminal behind the line that was read, so that the first half of a pasted text is not taken for all.
+fn pasted_with_it(settings: &Termios, typed: &mut Vec<u8>) -> std::io::Result<()> {
+    let terminal = std::io::stdin();
+    // Otherwise a last line without its end would not count.
+    let mut raw = settings.clone();
+    raw.local_modes.remove(LocalModes::ICANON);
+    tcsetattr(&terminal, OptionalActions::Now, &raw)?;
+    let waiting = rustix::io::ioctl_fionread(&terminal)?;
+    terminal.take(waiting).read_to_end(typed).map(drop)
 }
 
 /// Makes an interrupt restore the echo before it ends the command.

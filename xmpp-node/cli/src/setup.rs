@@ -243,16 +243,16 @@ impl CertsCommand {
                 key.display(),
                 certificate.display()
             );
-            success(home, &text) + &warnings(&files.certificate)
+            success(home, &text) + &warnings(&files)
         })
     }
 }
 
 /// What `pki verify` finds in a certificate that a node can use, but that some clients refuse.
-fn warnings(certificate: &Path) -> String {
-    let found = std::fs::read(certificate).ok();
-    let found = found.and_then(|bytes| pem::certificates(&bytes).ok());
-    let doubts = found.and_then(|found| doubts(found.first()?).ok());
+fn warnings(files: &ComponentFiles) -> String {
+    let read = |path: &PathBuf| pem::certificates(&std::fs::read(path).ok()?).ok();
+    let bundle = files.chain.as_ref().and_then(read).unwrap_or_default();
+    let doubts = read(&files.certificate).and_then(|own| doubts(&own, &bundle).ok());
     let doubts = doubts.unwrap_or_default().into_iter();
     doubts
         .map(|doubt| format!("Warning: {}\nFix: {}\n", doubt.problem, doubt.fix))
@@ -301,14 +301,22 @@ fn located(home: &Home, path: &Path) -> Result<PathBuf, Failure> {
     if path.is_relative() && is_readable(&home.dir().join(path))? {
         return Ok(path.to_owned());
     }
-    let whole = std::path::absolute(path).map_err(|_| absent())?;
+    let whole = absolute(path).map_err(|_| absent())?;
     if !is_readable(&whole)? {
         return Err(absent());
     }
     // A relative path keeps working when the directory is moved.
-    let inside = std::path::absolute(home.dir()).ok();
+    let inside = absolute(home.dir()).ok();
     let inside = inside.and_then(|dir| whole.strip_prefix(dir).map(Path::to_owned).ok());
     Ok(inside.unwrap_or(whole))
+}
+
+/// The absolute form of a path. The system names the working directory without its links, and the shell with them.
+fn absolute(path: &Path) -> std::io::Result<PathBuf> {
+    let here = std::env::current_dir().ok();
+    let shown = std::env::var_os("PWD").map(PathBuf::from);
+    let shown = shown.filter(|it| it.is_absolute() && it.canonicalize().ok() == here);
+    std::path::absolute(shown.unwrap_or_default().join(path))
 }
 
 /// Whether there is such a file.

@@ -4,7 +4,6 @@
 //! It works without a running node too: it collects the files on this machine, and lists what is missing. Bounds:
 //! [`PATIENCE`] for each request, which all run at once, and [`MEMBERS`] other nodes.
 
-use std::io::Read as _;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
@@ -128,13 +127,9 @@ impl BundleCommand {
             .clone()
             .unwrap_or_else(|| target.files_dir().join("node.toml"));
         let read = || -> Result<Config, String> {
-            let mut text = String::new();
-            let file = std::fs::File::open(&path).map_err(|error| error.to_string())?;
-            file.take(MAX_PART as u64)
-                .read_to_string(&mut text)
-                .map_err(|error| error.to_string())?;
-            // Only the place is told, since the parser's message quotes the line.
-            toml::from_str(&text)
+            std::fs::File::open(&path).map_err(|error| error.to_string())?;
+            // Only the place is told, since the parser's message may quote a value.
+            xmpp_node::settings::read(&path)
                 .map_err(|_| "is no configuration of a node: xmpp-node --check says why".to_owned())
         };
         match read() {

@@ -6,6 +6,7 @@ use std::ffi::OsString;
 
 use clap::ValueEnum;
 use clap::error::ErrorKind;
+use xmpp_files::pem;
 
 /// The format that `-o` asks for, even if the other arguments are invalid.
 #[must_use]
@@ -44,6 +45,24 @@ pub fn fault(error: &clap::Error) -> Option<String> {
         .map(|part| part.split_whitespace().collect::<Vec<_>>().join(" "))
         .collect();
     Some(lines.join("; ").trim_start_matches("error: ").to_owned())
+}
+
+/// The fault, if a private key stands where the name of its file belongs: in an argument, or in a variable of the command.
+/// It must be found before anything else, since other messages quote what they refuse.
+#[must_use]
+pub fn pasted_key(command: &clap::Command, arguments: &[OsString]) -> Option<String> {
+    let is_key = |value: &OsString| pem::has_key(&value.to_string_lossy());
+    let fault = |place: &str| {
+        format!("{place} has a private key: put it into a file, and give the name of that file")
+    };
+    if arguments.iter().any(is_key) {
+        return Some(fault("an argument"));
+    }
+    let mut variables = command.get_arguments().filter_map(clap::Arg::get_env);
+    match variables.find(|name| std::env::var_os(name).as_ref().is_some_and(is_key)) {
+        Some(name) => Some(fault(&name.to_string_lossy())),
+        None => command.get_subcommands().find_map(|it| pasted_key(it, &[])),
+    }
 }
 
 #[cfg(test)]

@@ -4,10 +4,10 @@
 //! directly after the block before, when a file without a last line end was joined with another
 //! one. Line ends may be of any kind, missing, or written as `\n`, as in environment variables and
 //! JSON. Parts of a file may be in UTF-16, which PowerShell appends to any file. Blocks that are
-//! commented out by `#` are skipped. A block that a node cannot use is never skipped silently: it
+//! commented out by `#` or `;` are skipped, and so is text that only mentions one. A block that a node cannot use is never skipped silently: it
 //! causes a [`Fault`] with its line and the command that converts it.
 
-use std::fmt::{self, Display};
+mod fault;
 
 use rustls_pki_types::pem::{PemObject as _, SectionKind};
 use rustls_pki_types::{
@@ -15,10 +15,11 @@ use rustls_pki_types::{
 };
 use zeroize::Zeroizing;
 
+pub use self::fault::{Fault, Problem, Wanted};
 use crate::text;
 
 /// Why a key that was read cannot be used, for messages.
-pub const UNUSABLE_KEY: &str = "the key cannot be used: a node takes ECDSA on P-256 or P-384, Ed25519, and RSA of 2048 to 8192 bits with the exponent 65537. \
+pub const UNUSABLE_KEY: &str = "the key cannot be used: a node takes ECDSA on P-256 or P-384, Ed25519, and RSA of 2048, 3072 or 4096 bits with the exponent 65537. \
      If it is one of ECDSA, it may lack its public half, which `openssl ec -in FILE -param_enc named_curve -out NEW` adds";
 
 /// The blocks of a file.
@@ -30,120 +31,10 @@ pub struct Blocks {
     pub requests: Vec<Vec<u8>>,
     /// The private keys.
     pub keys: Vec<PrivateKeyDer<'static>>,
+    /// The public keys that stand by themselves (`SubjectPublicKeyInfo`).
+    pub public_keys: Vec<Vec<u8>>,
     /// What cannot be used.
     pub faults: Vec<Fault>,
-}
-
-/// A block, or a whole file, that cannot be used.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Fault {
-    /// The line in which the block begins, from 1. `None` if the file has no blocks at all.
-    pub line: Option<usize>,
-    /// What is wrong with it.
-    pub problem: Problem,
-}
-
-/// Why a block or file cannot be used. `FILE` in a command stands for the file, and `NEW` for another one.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Problem {
-    /// The key needs a passphrase.
-    Encrypted,
-    /// Certificates in PKCS #7.
-    Pkcs7,
-    /// A certificate with OpenSSL's trust settings.
-    TrustedCertificate,
-    /// A key of a kind that is not used for TLS.
-    OtherKey,
-    /// The end of the block is missing.
-    Unfinished,
-    /// The content of the block is not Base64.
-    Damaged,
-    /// A line looks like the first one of a certificate or key, but is written otherwise.
-    Spelled,
-    /// The file has PEM, encoded once more as Base64.
-    Encoded,
-    /// The file has the content of a block without its first and last line.
-    Bare,
-    /// The file is a key store of Java.
-    Java,
-    /// The file is a certificate or key in DER.
-    Der,
-    /// The file is a PKCS #7 archive in DER.
-    Pkcs7Der,
-    /// The file is a PKCS #12 archive.
-    Pkcs12,
-    /// The file has no block of the wanted kind.
-    Absent(Wanted),
-}
-
-/// What a file should have.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Wanted {
-    /// At least one certificate.
-    Certificate,
-    /// A private key.
-    Key,
-}
-
-impl std::error::Error for Fault {}
-
-impl Display for Fault {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if let Some(line) = self.line {
-            write!(f, "line {line}: ")?;
-        }
-        f.write_str(match self.problem {
-            Problem::Encrypted => {
-                "the key is encrypted, and a node cannot ask for a passphrase: `openssl pkey -in FILE -out NEW` takes it off"
-            }
-            Problem::Pkcs7 => {
-                "the certificates are in PKCS #7: `openssl pkcs7 -print_certs -in FILE -out NEW` makes PEM of them"
-            }
-            Problem::TrustedCertificate => {
-                "the certificate has trust settings of OpenSSL: `openssl x509 -in FILE -out NEW` takes them off"
-            }
-            Problem::OtherKey => {
-                "the key is of a kind that TLS does not use: make one of RSA, ECDSA or Ed25519"
-            }
-            Problem::Unfinished => "the block that begins here has no end: the file was cut off",
-            Problem::Damaged => "the content of the block that begins here is damaged",
-            Problem::Spelled => {
-                "this line looks like the first one of a certificate or key, but is not written exactly so: -----BEGIN CERTIFICATE----- (or PRIVATE KEY), with five hyphens on each side"
-            }
-            Problem::Encoded => {
-                "is PEM that was encoded as Base64, as Kubernetes shows Secrets: `base64 -d FILE >NEW` decodes the value"
-            }
-            Problem::Bare => {
-                "has no first and last line: put `-----BEGIN CERTIFICATE-----` before it and `-----END CERTIFICATE-----` after it, for a key with its kind in place of CERTIFICATE"
-            }
-            Problem::Java => {
-                "is a key store of Java, not PEM: `keytool -importkeystore -srckeystore FILE -destkeystore NEW.p12 -deststoretype pkcs12`, then `openssl pkcs12 -noenc -in NEW.p12 -out NEW`"
-            }
-            Problem::Der => {
-                "is DER, not PEM: `openssl x509 -inform der -in FILE -out NEW` converts a certificate, and `openssl pkey` a key"
-            }
-            Problem::Pkcs7Der => {
-                "is PKCS #7, not PEM: `openssl pkcs7 -inform der -print_certs -in FILE -out NEW` converts it"
-            }
-            Problem::Pkcs12 => {
-                "is PKCS #12, not PEM: `openssl pkcs12 -noenc -in FILE -out NEW` converts it"
-            }
-            Problem::Absent(Wanted::Certificate) => "holds no certificate (PEM, BEGIN CERTIFICATE)",
-            Problem::Absent(Wanted::Key) => "holds no private key in PEM",
-        })
-    }
-}
-
-impl Problem {
-    /// Whether a block with this problem could have held what is wanted.
-    #[must_use]
-    pub const fn concerns(self, wanted: Wanted) -> bool {
-        match self {
-            Self::Encrypted | Self::OtherKey => matches!(wanted, Wanted::Key),
-            Self::Pkcs7 | Self::TrustedCertificate => matches!(wanted, Wanted::Certificate),
-            _ => true,
-        }
-    }
 }
 
 /// Reads all certificates of a file, at least one.
@@ -159,11 +50,23 @@ pub fn certificates(bytes: &[u8]) -> Result<Vec<CertificateDer<'static>>, Fault>
 /// Reads the first private key of a file.
 ///
 /// # Errors
-/// The first block that cannot be used, or that there is no key.
+/// There is no usable key: the first block that cannot be used, if any.
 pub fn key(bytes: &[u8]) -> Result<PrivateKeyDer<'static>, Fault> {
     let mut blocks = Blocks::read(bytes);
     blocks.check(Wanted::Key)?;
     Ok(blocks.keys.swap_remove(0))
+}
+
+/// Whether this text has a private key in it, where the name of a file was expected. Messages must not quote such a name.
+#[must_use]
+pub fn has_key(text: &str) -> bool {
+    let is_key = |block: &str| {
+        block
+            .split(DASHES)
+            .next()
+            .is_some_and(|label| label.ends_with("PRIVATE KEY"))
+    };
+    text.split(BEGIN).skip(1).any(is_key)
 }
 
 impl Blocks {
@@ -185,11 +88,17 @@ impl Blocks {
             // A label is short; anything else is text that only looks like a block.
             let Some((label, after)) = labelled.filter(|(label, _)| label.len() <= LONGEST_LABEL)
             else {
-                let first = text[at..].lines().next().unwrap_or_default();
-                blocks.misspelled(first, line);
+                let first: Vec<&str> = text[at..].lines().take(2).collect();
+                if !is_comment(last_line(&text[..at])) {
+                    blocks.misspelled(&Zeroizing::new(first.join("\n")), line);
+                }
                 rest = block;
                 continue;
             };
+            if is_text(last_line(&text[..at]), after) {
+                rest = after;
+                continue;
+            }
             let label = single_blanks(label);
             let Some((content, after)) = end_of(after, &label) else {
                 blocks.fault(line, Problem::Unfinished);
@@ -197,9 +106,6 @@ impl Blocks {
                 continue;
             };
             rest = after;
-            if is_comment(&text[..at], content) {
-                continue;
-            }
             if let Err(problem) = blocks.add(&label, content) {
                 blocks.fault(line, problem);
             }
@@ -219,7 +125,12 @@ impl Blocks {
     /// Finds lines that were meant to begin a block, in text without blocks that begins in `line`. Word processors make
     /// dashes of hyphens, and people do not always copy all five.
     fn misspelled(&mut self, text: &str, line: usize) {
-        for (at, text) in text.lines().enumerate() {
+        let lines = text.lines().enumerate();
+        let lines = lines.filter(|(_, text)| !text.trim().is_empty());
+        for ((at, text), (_, next)) in lines.clone().zip(lines.skip(1)) {
+            if is_comment(text) || !has_base64(next) {
+                continue;
+            }
             let text = text.trim().to_lowercase();
             let Some((before, label)) = text.split_once("begin ") else {
                 continue;
@@ -229,7 +140,7 @@ impl Blocks {
             let dashes = before.trim_end();
             let several =
                 dashes.ends_with("--") || dashes.ends_with(|c: char| c != '-' && is_dash(c));
-            if several && kinds.iter().any(|kind| label.ends_with(kind)) && !text.starts_with('#') {
+            if several && kinds.iter().any(|kind| label.ends_with(kind)) {
                 self.fault(line + at, Problem::Spelled);
             }
         }
@@ -241,19 +152,19 @@ impl Blocks {
         self.certificates.is_empty() && self.requests.is_empty() && self.keys.is_empty()
     }
 
-    /// Whether the file has what is wanted, and nothing of that kind that cannot be used.
+    /// Whether the file has what is wanted: one usable key, or certificates that are all usable.
     ///
     /// # Errors
     /// The first fault.
     pub fn check(&self, wanted: Wanted) -> Result<(), Fault> {
+        if wanted == Wanted::Key && !self.keys.is_empty() {
+            return Ok(());
+        }
         let mut faults = self.faults.iter();
         if let Some(fault) = faults.find(|fault| fault.problem.concerns(wanted)) {
             return Err(*fault);
         }
-        let found = match wanted {
-            Wanted::Certificate => !self.certificates.is_empty(),
-            Wanted::Key => !self.keys.is_empty(),
-        };
+        let found = wanted == Wanted::Certificate && !self.certificates.is_empty();
         found.then_some(()).ok_or(Fault {
             line: None,
             problem: Problem::Absent(wanted),
@@ -276,11 +187,12 @@ impl Blocks {
             "TRUSTED CERTIFICATE" => return Err(Problem::TrustedCertificate),
             "CERTIFICATE"
             | "CERTIFICATE REQUEST"
+            | "PUBLIC KEY"
             | "PRIVATE KEY"
             | "RSA PRIVATE KEY"
             | "EC PRIVATE KEY" => label,
             other if other.ends_with("PRIVATE KEY") => return Err(Problem::OtherKey),
-            // Parameters and public keys stand beside keys, and say nothing new.
+            // Parameters stand beside keys, and say nothing new.
             _ => return Ok(()),
         };
         // OpenSSL's old encryption stands in a header of the block.
@@ -296,10 +208,15 @@ impl Blocks {
             "{BEGIN} {label}{DASHES}\n{}\n{END} {label}{DASHES}\n",
             *base64
         ));
-        let (kind, der) = <(SectionKind, Vec<u8>)>::from_pem_slice(block.as_bytes())
-            .map_err(|_| Problem::Damaged)?;
+        let (kind, der) = match <(SectionKind, Vec<u8>)>::from_pem_slice(block.as_bytes()) {
+            Ok(read) => read,
+            // TLS needs none, so it must not keep certificates out.
+            Err(_) if label == "PUBLIC KEY" => return Ok(()),
+            Err(_) => return Err(Problem::Damaged),
+        };
         match kind {
             SectionKind::Certificate => self.certificates.push(der.into()),
+            SectionKind::PublicKey => self.public_keys.push(der),
             SectionKind::Csr => self.requests.push(der),
             SectionKind::PrivateKey => self.keys.push(PrivatePkcs8KeyDer::from(der).into()),
             SectionKind::RsaPrivateKey => self.keys.push(PrivatePkcs1KeyDer::from(der).into()),
@@ -326,13 +243,27 @@ fn single_blanks(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
-/// Whether a block is commented out. `before` is what comes before it.
-fn is_comment(before: &str, content: &str) -> bool {
-    let last = |text: &str| {
-        let line = text.rsplit('\n').next().unwrap_or_default();
-        line.trim_start().starts_with('#')
-    };
-    last(before) && content.contains('\n') && last(content)
+/// Whether what looks like the beginning of a block is only text: a comment, or a mention. `before` is the start of its line.
+fn is_text(before: &str, after: &str) -> bool {
+    let content = after.split(DASHES).next().unwrap_or_default();
+    // In a file that has lost its line ends, a comment would reach to the end.
+    let commented = is_comment(before) && content.contains(['\n', '\r']);
+    commented || (before.contains(char::is_alphanumeric) && !has_base64(content))
+}
+
+fn last_line(text: &str) -> &str {
+    text.rsplit(['\n', '\r']).next().unwrap_or_default()
+}
+
+fn is_comment(line: &str) -> bool {
+    let line = line.trim_start_matches(|c: char| c.is_whitespace() || text::is_unseen(c));
+    line.starts_with(['#', ';'])
+}
+
+/// Whether text has a longer run of Base64 than a word would be.
+fn has_base64(text: &str) -> bool {
+    let inside = |c: char| c.is_ascii_alphanumeric() || matches!(c, '+' | '/' | '\\');
+    text.split(|c| !inside(c)).any(|run| run.len() >= 32)
 }
 
 const fn is_dash(c: char) -> bool {

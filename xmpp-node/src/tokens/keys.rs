@@ -7,13 +7,13 @@ use base64::Engine as _;
 use base64::prelude::{BASE64_STANDARD, BASE64_URL_SAFE_NO_PAD};
 use ring::hmac;
 use ring::signature::{self, RsaParameters, RsaPublicKeyComponents, UnparsedPublicKey};
-use rustls::pki_types::pem::PemObject as _;
-use rustls::pki_types::{CertificateDer, SubjectPublicKeyInfoDer};
 use serde::Deserialize;
 use serde_json::{Map, Value};
 use x509_parser::prelude::{FromDer as _, X509Certificate};
 use x509_parser::public_key::PublicKey;
 use x509_parser::x509::SubjectPublicKeyInfo;
+use xmpp_files::pem::{self, Blocks};
+use xmpp_files::text;
 use zeroize::Zeroizing;
 
 /// All keys of a file.
@@ -83,61 +83,70 @@ fn rsa(algorithm: &str) -> Option<&'static RsaParameters> {
     })
 }
 
-/// Reads a file with one key: a public key or a certificate in PEM, or else a secret. The end of its line does not belong to
-/// a secret.
+/// Reads a file with public keys in PEM, a certificate, or else a secret. Further certificates are taken for the issuers of the
+/// first one, which sign no tokens.
 pub(super) fn single(content: &[u8]) -> Result<Keys, String> {
-    let (whole, content) = (content, content.trim_ascii_end());
-    let begins = |what: &str| contains(content, format!("-----BEGIN {what}").as_bytes());
-    let material = if content.is_empty() {
-        return Err("is empty".to_owned());
-    } else if begins("PUBLIC KEY") {
-        let key = SubjectPublicKeyInfoDer::from_pem_slice(content);
-        let key = key.map_err(|_| "its public key is damaged")?;
+    let blocks = Blocks::read(content);
+    let mut found = Vec::new();
+    for key in &blocks.public_keys {
         let (_, key) =
-            SubjectPublicKeyInfo::from_der(&key).map_err(|_| "its public key is damaged")?;
-        public(&key)?
-    } else if begins("CERTIFICATE") {
-        let certificate = CertificateDer::from_pem_slice(content);
-        let certificate = certificate.map_err(|_| "its certificate is damaged")?;
+            SubjectPublicKeyInfo::from_der(key).map_err(|_| "its public key is damaged")?;
+        found.push(public(&key)?);
+    }
+    if let Some(certificate) = blocks.certificates.first() {
         let (_, certificate) =
-            X509Certificate::from_der(&certificate).map_err(|_| "its certificate is damaged")?;
-        public(certificate.public_key())?
-    } else if begins("") {
-        return Err(
-            "has a key in PEM that is no public one: `openssl pkey -in FILE -pubout -out NEW` makes one of a private key"
-                .to_owned(),
-        );
-    } else if has_other_form(whole) {
-        return Err(
-            "has a key in a form that is unknown here: write a public key in PEM, and name a set of keys (JWKS) as `clients.token.jwks`"
-                .to_owned(),
-        );
-    } else {
-        Material::Secret(Zeroizing::new(content.to_vec()))
-    };
-    Ok(vec![Key { id: None, material }])
+            X509Certificate::from_der(certificate).map_err(|_| "its certificate is damaged")?;
+        found.push(public(certificate.public_key())?);
+    }
+    if let Some(fault) = blocks.faults.iter().find(|fault| fault.line.is_some()) {
+        return Err(fault.to_string());
+    }
+    if found.is_empty() {
+        found.push(secret(content)?);
+    }
+    let keys = found.into_iter().map(|material| Key { id: None, material });
+    Ok(keys.collect())
 }
 
-/// Whether a file without PEM has a key all the same: in DER, in Base64 without the lines around it, in JSON, or as SSH has it.
-/// Everybody may know a public key. If it were taken for a secret, everybody could sign tokens.
-fn has_other_form(content: &[u8]) -> bool {
-    let is_der = |bytes: &[u8]| {
-        SubjectPublicKeyInfo::from_der(bytes).is_ok() || X509Certificate::from_der(bytes).is_ok()
-    };
-    let seen = content.iter().filter(|byte| !byte.is_ascii_whitespace());
-    let seen = Zeroizing::new(seen.copied().collect::<Vec<u8>>());
-    let decoded = BASE64_STANDARD.decode(seen.as_slice());
-    let decoded = Zeroizing::new(decoded.unwrap_or_default());
-    is_der(content)
+/// Reads a secret. Everybody may know a public key, so if one were taken for a secret, everybody could sign tokens.
+fn secret(content: &[u8]) -> Result<Material, String> {
+    let decoded = text::decode(content).unwrap_or_default();
+    if pem::has_key(&decoded) {
+        return Err(
+            "has a private key: `openssl pkey -in FILE -pubout -out NEW` makes the public one"
+                .to_owned(),
+        );
+    }
+    if is_der(content) || is_public(&decoded) {
+        return Err(
+            "has a key that is damaged, or in a form that is unknown here: write a public key in PEM, and name a set of keys (JWKS) as `clients.token.jwks`"
+                .to_owned(),
+        );
+    }
+    let secret = text::value(content).map_err(|fault| fault.to_string())?;
+    match secret.as_bytes().trim_ascii_end() {
+        [] => Err("is empty".to_owned()),
+        secret => Ok(Material::Secret(Zeroizing::new(secret.to_vec()))),
+    }
+}
+
+fn is_der(bytes: &[u8]) -> bool {
+    SubjectPublicKeyInfo::from_der(bytes).is_ok() || X509Certificate::from_der(bytes).is_ok()
+}
+
+/// Whether text has a public key: in PEM that cannot be read, in Base64 without the lines around it, in JSON, or as SSH has it.
+fn is_public(text: &str) -> bool {
+    let mut seen = Zeroizing::new(text.replace("\\r", "").replace("\\n", ""));
+    seen.retain(|c| !c.is_whitespace() && !matches!(c, '"' | '\''));
+    let decoded = Zeroizing::new(BASE64_STANDARD.decode(&*seen).unwrap_or_default());
+    let upper = Zeroizing::new(seen.to_uppercase());
+    let labels = ["BEGINPUBLIC", "BEGINRSA", "BEGINCERTIFICATE", "BEGINSSH"];
+    labels.iter().any(|label| upper.contains(label))
         || is_der(&decoded)
         || decoded.starts_with(b"-----BEGIN")
-        || serde_json::from_slice::<Map<String, Value>>(content).is_ok()
-        || content.starts_with(b"ssh-")
-        || content.starts_with(b"ecdsa-")
-}
-
-fn contains(content: &[u8], wanted: &[u8]) -> bool {
-    content.windows(wanted.len()).any(|found| found == wanted)
+        || serde_json::from_str::<Map<String, Value>>(text).is_ok()
+        || seen.starts_with("ssh-")
+        || seen.starts_with("ecdsa-")
 }
 
 fn public(key: &SubjectPublicKeyInfo<'_>) -> Result<Material, &'static str> {
@@ -201,7 +210,8 @@ struct Jwk {
 
 /// Reads a set of keys. Keys of other kinds, and for other purposes, are left out.
 pub(super) fn set(content: &[u8]) -> Result<Keys, String> {
-    let set: Set = serde_json::from_slice(content)
+    let content = text::decode(content).map_err(|fault| fault.to_string())?;
+    let set: Set = serde_json::from_str(&content)
         .map_err(|error| format!("is no set of keys (JWKS): line {}", error.line()))?;
     let keys: Keys = set.keys.into_iter().filter_map(Jwk::key).collect();
     match keys.is_empty() {

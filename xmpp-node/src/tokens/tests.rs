@@ -150,6 +150,15 @@ fn a_public_key_that_is_not_in_pem_is_not_taken_for_a_secret() {
         refused(&der);
         refused(bare.join("\n").as_bytes());
         refused(BASE64_STANDARD.encode(pem).as_bytes());
+        refused(format!("\"{}\"", bare.join("\\n")).as_bytes());
+        let typeset = pem.replace("--", "\u{2014}").replace('\n', " ");
+        refused(typeset.as_bytes());
+        let wide: Vec<u8> = pem.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        for content in [wide, pem.replace('\n', "\\n").into_bytes()] {
+            let read = tokens(&content, "key = 'keys'").expect("a public key");
+            let token = vector["token"].as_str();
+            assert!(read.check(token, SystemTime::now()).is_ok());
+        }
     }
     let set = json!({ "keys": vectors["keys"] });
     refused(set.to_string().as_bytes());
@@ -161,17 +170,24 @@ fn a_file_without_a_key_is_refused_by_its_configuration_key() {
     for (content, rules, key, reason) in [
         ("", "key = 'keys'", "clients.token.key", "is empty"),
         (
-            "-----BEGIN PRIVATE KEY-----\nx",
+            "-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----",
             "key = 'keys'",
             "clients.token.key",
             "-pubout",
         ),
         (
-            "-----BEGIN PUBLIC KEY-----\nx",
+            "-----BEGIN PUBLIC KEY-----\n*\n-----END PUBLIC KEY-----",
             "key = 'keys'",
             "clients.token.key",
             "damaged",
         ),
+        (
+            "a\r\n# b\r\n",
+            "key = 'keys'",
+            "clients.token.key",
+            "2 lines",
+        ),
+        ("a\u{200b}", "key = 'keys'", "clients.token.key", "U+200B"),
         ("{", "jwks = 'keys'", "clients.token.jwks", "JWKS"),
         (
             "{\"keys\": [{\"kty\": \"x\"}]}",

@@ -5,6 +5,8 @@
 //!
 //! Bounds: [`MAX_CERTIFICATES`]. The walk visits each certificate once, so it ends even in a cycle.
 
+mod placed;
+
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,13 +15,10 @@ use rustls::client::verify_server_cert_signed_by_trust_anchor;
 use rustls::pki_types::{CertificateDer, UnixTime};
 use rustls::server::ParsedCertificate;
 use serde::Serialize;
-use x509_parser::error::X509Error;
-use x509_parser::prelude::X509Certificate;
-use x509_parser::public_key::PublicKey;
-use x509_parser::x509::X509Version;
 use xmpp_node_api::time::Timestamp;
 
-use super::facts::{CertificateFacts, certificate};
+use self::placed::Placed;
+use super::facts::CertificateFacts;
 use xmpp_node::tls::{is_valid_for, provider};
 
 /// The result of the check.
@@ -39,12 +38,19 @@ pub(crate) struct Fault {
     pub(crate) fix: String,
 }
 
-/// Why clients may refuse a certificate that a node can use. Its issuers are not checked.
+/// Why clients may refuse a certificate that a node can use: all faults of [`judge`] if there is a bundle, and else those of the
+/// certificate alone.
 ///
 /// # Errors
-/// The certificate cannot be read.
-pub(crate) fn doubts(own: &CertificateDer<'static>) -> Result<Vec<Fault>, String> {
-    let leaf = Placed::read(own, "the certificate".to_owned())?;
+/// As [`judge`].
+pub(crate) fn doubts(
+    own: &[CertificateDer<'static>],
+    bundle: &[CertificateDer<'static>],
+) -> Result<Vec<Fault>, String> {
+    let ([leaf, ..], []) = (own, bundle) else {
+        return Ok(judge(own, bundle, None, Timestamp::now())?.faults);
+    };
+    let leaf = Placed::read(leaf, "the certificate".to_owned())?;
     let mut found = Findings::default();
     found.leaf(&leaf, None);
     found.signature(&leaf);
@@ -99,89 +105,6 @@ pub(super) fn judge(
     })
 }
 
-/// A certificate, with its place in the files.
-struct Placed<'a> {
-    der: &'a CertificateDer<'static>,
-    parsed: X509Certificate<'a>,
-    facts: CertificateFacts,
-    place: String,
-}
-
-impl<'a> Placed<'a> {
-    fn read(der: &'a CertificateDer<'static>, place: String) -> Result<Self, String> {
-        let at = |reason| format!("{place}: {reason}");
-        Ok(Self {
-            der,
-            parsed: certificate(der).map_err(at)?,
-            facts: CertificateFacts::read(der).map_err(at)?,
-            place,
-        })
-    }
-
-    fn title(&self) -> String {
-        format!("{} ({})", self.place, self.facts.subject)
-    }
-
-    /// Whether it names itself as its issuer, as a root does.
-    fn is_last(&self) -> bool {
-        self.parsed.subject().as_raw() == self.parsed.issuer().as_raw()
-    }
-
-    fn is_named_issuer_of(&self, other: &Self) -> bool {
-        self.parsed.subject().as_raw() == other.parsed.issuer().as_raw()
-    }
-
-    /// Whether this certificate signed the other. Unknown algorithms and weak keys count as yes, since webpki checks
-    /// them later.
-    fn signed(&self, other: &Self) -> bool {
-        if let Ok(PublicKey::RSA(key)) = self.parsed.public_key().parsed()
-            && key.key_size() < 2048
-        {
-            return true;
-        }
-        let verified = other
-            .parsed
-            .verify_signature(Some(self.parsed.public_key()));
-        !matches!(verified, Err(X509Error::SignatureVerificationError))
-    }
-
-    /// Why no node can use its key, if so.
-    fn unusable_key(&self) -> Option<String> {
-        if let Ok(PublicKey::RSA(key)) = self.parsed.public_key().parsed() {
-            return match key.key_size() {
-                ..2048 => Some(format!("an RSA key of only {} bits", key.key_size())),
-                8193.. => Some(format!("an RSA key of {} bits", key.key_size())),
-                _ if key.try_exponent().is_ok_and(|exponent| exponent < 65537) => {
-                    Some("an RSA key with an exponent below 65537".to_owned())
-                }
-                _ => None,
-            };
-        }
-        let usable = ["ECDSA P-256", "ECDSA P-384", "Ed25519"];
-        let kind = &self.facts.key;
-        let named = || match kind.strip_prefix("ECDSA ") {
-            Some(curve) => format!("an ECDSA key {curve}"),
-            None => format!("a key {kind}"),
-        };
-        (!usable.contains(&kind.as_str())).then(named)
-    }
-
-    /// Whether it is signed with a digest that no TLS client accepts any more. Nobody checks the signature of a root.
-    fn is_weakly_signed(&self) -> bool {
-        let algorithm = self.parsed.signature_algorithm.algorithm.to_id_string();
-        !self.is_last() && WEAK_SIGNATURES.contains(&algorithm.as_str())
-    }
-
-    fn may_issue(&self) -> bool {
-        // A root of version 1 has no extension that could say so, and is trusted by its presence alone.
-        if self.is_last() && self.parsed.version() == X509Version::V1 {
-            return true;
-        }
-        let usage = self.parsed.key_usage().ok().flatten();
-        self.facts.ca && usage.is_none_or(|usage| usage.value.key_cert_sign())
-    }
-}
-
 #[derive(Default)]
 struct Findings {
     faults: Vec<Fault>,
@@ -205,7 +128,7 @@ impl Findings {
         if let Some(key) = leaf.unusable_key() {
             self.fault(
                 format!("{} has {key}, which no node can use", leaf.title()),
-                "make a new key: ECDSA on P-256 or P-384, Ed25519, or RSA of at least 2048 bits",
+                "make a new key: ECDSA on P-256 or P-384, Ed25519, or RSA of 2048, 3072 or 4096 bits",
             );
         }
         let uses = leaf.parsed.extended_key_usage().ok().flatten();
@@ -381,13 +304,6 @@ impl Findings {
         }
     }
 }
-
-/// RSA with MD5 and SHA-1, and ECDSA with SHA-1.
-const WEAK_SIGNATURES: [&str; 3] = [
-    "1.2.840.113549.1.1.4",
-    "1.2.840.113549.1.1.5",
-    "1.2.840.10045.4.1",
-];
 
 /// Chains have three or four certificates. A larger file is the trust store of a system.
 const MAX_CERTIFICATES: usize = 100;

@@ -10,7 +10,7 @@ use std::path::Path;
 
 use serde::Serialize;
 use xmpp_core::jid::Jid;
-use xmpp_files::text::{decode, lines};
+use xmpp_files::text::{TextFault, decode, is_unseen, lines};
 use xmpp_node_api::admin::{ErrorCode, Request, Secret};
 use xmpp_node_client::admin::{AdminClient, ClientError};
 use xmpp_node_client::progress::{say, step};
@@ -175,6 +175,9 @@ fn user(line: &str) -> Result<(String, Zeroizing<String>), Cow<'static, str>> {
     }
     let name = Jid::localpart(name)
         .map_err(|_| "the name has characters that no address may have, such as a blank")?;
+    if let Some(unseen) = password.chars().find(|c| is_unseen(*c)) {
+        return Err(format!("the password {}", TextFault::Unseen(unseen.into())).into());
+    }
     if prepared(password).is_none() {
         return Err("the password has characters that no password may have (RFC 4013)".into());
     }

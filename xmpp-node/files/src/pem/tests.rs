@@ -104,6 +104,18 @@ fn no_certificate_of_a_bundle_is_left_out() {
     for (way, bytes) in ways {
         assert_eq!(certificates(&bytes).as_ref(), Ok(&plain), "{way}");
     }
+    for text in [
+        "# starts with -----BEGIN CERTIFICATE-----\n".to_owned(),
+        "Paste from -----BEGIN CERTIFICATE----- to -----END CERTIFICATE-----\n".to_owned(),
+        "It starts with -----BEGIN CERTIFICATE-----\n".to_owned(),
+        "--- begin server certificate ---\n".to_owned(),
+        two.lines().map(|line| format!("; {line}\n")).collect(),
+        // OpenSSL skips it too.
+        format!("#{two}"),
+    ] {
+        let found = certificates(format!("{text}{one}{text}{two}{text}").as_bytes());
+        assert_eq!(found.as_ref(), Ok(&plain), "{text}");
+    }
 }
 
 #[test]
@@ -114,6 +126,15 @@ fn a_key_is_read_in_the_same_ways_and_never_told() {
         let text = pair.key.replace('\n', written);
         assert_eq!(key(text.as_bytes()).as_ref(), Ok(&plain), "{written:?}");
     }
+    for other in [
+        &pair.certificate[..200],
+        &pair.key.replace("PRIVATE", "ENCRYPTED PRIVATE"),
+        &pair.key.replace("PRIVATE", "OPENSSH PRIVATE"),
+    ] {
+        let text = format!("{}{other}", pair.key);
+        assert_eq!(key(text.as_bytes()).as_ref(), Ok(&plain));
+    }
+    assert!(has_key(&pair.key) && !has_key(&pair.certificate) && !has_key("PRIVATE KEY"));
     let both = format!("{}{}", pair.certificate, pair.key);
     assert_eq!(key(both.as_bytes()), Ok(plain));
     assert_eq!(certificates(both.as_bytes()).expect("one").len(), 1);

@@ -1,105 +1,12 @@
 //! The `pki` command with openssl at the other end: it takes our requests, we take and judge its certificates.
 
-use std::path::Path;
-use std::process::{Command, Output};
+mod site;
+
+use std::process::Command;
 
 use serde_json::Value;
-use tempfile::TempDir;
 
-/// A directory in which openssl is two authorities, `root` and `sub`, and has signed the request of `pki csr xmpp`.
-struct Site(TempDir);
-
-impl Site {
-    fn new() -> Self {
-        let site = Self(tempfile::tempdir().expect("a temporary directory"));
-        site.write(
-            "ca.ext",
-            "basicConstraints=critical,CA:TRUE\nkeyUsage=critical,keyCertSign,cRLSign\n",
-        );
-        site.root("root", "Root");
-        site.request("sub", "Sub", EC);
-        site.sign("sub", "root", "-extfile ca.ext");
-        let words = "CN:example.test subjectAltName:xmpp1.example.test,192.0.2.1 C:NO O:Example emailAddress:x@example.test";
-        let (code, said) = site.pki(&format!("csr xmpp {words}"));
-        assert_eq!(code, 0, "{said}");
-        site.sign("xmpp", "sub", "-copy_extensions copy");
-        site.join("bundle.pem", &["sub.crt", "root.crt"]);
-        site
-    }
-
-    fn path(&self) -> &Path {
-        self.0.path()
-    }
-
-    fn write(&self, file: &str, content: &str) {
-        std::fs::write(self.path().join(file), content).expect("the directory is ours");
-    }
-
-    /// `file` becomes these files, one after the other.
-    fn join(&self, file: &str, parts: &[&str]) {
-        let read =
-            |part: &&str| std::fs::read_to_string(self.path().join(part)).expect("made before");
-        self.write(file, &parts.iter().map(read).collect::<String>());
-    }
-
-    fn openssl(&self, line: &str) -> String {
-        let mut command = Command::new("openssl");
-        let output = command.args(line.split(' ')).current_dir(self.path());
-        let output = output.output().expect("openssl is there");
-        let said = text(&output);
-        assert!(output.status.success(), "openssl {line}: {said}");
-        said
-    }
-
-    /// A root: `<name>.crt` and `<name>.key`.
-    fn root(&self, name: &str, subject: &str) {
-        let end = "-addext keyUsage=critical,keyCertSign";
-        let files = format!("-keyout {name}.key -out {name}.crt");
-        self.openssl(&format!(
-            "req -x509 {EC} -noenc -subj /CN={subject} -days 30 {end} {files}"
-        ));
-    }
-
-    fn request(&self, name: &str, subject: &str, kind: &str) {
-        let files = format!("-keyout {name}.key -out {name}.csr");
-        self.openssl(&format!(
-            "req -new {kind} -noenc -subj /CN={subject} {files}"
-        ));
-    }
-
-    /// `<name>.crt` from `<name>.csr`.
-    fn sign(&self, name: &str, by: &str, more: &str) {
-        let ca = format!("-CA {by}.crt -CAkey {by}.key -CAcreateserial");
-        let files = format!("-in {name}.csr -out {name}.crt");
-        self.openssl(&format!("x509 -req {files} {ca} -days 10 {more}"));
-    }
-
-    /// Exit code, and what was said.
-    fn pki(&self, line: &str) -> (i32, String) {
-        let output = Command::new(env!("CARGO_BIN_EXE_pki"))
-            .args(line.split(' '))
-            .env("XMPP_NODE", self.path())
-            .output()
-            .expect("the binary was built");
-        (output.status.code().expect("it exits"), text(&output))
-    }
-
-    /// `pki verify` finds exactly this.
-    fn finds(&self, line: &str, fault: &str) {
-        let (code, said) = self.pki(&format!("verify {line}"));
-        assert_eq!(code, 1, "{line}: {said}");
-        assert!(
-            said.contains(fault) && said.contains("Fix: "),
-            "{line}: wanted {fault}, got {said}"
-        );
-    }
-}
-
-const EC: &str = "-newkey ec -pkeyopt ec_paramgen_curve:P-256";
-
-fn text(output: &Output) -> String {
-    String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr)
-}
+use self::site::{Site, text};
 
 #[test]
 fn openssl_reads_and_signs_our_request_and_the_certificate_is_good() {
@@ -280,6 +187,75 @@ fn a_certificate_is_judged_as_nodes_and_their_peers_do() {
     site.openssl(&format!("x509 -req -in xmpp.csr -out under-old.crt {ca}"));
     let (code, said) = site.pki("verify under-old.crt old.crt");
     assert_eq!(code, 0, "{said}");
+}
+
+#[test]
+fn the_node_refuses_or_warns_of_whatever_pki_finds() {
+    let site = Site::new();
+    site.write("names.ext", "subjectAltName=DNS:example.test\n");
+    site.root("other", "Other");
+    site.join("reversed.pem", &["root.crt", "sub.crt"]);
+    site.join("more.pem", &["bundle.pem", "other.crt"]);
+    for bits in [2048, 2560, 3072] {
+        let name = format!("rsa{bits}");
+        site.request(&name, "example.test", &format!("-newkey rsa:{bits}"));
+        site.sign(&name, "sub", "-extfile names.ext");
+    }
+    for (name, bundle, good) in [
+        ("xmpp", "bundle.pem", true),
+        ("rsa2048", "bundle.pem", true),
+        ("rsa3072", "bundle.pem", true),
+        ("rsa2560", "bundle.pem", false),
+        ("xmpp", "other.crt", false),
+        ("xmpp", "sub.crt", false),
+        ("xmpp", "reversed.pem", false),
+        ("xmpp", "more.pem", false),
+    ] {
+        let (code, said) = site.pki(&format!("verify {name}.crt {bundle}"));
+        assert_eq!(code == 0, good, "{name}, {bundle}: {said}");
+        let files = [&format!("{name}.key"), &format!("{name}.crt"), bundle];
+        let said = site.xmpp(site.path(), "certs", &files);
+        let quiet = said.starts_with("Success") && !said.contains("Warning");
+        assert_eq!(quiet, good, "{name}, {bundle}: {said}");
+    }
+}
+
+#[test]
+fn a_linked_working_directory_stays_a_link() {
+    let (site, elsewhere) = (Site::new(), tempfile::tempdir().expect("a directory"));
+    let live = elsewhere.path().join("live");
+    std::os::unix::fs::symlink(site.path(), &live).expect("made");
+    let said = site.xmpp(&live, "certs", &["xmpp.key", "xmpp.crt"]);
+    assert!(said.contains("/live/xmpp.key"), "{said}");
+}
+
+#[test]
+fn a_key_in_place_of_the_name_of_its_file_is_not_printed() {
+    let site = Site::new();
+    let key = std::fs::read_to_string(site.path().join("xmpp.key")).expect("made before");
+    let pki = Command::new(env!("CARGO_BIN_EXE_pki"))
+        .args(["inspect", &key])
+        .output();
+    let mut said = vec![
+        text(&pki.expect("the binary was built")),
+        site.xmpp(site.path(), "certs", &[&key, "xmpp.crt"]),
+        site.xmpp(site.path(), "certs", &["--", &key, "xmpp.crt"]),
+    ];
+    site.xmpp(site.path(), "certs", &["xmpp.key", "xmpp.crt"]);
+    let file = site.path().join("node/node.toml");
+    let config = std::fs::read_to_string(&file).expect("written");
+    let path = format!("{:?}", site.path().join("xmpp.key"));
+    let config = config.replace(&path, &format!("'''{key}'''"));
+    std::fs::write(&file, config).expect("the directory is ours");
+    let fault = xmpp_node::settings::Settings::load(&file).expect_err("no name of a file");
+    said.push(fault.to_string());
+    let part = key.lines().nth(2).expect("a line");
+    for said in said {
+        assert!(
+            said.contains("has a private key") && !said.contains(part),
+            "{said}"
+        );
+    }
 }
 
 #[test]

@@ -1,0 +1,115 @@
+//! What is wrong with a file that should be PEM, and the command that converts it.
+
+use std::fmt::{self, Display};
+
+/// A block, or a whole file, that cannot be used.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Fault {
+    /// The line in which the block begins, from 1. `None` if the file has no blocks at all.
+    pub line: Option<usize>,
+    /// What is wrong with it.
+    pub problem: Problem,
+}
+
+/// Why a block or file cannot be used. `FILE` in a command stands for the file, and `NEW` for another one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Problem {
+    /// The key needs a passphrase.
+    Encrypted,
+    /// Certificates in PKCS #7.
+    Pkcs7,
+    /// A certificate with OpenSSL's trust settings.
+    TrustedCertificate,
+    /// A key of a kind that is not used for TLS.
+    OtherKey,
+    /// The end of the block is missing.
+    Unfinished,
+    /// The content of the block is not Base64.
+    Damaged,
+    /// A line looks like the first one of a certificate or key, but is written otherwise.
+    Spelled,
+    /// The file has PEM, encoded once more as Base64.
+    Encoded,
+    /// The file has the content of a block without its first and last line.
+    Bare,
+    /// The file is a key store of Java.
+    Java,
+    /// The file is a certificate or key in DER.
+    Der,
+    /// The file is a PKCS #7 archive in DER.
+    Pkcs7Der,
+    /// The file is a PKCS #12 archive.
+    Pkcs12,
+    /// The file has no block of the wanted kind.
+    Absent(Wanted),
+}
+
+/// What a file should have.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Wanted {
+    /// At least one certificate.
+    Certificate,
+    /// A private key.
+    Key,
+}
+
+impl std::error::Error for Fault {}
+
+impl Display for Fault {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(line) = self.line {
+            write!(f, "line {line}: ")?;
+        }
+        f.write_str(match self.problem {
+            Problem::Encrypted => {
+                "the key is encrypted, and a node cannot ask for a passphrase: `openssl pkey -in FILE -out NEW` takes it off"
+            }
+            Problem::Pkcs7 => {
+                "the certificates are in PKCS #7: `openssl pkcs7 -print_certs -in FILE -out NEW` makes PEM of them"
+            }
+            Problem::TrustedCertificate => {
+                "the certificate has trust settings of OpenSSL: `openssl x509 -in FILE -out NEW` takes them off"
+            }
+            Problem::OtherKey => {
+                "the key is of a kind that TLS does not use: make one of RSA, ECDSA or Ed25519"
+            }
+            Problem::Unfinished => "the block that begins here has no end: the file was cut off",
+            Problem::Damaged => "the content of the block that begins here is damaged",
+            Problem::Spelled => {
+                "this line looks like the first one of a certificate or key, but is not written exactly so: -----BEGIN CERTIFICATE----- (or PRIVATE KEY), with five hyphens on each side"
+            }
+            Problem::Encoded => {
+                "is PEM that was encoded as Base64, as Kubernetes shows Secrets: `base64 -d FILE >NEW` decodes the value"
+            }
+            Problem::Bare => {
+                "has no first and last line: put `-----BEGIN CERTIFICATE-----` before it and `-----END CERTIFICATE-----` after it, for a key with its kind in place of CERTIFICATE"
+            }
+            Problem::Java => {
+                "is a key store of Java, not PEM: `keytool -importkeystore -srckeystore FILE -destkeystore NEW.p12 -deststoretype pkcs12`, then `openssl pkcs12 -noenc -in NEW.p12 -out NEW`"
+            }
+            Problem::Der => {
+                "is DER, not PEM: `openssl x509 -inform der -in FILE -out NEW` converts a certificate, and `openssl pkey` a key"
+            }
+            Problem::Pkcs7Der => {
+                "is PKCS #7, not PEM: `openssl pkcs7 -inform der -print_certs -in FILE -out NEW` converts it"
+            }
+            Problem::Pkcs12 => {
+                "is PKCS #12, not PEM: `openssl pkcs12 -noenc -in FILE -out NEW` converts it"
+            }
+            Problem::Absent(Wanted::Certificate) => "holds no certificate (PEM, BEGIN CERTIFICATE)",
+            Problem::Absent(Wanted::Key) => "holds no private key in PEM",
+        })
+    }
+}
+
+impl Problem {
+    /// Whether a block with this problem could have held what is wanted.
+    #[must_use]
+    pub const fn concerns(self, wanted: Wanted) -> bool {
+        match self {
+            Self::Encrypted | Self::OtherKey => matches!(wanted, Wanted::Key),
+            Self::Pkcs7 | Self::TrustedCertificate => matches!(wanted, Wanted::Certificate),
+            _ => true,
+        }
+    }
+}
