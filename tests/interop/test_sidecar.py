@@ -16,6 +16,7 @@ from slixmpp.exceptions import IqError, IqTimeout
 from cluster import CEILING, eventually
 from components import Component
 from hand import Hand
+from stream import Stream, stanza_error
 
 pytestmark = [
     pytest.mark.judge("biboumi"),
@@ -107,6 +108,25 @@ async def test_a_bridge_takes_whatever_a_node_takes(cluster, tmp_path):
         assert await answers(1, "".join(f" a{number}=''" for number in range(61)))
         assert await answers(2, content="x" * (262_144 - 250))
         assert await answers(3)
+
+
+async def test_a_sender_that_is_no_address_costs_one_stanza_behind_the_side_car_too(cluster, tmp_path):
+    bridge, port = cluster.bridge(), free_port()
+    secret = tmp_path / "secret"
+    secret.write_text(bridge.secret)
+    command = [cluster.binaries / "callbridge", "--name", bridge.name, "--domain", cluster.domain, "--sidecar", f"127.0.0.1:{port}"]
+    command += ["--secret-file", secret, "--ca", cluster.ca, "--dns", cluster.dns]
+    with running(command, tmp_path / "bridge.log"):
+        await eventually(lambda: attached(cluster, cluster.nodes[0], bridge), "the bridge is there")
+        stream = Stream(*await asyncio.open_connection("127.0.0.1", port), obedient=True)
+        stream.listen()
+        await stream.open(bridge.jid)
+        await stream.handshake(bridge.secret)
+        for sender in ("r@{}/Ana&#x200b;", "r@{}/&#x202e;anA", "r@{}/&#xe000;", "a b@{}", "ann@mail.test@{}", "#a/b@{}"):
+            stream.send(f"<message from='{sender.format(bridge.jid)}' to='{bridge.jid}'/>")
+            assert stanza_error(await stream.next()) == ("jid-malformed", "modify"), sender
+        stream.send(f"<message from='r@{bridge.jid}/Ana 🤔' to='{bridge.jid}'/>")
+        assert (await stream.next()).get("from") == f"r@{bridge.jid}/Ana 🤔"
 
 
 def attached(cluster, node, bridge):

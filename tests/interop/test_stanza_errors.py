@@ -103,6 +103,10 @@ async def test_a_sender_that_is_no_address_costs_its_gateway_one_stanza(cluster)
         answer = await stream.next()
         assert stanza_error(answer) == ("jid-malformed", "modify"), nick
         assert (answer.get("id"), answer.get("to")) == ("1", f"room@{bridge.jid}")
+    for foreign in ("ann@mail.test", "#a/b"):
+        stream.send(f"<message id='1' from='{foreign}@{bridge.jid}' to='{bridge.jid}'/>")
+        answer = await stream.next()
+        assert (stanza_error(answer), answer.get("to")) == (("jid-malformed", "modify"), bridge.jid), foreign
     for nick in ("Ana 🤔", "🫠", "👍🏽", "🇺🇦", "₿ob", "𞤀𞤣"):
         stream.send(f"<message id='2' from='room@{bridge.jid}/{nick}' to='{bridge.jid}'/>")
         answer = await stream.next()

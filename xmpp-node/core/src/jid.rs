@@ -48,7 +48,11 @@ impl Jid {
     /// sent at least to whoever serves the domain.
     pub fn parse_valid(text: &str) -> Option<Self> {
         let (local, domain, _) = split(text);
-        let domain = parts::domain(domain).ok()?;
+        let Ok(domain) = parts::domain(domain) else {
+            // A gateway may have put a foreign address with `@` or `/` in front of its domain.
+            let (_, domain, _) = split(text.rsplit_once('@')?.1);
+            return Some(Self::join(None, &parts::domain(domain).ok()?, None));
+        };
         let local = local.and_then(|local| parts::local(local).ok());
         Some(Self::join(local.as_deref(), &domain, None))
     }

@@ -8,6 +8,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use xmpp_core::error::{StreamCondition, StreamError};
 use xmpp_core::framer::{Element, Frame, Framer};
+use xmpp_core::jid::Jid;
 use xmpp_core::stanza::Stanza;
 use xmpp_core::text::escape;
 use xmpp_core::{handshake, ns};
@@ -134,10 +135,15 @@ impl Local {
         if header.content_ns != ns::COMPONENT_ACCEPT {
             return Err(StreamCondition::InvalidNamespace.into());
         }
+        let is_own = |to: Jid| {
+            [&settings.jid, &settings.name]
+                .iter()
+                .any(|own| to.as_str() == own.as_str())
+        };
         if header
             .to
             .as_deref()
-            .is_some_and(|to| to != settings.jid && to != settings.name)
+            .is_some_and(|to| !Jid::parse(to).is_ok_and(is_own))
         {
             return Err(StreamCondition::HostUnknown.into());
         }

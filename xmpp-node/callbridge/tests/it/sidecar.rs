@@ -216,6 +216,24 @@ async fn a_component_with_a_wrong_secret_name_or_sender_is_told_why() {
 }
 
 #[tokio::test]
+async fn the_name_in_the_header_is_read_as_a_node_reads_it() {
+    for to in [
+        "CB1",
+        "CB1.Example.Test",
+        "cb1.EXAMPLE.test",
+        "cb1.example.test.",
+        "ｃｂ１",
+    ] {
+        let cluster = Cluster::new();
+        let node = Node::start(&cluster).await;
+        let running = run(&[&node], |_| ()).await;
+        let mut component = in_time(Component::connect_as(running.address, to, SECRET)).await;
+        let answer = in_time(component.element()).await;
+        assert_eq!(answer.name(), "handshake", "{to}");
+    }
+}
+
+#[tokio::test]
 async fn a_second_component_is_refused_and_the_first_stays() {
     let cluster = Cluster::new();
     let node = Node::start(&cluster).await;
