@@ -70,9 +70,22 @@ def test_smack_finds_what_is_expected(cluster, rooms, tmp_path, record_property)
     record_property("note", f"{counts['passed']} of Smack's pass, {counts['failed']} fail as expected, {offered}")
 
 
-@pytest.mark.judge("Smack")
-def test_two_devices_get_copies_save_battery_and_block(cluster: Cluster) -> None:
+def play(cluster: Cluster, program: str, *more: str) -> None:
+    """Runs a program in which romeo and juliet use Smack."""
     for name in ("romeo", "juliet"):
         cluster.user(name, PASSWORD)
     nodes = ["%s:%d" % node.client for node in cluster.nodes]
-    foreign.run("java", QUICK_START, "-cp", foreign.maven(HERE), "Devices", cluster.ca, cluster.domain, PASSWORD, *nodes)
+    foreign.run("java", QUICK_START, "-cp", foreign.maven(HERE), program, cluster.ca, cluster.domain, PASSWORD, *nodes, *more)
+
+
+@pytest.mark.judge("Smack")
+def test_two_devices_get_copies_save_battery_and_block(cluster: Cluster) -> None:
+    play(cluster, "Devices")
+
+
+@pytest.mark.harms
+@pytest.mark.judge("Smack")
+async def test_a_session_is_resumed_after_the_planned_stop_of_its_node(cluster: Cluster) -> None:
+    await cluster.whole()
+    play(cluster, "Resumption", str(cluster.nodes[0].pid))
+    await cluster.whole()

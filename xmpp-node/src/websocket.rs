@@ -44,7 +44,7 @@ use tokio_tungstenite::tungstenite::{Bytes, Error, Message};
 use xmpp_core::framer::{Frame, Framer, Limits};
 use xmpp_core::ns;
 use xmpp_core::scram::Channel;
-use xmpp_core::stream::websocket::{from_stream, offers_resumption, sends_away, to_stream};
+use xmpp_core::stream::websocket::{from_stream, to_stream};
 
 use crate::admission::Unauthenticated;
 use crate::connection::{self, Identification, StreamContext};
@@ -294,13 +294,14 @@ async fn translate(
     };
     let outgoing = async {
         let mut framer = Framer::new(OWN);
-        let mut resumable = false;
+        // Without its closing tag the stream was ended so that the browser resumes its session elsewhere.
+        let mut ending = CloseCode::Away;
         let code = loop {
             match framer.next_frame() {
-                // After any stream error, Jitsi Meet gives its session up.
-                Ok(Some(frame)) if sends_away(&frame, resumable) => break Some(CloseCode::Away),
                 Ok(Some(frame)) => {
-                    resumable |= offers_resumption(&frame);
+                    if matches!(frame, Frame::Close) {
+                        ending = CloseCode::Normal;
+                    }
                     let succeeds = matches!(&frame, Frame::Element(element) if element.is("success", ns::SASL));
                     if succeeds {
                         authenticated();
@@ -319,7 +320,7 @@ async fn translate(
                     }
                     tokio::select! {
                         read = reader.read_buf(framer.buffer()) => if matches!(read, Ok(0) | Err(_)) {
-                            break Some(*fault.get().unwrap_or(&CloseCode::Normal));
+                            break Some(*fault.get().unwrap_or(&ending));
                         },
                         Some(()) = pings.recv() => {}
                         () = sleep(KEEPALIVE) => if sink.feed(Message::Ping(Bytes::new())).await.is_err() {

@@ -20,7 +20,7 @@ import org.jxmpp.jid.Jid;
  * Arguments: PEM file of the CA, domain, password of romeo and juliet, then host:port of three nodes.
  */
 public final class Devices {
-    private final XMPPTCPConnection connection;
+    final XMPPTCPConnection connection;
     private final BlockingQueue<String> heard = new LinkedBlockingQueue<>();
 
     public static void main(String[] arguments) throws Exception {
@@ -57,7 +57,7 @@ public final class Devices {
         System.exit(0); // threads of connections are left
     }
 
-    private Devices(String[] arguments, String user, int node) throws Exception {
+    Devices(String[] arguments, String user, int node) throws Exception {
         String[] address = arguments[3 + node].split(":");
         connection = new XMPPTCPConnection(XMPPTCPConnectionConfiguration.builder()
             .setCustomX509TrustManager(Judge.trusting(arguments[0]))
@@ -86,18 +86,18 @@ public final class Devices {
         return copy == null ? ((Message) stanza).getBody() : copy.getDirection() + " " + text(copy.getForwarded().getForwardedStanza());
     }
 
-    private void say(Devices to, String body) throws Exception {
+    void say(Devices to, String body) throws Exception {
         var message = connection.getStanzaFactory().buildMessageStanza().ofType(Message.Type.chat);
         connection.sendStanza(message.to(to.connection.getUser()).setBody(body).build());
     }
 
-    private void hears(String... texts) throws InterruptedException {
+    void hears(String... texts) throws InterruptedException {
         for (String text : texts) {
             expect(text, heard.poll(20, TimeUnit.SECONDS));
         }
     }
 
-    private static void expect(Object expected, Object found) {
+    static void expect(Object expected, Object found) {
         if (!expected.equals(found)) {
             throw new AssertionError("expected " + expected + ", found " + found);
         }

@@ -21,6 +21,7 @@
 //! | `Established` | `<r/>`, accepted stanzas | | write `<a/>` |
 //! | `Established` | `<active/>`, `<inactive/>` | | hold unimportant stanzas back or not (XEP-0352) |
 //! | any | the peer closes, a fault, the server closes | `Closed` | write error and closing tag, finish |
+//! | any in which the client may resume a session | the node stops | `Closed` | finish |
 //!
 //! [`super::starttls`] handles the stream before TLS. With direct TLS (XEP-0368) the stream begins
 //! here. Stanzas that arrive before a resource is bound are refused with `not-authorized` (7.1).
@@ -38,14 +39,14 @@
 //! Bounds: after [`MAX_FAILURES`] failed attempts to authenticate, or [`MAX_BINDS`] to bind a
 //! resource, the stream ends with `policy-violation`.
 
+mod entropy;
 mod established;
 mod features;
 pub(super) mod header;
 mod negotiation;
 mod sasl;
 
-use ring::digest::{SHA256, digest};
-
+use self::entropy::Entropy;
 use self::established::Established;
 use self::negotiation::Requested;
 use super::{Action, Input, Server};
@@ -105,6 +106,20 @@ enum State {
     },
     Established(Box<Established>),
     Closed,
+}
+
+impl State {
+    /// Whether the client may have a session that it should resume after this condition. It then gets no stream error and no
+    /// closing tag: Smack and strophe.js would give their session up, and Jitsi Meet with it its conferences.
+    fn outlasts(&self, condition: StreamCondition) -> bool {
+        match (self, condition) {
+            (
+                Self::Established(established),
+                StreamCondition::SystemShutdown | StreamCondition::ConnectionTimeout,
+            ) => established.is_resumable(),
+            (_, condition) => condition == StreamCondition::SystemShutdown,
+        }
+    }
 }
 
 /// The stream machine. See the module documentation.
@@ -190,6 +205,13 @@ impl ClientStream {
     ) -> Result<State, StreamError> {
         match (state, input) {
             (State::Closed, _) => Ok(State::Closed),
+            (state, Input::Close(error)) if state.outlasts(error.condition) => {
+                self.error = Some(error.condition);
+                out.push(Action::Finish {
+                    closed_by_peer: false,
+                });
+                Ok(State::Closed)
+            }
             (_, Input::Close(error)) => Err(error),
             (_, Input::Frame(Frame::Close)) => {
                 self.finish(true, out);
@@ -362,30 +384,6 @@ impl ClientStream {
             out.push(Action::Write("</stream:stream>".to_owned()));
         }
         out.push(Action::Finish { closed_by_peer });
-    }
-}
-
-/// Derives unpredictable texts from one random number, which is never shown.
-struct Entropy {
-    entropy: [u8; 32],
-    drawn: u64,
-}
-
-impl std::fmt::Debug for Entropy {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("entropy")
-    }
-}
-
-impl Entropy {
-    /// 128 bits as hexadecimal digits, different in each call.
-    fn draw(&mut self) -> String {
-        self.drawn += 1;
-        let mut input = self.entropy.to_vec();
-        input.extend_from_slice(&self.drawn.to_be_bytes());
-        let digest = digest(&SHA256, &input);
-        let part = digest.as_ref().iter().take(16);
-        part.map(|byte| format!("{byte:02x}")).collect()
     }
 }
 

@@ -21,6 +21,11 @@ use crate::text::escape;
 /// The text on a stream for a message of a client.
 #[must_use]
 pub fn to_stream(message: &str) -> Cow<'_, str> {
+    // Each message is a document of its own, and may begin like one (RFC 7395, 3.3.3).
+    let declared = message
+        .strip_prefix("<?xml ")
+        .and_then(|it| it.split_once("?>"));
+    let message = declared.map_or(message, |(_, rest)| rest);
     match framing(message) {
         Some("open") => Cow::Owned(header(message)),
         Some("close") => Cow::Borrowed("</stream:stream>"),
@@ -70,22 +75,6 @@ pub fn from_stream(frame: &Frame) -> String {
         Frame::Element(element) => declared(element),
         Frame::Close => format!("<close xmlns='{}'/>", ns::FRAMING),
     }
-}
-
-/// Whether the server says by this part of its stream that the session can be resumed (XEP-0198).
-#[must_use]
-pub fn offers_resumption(frame: &Frame) -> bool {
-    matches!(frame, Frame::Element(element)
-        if element.is("resumed", ns::SM) || element.is("enabled", ns::SM) && element.attribute("id").is_some())
-}
-
-/// Whether it is a stream error after which the client should go on elsewhere: this node stops, or has given up the connection
-/// of a session that is `resumable`.
-#[must_use]
-pub fn sends_away(frame: &Frame, resumable: bool) -> bool {
-    let passes = |name| name == "system-shutdown" || resumable && name == "connection-timeout";
-    matches!(frame, Frame::Element(element)
-        if element.is("error", ns::STREAMS) && element.children().any(|(name, _)| passes(name)))
 }
 
 fn open(header: &StreamHeader) -> String {
@@ -189,17 +178,10 @@ mod tests {
     }
 
     #[test]
-    fn only_errors_that_end_no_session_send_a_client_away() {
-        for (condition, expected) in [
-            ("system-shutdown", [true, true]),
-            ("connection-timeout", [false, true]),
-            ("conflict", [false, false]),
-        ] {
-            let error = format!("<stream:error><{condition}/></stream:error>");
-            let all = frames(&(header("<open/>") + &error));
-            let away = [false, true].map(|resumable| sends_away(&all[1], resumable));
-            assert_eq!(away, expected, "{condition}");
-        }
+    fn rfc_7395_3_3_3_a_message_may_begin_with_a_declaration() {
+        let declared = |message| format!("<?xml version='1.0'?>{message}");
+        assert_eq!(to_stream(&declared(CLOSE)), "</stream:stream>");
+        assert_eq!(to_stream(&declared("<presence/>")), "<presence/>");
     }
 
     const CLOSE: &str = "<close xmlns='urn:ietf:params:xml:ns:xmpp-framing'/>";

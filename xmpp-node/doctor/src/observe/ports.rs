@@ -37,7 +37,7 @@ pub(super) async fn reach(
     };
     match timeout(ANSWERING, speak(tcp, service, domain, nodes)).await {
         Ok(Ok(chain)) => {
-            let trust = roots.filter(|_| service != Service::Peer);
+            let trust = roots.filter(|_| service != Service::Peer && !chain.is_empty());
             let trust = trust.map(|roots| trust::judge(&chain, roots));
             Reach::Served { chain, trust }
         }
@@ -84,7 +84,9 @@ async fn speak(
             Ok(chain)
         }
         Service::Client => {
-            let tcp = starttls(tcp, domain).await?;
+            let Some(tcp) = starttls(tcp, domain).await? else {
+                return Ok(Vec::new());
+            };
             let (_, chain) = secure(tcp, name()?, &[]).await.map_err(tls)?;
             Ok(chain)
         }
@@ -147,7 +149,8 @@ async fn greet<S: AsyncRead + AsyncWrite + Unpin>(
     Ok(())
 }
 
-async fn starttls(tcp: TcpStream, domain: &str) -> Result<TcpStream, String> {
+/// Negotiates TLS. `None` if the server offers it and then sends the client away, as a node does that is not ready.
+async fn starttls(tcp: TcpStream, domain: &str) -> Result<Option<TcpStream>, String> {
     let failed = |error: WireError| match error {
         WireError::Stream(StreamCondition::HostUnknown) => format!("it does not serve {domain}"),
         error => error.to_string(),
@@ -166,9 +169,14 @@ async fn starttls(tcp: TcpStream, domain: &str) -> Result<TcpStream, String> {
     }
     let asked = format!("<starttls xmlns='{}'/>", ns::TLS);
     wire.send(&asked).await.map_err(failed)?;
-    let answer = wire.element().await.map_err(failed)?;
+    let answer = match wire.element().await {
+        Err(WireError::Closed | WireError::Stream(StreamCondition::SystemShutdown)) => {
+            return Ok(None);
+        }
+        answer => answer.map_err(failed)?,
+    };
     if !answer.is("proceed", ns::TLS) {
         return Err("it refuses STARTTLS".to_owned());
     }
-    Ok(wire.into_inner())
+    Ok(Some(wire.into_inner()))
 }

@@ -26,7 +26,7 @@ pub(super) struct Established {
 enum Enabling {
     No,
     Asked { resume: bool },
-    Done,
+    Done { resume: bool },
 }
 
 impl Established {
@@ -45,7 +45,7 @@ impl Established {
             lang,
             counting: Counting::new(base, accepted),
             enabling: if base.is_some() {
-                Enabling::Done
+                Enabling::Done { resume: true }
             } else {
                 Enabling::No
             },
@@ -60,6 +60,11 @@ impl Established {
     /// Whether a question of the client waits for its answer.
     pub(super) fn owes_answer(&self) -> bool {
         self.counting.owes_answer()
+    }
+
+    /// Whether the client knows that it can resume its session.
+    pub(super) fn is_resumable(&self) -> bool {
+        self.enabling == Enabling::Done { resume: true }
     }
 
     /// Handles an element.
@@ -131,7 +136,9 @@ impl Established {
                 Ok(())
             }
             (Enabling::No, _) => Err(StreamError::new(StreamCondition::UnsupportedStanzaType)),
-            (Enabling::Asked { .. } | Enabling::Done, _) => self.counting.element(element, out),
+            (Enabling::Asked { .. } | Enabling::Done { .. }, _) => {
+                self.counting.element(element, out)
+            }
         }
     }
 
@@ -146,7 +153,7 @@ impl Established {
         let Enabling::Asked { resume } = self.enabling else {
             return;
         };
-        self.enabling = Enabling::Done;
+        self.enabling = Enabling::Done { resume };
         let resumable = match resume {
             true => format!(
                 " id='{}' resume='true' max='{resume_seconds}'",

@@ -500,6 +500,32 @@ fn xep_0198_a_client_counts_from_its_enable_on() {
 }
 
 #[test]
+fn a_client_that_can_resume_is_sent_away_without_a_stream_error() {
+    use StreamCondition::{Conflict, ConnectionTimeout, SystemShutdown};
+    for (resume, condition, told) in [
+        (true, SystemShutdown, false),
+        (true, ConnectionTimeout, false),
+        (true, Conflict, true),
+        (false, SystemShutdown, true),
+        (false, ConnectionTimeout, true),
+    ] {
+        let mut run = Run::bound();
+        run.send(&format!(
+            "<enable xmlns='urn:xmpp:sm:3' resume='{resume}'/>"
+        ));
+        run.input(Input::Enabled {
+            accepted: 5,
+            base: 5,
+            resume_seconds: 300,
+        });
+        let out = run.input(Input::Close(condition.into()));
+        let parts = ["<stream:error>", "</stream:stream>"].map(|part| out.contains(part));
+        assert_eq!(parts, [told; 2], "{resume}, {condition:?}: {out}");
+        assert_eq!(run.machine.error(), Some(condition));
+    }
+}
+
+#[test]
 fn xep_0198_3_a_time_that_is_no_number_is_no_wish() {
     for (max, expected) in [
         ("", "None"),
