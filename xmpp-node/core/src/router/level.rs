@@ -16,6 +16,9 @@
 //! - **3**: version 8 of the state. Rooms announce many departures in steps. They protect their
 //!   owners and occupants (`rooms::guards`), and answer an occupant that enters again like a
 //!   newcomer, including the status codes.
+//! - **4**: Rooms act on errors (`rooms::errors`), keep `origin-id`, know no nodes in service discovery, and pass no
+//!   invitations of blocked users. Accounts announce XEP-0359. Copies and chat states fill at most half of a queue,
+//!   and histories at most half of the space for rooms and contacts.
 
 use serde::{Deserialize, Serialize};
 
@@ -31,7 +34,7 @@ impl Level {
     /// The lowest level that this build supports.
     pub const OLDEST: Self = Self(0);
     /// The highest level that this build supports.
-    pub const NEWEST: Self = Self(3);
+    pub const NEWEST: Self = Self(4);
     /// From this level on, the rules for several devices of a user are in force.
     pub const DEVICES: Self = Self(2);
     /// The first level with chat rooms.
@@ -44,6 +47,8 @@ impl Level {
     pub const DEPARTURES: Self = Self(3);
     /// From this level on, the stricter rules of rooms are in force.
     pub const GUARDS: Self = Self(3);
+    /// From this level on, rooms and accounts follow further clauses of their standards.
+    pub const CONFORMANCE: Self = Self(4);
 
     /// The next higher level.
     #[must_use]

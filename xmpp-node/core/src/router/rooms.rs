@@ -46,6 +46,7 @@ pub(super) mod departed;
 mod departures;
 mod discovery;
 mod entering;
+mod errors;
 mod guards;
 pub(super) mod history;
 mod invitations;

@@ -144,6 +144,11 @@ pub(super) fn reply_for_user(stanza: &Routed, level: Level, temporary: bool) -> 
         true => "anonymous",
         false => "registered",
     };
+    // Clients trust an id only if the address that gave it announces them (XEP-0359).
+    let ids = match level >= Level::CONFORMANCE {
+        true => format!("<feature var='{}'/>", ns::STANZA_ID),
+        false => String::new(),
+    };
     let (name, namespace) = stanza.payload()?;
     let payload = match (
         stanza.stanza_type().as_deref()?,
@@ -155,7 +160,7 @@ pub(super) fn reply_for_user(stanza: &Routed, level: Level, temporary: bool) -> 
             return stanza.error_reply(StanzaCondition::ItemNotFound, None);
         }
         ("get", "query", ns::DISCO_INFO) => format!(
-            "<query xmlns='{}'><identity category='account' type='{account}'/><feature var='{}'/></query>",
+            "<query xmlns='{}'><identity category='account' type='{account}'/><feature var='{}'/>{ids}</query>",
             ns::DISCO_INFO,
             ns::DISCO_INFO
         ),

@@ -11,8 +11,9 @@ use super::room::Occupant;
 use super::telling::Notice;
 use crate::jid::Jid;
 use crate::router::contacts::presence::PRESENCE_BYTES;
-use crate::router::{Context, Role, Router};
+use crate::router::{Context, Level, Role, Router, User};
 use crate::stanza::{Kind, Routed};
+use crate::tag::Child;
 
 /// How an occupant leaves a room.
 #[derive(Default)]
@@ -130,8 +131,12 @@ impl Router {
         let nick = departure.nick.as_str();
         let from = format!("{address}/{nick}");
         let id = self.occupant_id(room, occupant.address.bare_str());
+        // As in `presence_in_room`, only its token says who a temporary user is.
+        let user = self.user_of_address(occupant.address.bare_str());
+        let guest = self.level >= Level::CONFORMANCE && user.is_some_and(User::is_temporary);
+        let forged = |child: &Child<'_>| self.is_forged(child) || guest && child.name == "identity";
         let presence = match &departure.said {
-            Some(said) => said.passed_on(&from, None, &id, |child| self.is_forged(child)),
+            Some(said) => said.passed_on(&from, None, &id, forged),
             None => {
                 let attributes = [("from", from.as_str()), ("type", "unavailable")];
                 Routed::made(Kind::Presence, &attributes, &id)

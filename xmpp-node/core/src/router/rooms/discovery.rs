@@ -5,7 +5,7 @@ use super::{Outcome, Visit};
 use crate::error::StanzaCondition;
 use crate::jid::Jid;
 use crate::ns;
-use crate::router::{Room, Router};
+use crate::router::{Level, Room, Router};
 use crate::stanza::{Kind, Routed};
 use crate::text::escape;
 
@@ -30,6 +30,9 @@ impl Router {
         }
         let answer = match &*namespace {
             ns::PING => String::new(),
+            ns::DISCO_INFO | ns::DISCO_ITEMS if self.names_node(stanza) => {
+                return Err(StanzaCondition::ItemNotFound);
+            }
             ns::DISCO_INFO => {
                 let known = [ns::DISCO_INFO, ns::DISCO_ITEMS, ns::MUC, ns::PING];
                 let more = self.has_guards().then_some(ns::OCCUPANT_ID);
@@ -62,6 +65,11 @@ impl Router {
             _ => return Err(StanzaCondition::ServiceUnavailable),
         };
         Ok(Outcome::Answer(answer))
+    }
+
+    /// Whether a request is about a node (XEP-0030, 3.2 and 4.2).
+    fn names_node(&self, stanza: &Routed) -> bool {
+        self.level >= Level::CONFORMANCE && stanza.payload_attribute("node").is_some()
     }
 
     fn item(&self, name: &str, room: &Room) -> String {
@@ -187,6 +195,9 @@ impl Router {
     /// Lists the occupants of a room to those who could enter it or are in it.
     pub(super) fn list_occupants(&self, visit: &Visit<'_>) -> Result<Outcome, StanzaCondition> {
         let room = self.known_room(visit)?;
+        if self.names_node(visit.stanza) {
+            return Err(StanzaCondition::ItemNotFound);
+        }
         let address = self.rooms.address(visit.room);
         let mut items = String::new();
         if self.may_look_into(visit, room) {

@@ -74,12 +74,17 @@ impl History {
 
     /// Adds a message. The oldest ones make place for it.
     pub(crate) fn push(&mut self, said: Said) {
-        if said.cost() > HISTORY_BYTES {
+        self.push_within(said, HISTORY_BYTES);
+    }
+
+    /// The same, within so many bytes.
+    pub(super) fn push_within(&mut self, said: Said, most: u64) {
+        if said.cost() > most {
             return;
         }
         self.bytes += said.cost();
         self.said.push_back(said);
-        while self.said.len() > HISTORY || self.bytes > HISTORY_BYTES {
+        while self.said.len() > HISTORY || self.bytes > most {
             let oldest = self.said.pop_front();
             self.bytes -= oldest.map_or(0, |oldest| oldest.cost());
         }

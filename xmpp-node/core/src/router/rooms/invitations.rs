@@ -1,13 +1,12 @@
 //! Messages to a room itself: invitations (XEP-0045, 7.8.2), and requests for the right to speak (XEP-0045, 7.13 and 8.6).
 
-use super::presence::is_ours;
 use super::settings::{field, fields};
 use super::{Outcome, Visit, bare_address};
 use crate::error::StanzaCondition;
 use crate::jid::Jid;
 use crate::ns;
 use crate::router::entry::packing::Packed;
-use crate::router::{Affiliation, Context, Role, Router};
+use crate::router::{Affiliation, Context, Level, Role, Router};
 use crate::stanza::{Kind, Routed};
 use crate::tag::Child;
 use crate::text::escape;
@@ -103,7 +102,9 @@ impl Router {
         for (number, (to, payload)) in invited.iter().zip(&payloads).enumerate() {
             let stanza = visit
                 .stanza
-                .passed_on(&address, Some(to.as_str()), payload, is_ours);
+                .passed_on(&address, Some(to.as_str()), payload, |child| {
+                    self.is_ours(child)
+                });
             let invitation = Packed {
                 to: to.domain(),
                 reject: None,
@@ -114,9 +115,17 @@ impl Router {
                 self.ledger.accepted += 1;
                 context.offset += 1;
             }
-            self.route(visit.sender, invitation, context);
+            match self.keeps_apart(visit, to) {
+                true => self.ledger.discarded += 1,
+                false => self.route(visit.sender, invitation, context),
+            }
         }
         Ok(Outcome::PassedOn)
+    }
+
+    /// Whether the sender or the recipient has blocked the other (XEP-0191). The address of the room would hide that.
+    fn keeps_apart(&self, visit: &Visit<'_>, recipient: &Jid) -> bool {
+        self.level >= Level::CONFORMANCE && self.are_apart(visit.from.as_str(), recipient.as_str())
     }
 
     /// Where an invitation goes: to the client that it names, if that is there, and else to the bare address.
@@ -148,7 +157,7 @@ impl Router {
             let nick = to.resource().filter(|_| self.rooms.serves(to.domain()))?;
             room.occupants.get(nick).cloned()
         });
-        let Some(host) = host else {
+        let Some(host) = host.filter(|host| !self.keeps_apart(visit, &host.address)) else {
             return Ok(Outcome::Discarded);
         };
         self.guard_queue(&host)?;

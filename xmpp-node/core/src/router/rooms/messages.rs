@@ -6,14 +6,13 @@
 use std::borrow::Cow;
 
 use super::history::Said;
-use super::presence::is_ours;
 use super::{Outcome, Visit, bare_address};
 use crate::error::StanzaCondition;
 use crate::jid::Jid;
 use crate::ns;
 use crate::router::bridges::shared::conversation::Request;
 use crate::router::contacts::presence::PRESENCE_BYTES;
-use crate::router::{Context, Role, Router};
+use crate::router::{Context, Level, Role, Router};
 use crate::stanza::{Kind, Routed};
 use crate::tag::Child;
 use crate::text::escape;
@@ -26,8 +25,7 @@ impl Router {
         context: &mut Context<'_>,
     ) -> Result<Outcome, StanzaCondition> {
         match (visit.stanza.stanza_type().as_deref(), visit.nick) {
-            // It answers a message to all, and is of no use to who wrote that.
-            (Some("error"), _) => Ok(Outcome::Discarded),
+            (Some("error"), _) => self.error_to_room(visit, context),
             (Some("groupchat"), None) => self.say(visit, context),
             (Some("groupchat"), Some(_)) => Err(StanzaCondition::BadRequest),
             (_, Some(nick)) => self.pass_on(visit, nick, context),
@@ -108,6 +106,13 @@ impl Router {
         if changes_subject {
             self.may_replace(room.subject.as_ref().map_or(0, Said::cost), said.cost())?;
             self.change_room(visit.room, |room| room.subject = Some(said));
+        } else if body
+            && self.level >= Level::CONFORMANCE
+            && self.kept_bytes >= self.limits.kept_bytes() / 2
+        {
+            // Histories do not age, so they must never take the space that occupants and contacts need.
+            let before = room.history.bytes();
+            self.change_room(visit.room, |room| room.history.push_within(said, before));
         } else if body && !self.is_full() {
             self.change_room(visit.room, |room| room.history.push(said));
         }
@@ -121,9 +126,12 @@ impl Router {
         match child.namespace() {
             Some(ns::DELAY) => {
                 let from = child.value("from").and_then(|from| bare_address(&from));
-                from.is_some_and(|from| self.rooms.serves(from.domain()))
+                from.is_some_and(|from| match from.domain().strip_suffix('.') {
+                    Some(domain) if self.level >= Level::CONFORMANCE => self.rooms.serves(domain),
+                    _ => self.rooms.serves(from.domain()),
+                })
             }
-            _ => is_ours(child),
+            _ => self.is_ours(child),
         }
     }
 
@@ -145,7 +153,7 @@ impl Router {
     }
 
     /// Passes a stanza on to one occupant. It counts as delivered when that occupant has confirmed it.
-    fn pass_on(
+    pub(super) fn pass_on(
         &mut self,
         visit: &Visit<'_>,
         nick: &str,

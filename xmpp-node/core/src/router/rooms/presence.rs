@@ -8,20 +8,20 @@ use super::{Outcome, Visit};
 use crate::error::StanzaCondition;
 use crate::ns;
 use crate::router::contacts::presence::PRESENCE_BYTES;
-use crate::router::{Affiliation, Checksummed, Context, Router};
+use crate::router::{Affiliation, Checksummed, Context, Level, Router};
 use crate::stanza::{Kind, Routed};
 use crate::tag::Child;
 
-/// Whether only the server may write this child of a stanza. An id comes from the room, or from the account of the recipient
-/// (XEP-0359, 3).
-pub(super) fn is_ours(child: &Child<'_>) -> bool {
-    matches!(
-        child.namespace(),
-        Some(ns::MUC | ns::MUC_USER | ns::OCCUPANT_ID | ns::STANZA_ID)
-    )
-}
-
 impl Router {
+    /// Whether only the server may write this child of a stanza. A `stanza-id` comes from the room, or from the account of the
+    /// recipient (XEP-0359, 3).
+    pub(super) fn is_ours(&self, child: &Child<'_>) -> bool {
+        match child.namespace() {
+            Some(ns::STANZA_ID) => child.name == "stanza-id" || self.level < Level::CONFORMANCE,
+            namespace => matches!(namespace, Some(ns::MUC | ns::MUC_USER | ns::OCCUPANT_ID)),
+        }
+    }
+
     /// Handles a presence that is sent to a room.
     pub(super) fn presence_to_room(
         &mut self,
@@ -42,7 +42,8 @@ impl Router {
                 self.remove_occupants(visit.room, vec![departure], context);
                 Ok(Outcome::Done)
             }
-            (Some("unavailable" | "error"), _) => Ok(Outcome::Discarded),
+            (Some("unavailable"), None) => Ok(Outcome::Discarded),
+            (Some("error"), _) => self.error_to_room(visit, context),
             (Some(_), _) => Err(StanzaCondition::ServiceUnavailable),
             (None, present) => {
                 let nick = visit.nick.ok_or(StanzaCondition::JidMalformed)?;

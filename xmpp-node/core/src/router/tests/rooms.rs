@@ -2,6 +2,7 @@
 //!
 //! Length: the harness that all tests of rooms share.
 
+mod conformance;
 mod crowds;
 mod departed;
 mod discovery;

@@ -14,6 +14,9 @@
 //! with the session of its client. It contains the `stanza-id` of the original. If the session that
 //! had the original ends, the client with the copy may get the original too, and recognises it by
 //! that id.
+//!
+//! Copies and chat states are dropped if half of a client's queue is full. Otherwise they would pile up for a sleeping phone, and
+//! messages for the user would be refused.
 
 use crate::jid::Jid;
 use crate::ns;
@@ -84,6 +87,10 @@ impl Router {
         if stanza.kind != Kind::Message || self.level < Level::DEVICES {
             return self.deliver(sender, recipient, stanza, context);
         }
+        if self.is_half_full(recipient) && stanza.is_chat_state() {
+            self.ledger.discarded += 1;
+            return;
+        }
         // The text is shared, not copied.
         let message = stanza.clone();
         let stanza = stanza.without_child("private", ns::CARBONS);
@@ -95,6 +102,16 @@ impl Router {
         {
             self.copy("received", &user, &[sender, recipient], &message, context);
         }
+    }
+
+    /// Whether what is left of a client's queue is kept for stanzas that matter.
+    fn is_half_full(&self, client: SessionId) -> bool {
+        let session = self.sessions.get(&client);
+        self.level >= Level::CONFORMANCE
+            && session.is_some_and(|session| {
+                let (stanzas, bytes) = session.queue_limits(&self.limits);
+                session.queue.len() as u64 >= stanzas / 2 || session.queue.cost() >= bytes / 2
+            })
     }
 
     /// Copies a message to all clients of a user but `except`. `direction` is the name of the element
@@ -109,7 +126,9 @@ impl Router {
     ) {
         let wants = |id: &SessionId| {
             let copied = |session: &Session| session.options.carbons;
-            !except.contains(id) && self.sessions.get(id).is_some_and(copied)
+            !except.contains(id)
+                && self.sessions.get(id).is_some_and(copied)
+                && !self.is_half_full(*id)
         };
         let mut others = self.sessions_of(user.local().unwrap_or_default());
         others.retain(wants);

@@ -156,7 +156,11 @@ impl Router {
                 return self.bounce(sender, &stanza, condition, context);
             }
         }
-        let item = context.item(stanza.without_child("private", ns::CARBONS), true);
+        let stanza = match self.level >= Level::DEVICES {
+            true => stanza.without_child("private", ns::CARBONS),
+            false => stanza,
+        };
+        let item = context.item(stanza, true);
         if let Err(item) = self.store_offline(username, item) {
             let condition = StanzaCondition::ResourceConstraint;
             self.bounce(sender, &item.stanza, condition, context);

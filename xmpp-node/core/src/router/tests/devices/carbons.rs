@@ -167,3 +167,38 @@ fn a_sleeping_phone_takes_no_messages_away_if_it_gets_copies() {
         assert_eq!(place.harness.queue(phone.session).len(), 1);
     }
 }
+
+#[test]
+fn copies_and_chat_states_leave_half_of_a_queue_to_messages() {
+    let state = format!("<composing xmlns='{}'/>", ns::CHAT_STATES);
+    for (level, expected) in [(Level::GUARDS, 8), (Level::CONFORMANCE, 4)] {
+        for (to, content) in [("phone", state.as_str()), ("desk", "<body>b</body>")] {
+            let mut place = Place::new();
+            place.harness.router.level = level;
+            let [phone, _, friend] = [("u", "phone"), ("u", "desk"), ("v", "r")]
+                .map(|(user, resource)| place.client(user, resource));
+            let session = place.harness.router.sessions.get_mut(&id(phone.session));
+            let session = session.expect("bound");
+            (session.limits.queue_stanzas, session.options.carbons) = (8, true);
+            let message = format!("<message to='u@{DOMAIN}/{to}' type='chat'>{content}</message>");
+            (0..8).for_each(|_| place.send(friend, &message));
+            let waiting = place.harness.queue(phone.session).len();
+            assert_eq!(waiting, expected, "{level:?}, {to}");
+        }
+    }
+}
+
+#[test]
+fn at_level_0_a_private_message_waits_unchanged_as_in_the_first_release() {
+    for (mut place, stays) in [(Place::at_level_0(), true), (Place::new(), false)] {
+        let friend = place.client("v", "r");
+        let content = format!("<body>b</body><private xmlns='{}'/>", ns::CARBONS);
+        place.send(
+            friend,
+            &format!("<message to='u@{DOMAIN}'>{content}</message>"),
+        );
+        let user = place.harness.router.user("u").expect("there");
+        let waiting = text(user.offline.after(0).next().expect("it waits"));
+        assert_eq!(waiting.contains("<private"), stays, "{waiting}");
+    }
+}

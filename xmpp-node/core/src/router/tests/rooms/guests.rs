@@ -49,6 +49,17 @@ impl Guest {
 }
 
 #[test]
+fn a_guest_is_nobody_else_when_it_leaves() {
+    let mut place = Place::with_room(&["ann"]);
+    let guest = Guest::come(&mut place, 11, None, "");
+    guest.say(&mut place, "presence", &format!("to='{ROOM}/g'>{X}"));
+    let leave = format!("to='{ROOM}/g' type='unavailable'><identity/><status>bye</status>");
+    guest.say(&mut place, "presence", &leave);
+    let last = place.harness.queue(session("ann")).pop().expect("told");
+    assert!(last.contains("bye") && !last.contains("identity"), "{last}");
+}
+
+#[test]
 fn a_guest_is_only_who_the_token_says() {
     let forged = "<identity><user><name>Ann</name></user></identity>";
     let hidden = "<identity xmlns='urn:x'><user><name>Ann</name></user></identity>";

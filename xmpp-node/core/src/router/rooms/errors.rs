@@ -1,0 +1,54 @@
+//! Errors with which occupants answer messages and presences.
+//!
+//! An occupant at a bridge stays in its rooms when the bridge restarts. If the bridge no longer knows that address, it answers
+//! with a delivery error, and the occupant is removed (XEP-0045, "Ghost Users"). Clients need no such rule, since they leave
+//! with their sessions. Other errors to a nick reach that occupant like a private message.
+
+use super::departures::Departure;
+use super::{Outcome, Visit};
+use crate::error::StanzaCondition;
+use crate::router::{Context, Level, Router};
+use crate::stanza::Kind;
+
+/// The conditions that say that nobody is at an address.
+const UNDELIVERED: [&str; 6] = [
+    "gone",
+    "item-not-found",
+    "recipient-unavailable",
+    "redirect",
+    "remote-server-not-found",
+    "remote-server-timeout",
+];
+
+impl Router {
+    /// Handles a message or presence of the type `error`.
+    pub(super) fn error_to_room(
+        &mut self,
+        visit: &Visit<'_>,
+        context: &mut Context<'_>,
+    ) -> Result<Outcome, StanzaCondition> {
+        let own = self.rooms.nick(&visit.from, visit.room);
+        let Some(own) = own.filter(|_| self.level >= Level::CONFORMANCE) else {
+            return Ok(Outcome::Discarded);
+        };
+        let occupant = self.room(visit.room).and_then(|it| it.occupants.get(own));
+        let errors = visit.stanza.children().filter(|it| it.name == "error");
+        let mut conditions = errors.flat_map(|error| error.children());
+        if occupant.is_some_and(|it| it.session.is_none())
+            && conditions.any(|it| UNDELIVERED.contains(&it.name))
+        {
+            let departure = Departure {
+                nick: own.to_owned(),
+                code: Some(333),
+                over: true,
+                ..Departure::default()
+            };
+            self.remove_occupants(visit.room, vec![departure], context);
+            return Ok(Outcome::Done);
+        }
+        match (visit.stanza.kind, visit.nick) {
+            (Kind::Message, Some(nick)) => self.pass_on(visit, nick, context),
+            _ => Ok(Outcome::Discarded),
+        }
+    }
+}
