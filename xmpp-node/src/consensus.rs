@@ -17,6 +17,7 @@
 //! - [`levels`]: the builds of the members, and which rules are in force.
 //! - [`statements`], [`standing`], [`moving`]: what members tell each other, so that an old copy of a directory is
 //!   noticed and a member is found at its new address.
+//! - [`runs`]: what a node keeps of its own starts; [`divergence`]: what it does if an old copy went unnoticed.
 //! - [`survivors`], [`anew`]: a cluster that goes on with one member, or begins from a backup.
 //!
 //! # Why openraft, and why exactly one pre-release
@@ -48,6 +49,7 @@ mod advice;
 pub(crate) mod anew;
 mod batching;
 mod compaction;
+mod divergence;
 mod error;
 mod failover;
 mod forms;
@@ -64,6 +66,7 @@ mod pacing;
 mod raft;
 mod read_index;
 mod rpc;
+mod runs;
 mod service;
 #[cfg(test)]
 mod simulated;
@@ -74,7 +77,7 @@ mod timers;
 
 use std::collections::BTreeSet;
 use std::path::Path;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
@@ -98,6 +101,7 @@ use lagging::Lagging;
 use log::{LogOptions, LogReader, SegmentLog};
 use matched::Matched;
 use network::Network;
+use runs::Runs;
 use snapshot::SnapshotStore;
 use standing::Part;
 pub use state_machine::StateMachine;
@@ -113,6 +117,8 @@ pub struct Local {
     pub name: String,
     /// `host:port` of its peer port, as others reach it.
     pub advertise: String,
+    /// The port at which it serves clients, or else bridges.
+    pub served_port: u16,
 }
 
 /// Times and bounds of consensus.
@@ -159,6 +165,7 @@ pub struct Consensus {
     sealing: Arc<ArcSwapOption<SealingKey>>,
     proposer: Proposer,
     matched: Arc<Matched>,
+    lagging: Lagging,
     receiver: snapshot_transfer::Receiver,
     leadership: watch::Sender<Leadership>,
     metrics: Arc<Metrics>,
@@ -168,8 +175,10 @@ pub struct Consensus {
     process: u64,
     started: Instant,
     part: watch::Sender<Part>,
-    /// How it showed that this node's memory is outdated. It stays so until the next start.
-    outdated: OnceLock<String>,
+    runs: Runs,
+    witnesses: standing::Witnesses,
+    /// Why this node cannot follow its leader.
+    diverged: watch::Sender<Option<String>>,
     changing: Mutex<()>,
 }
 
@@ -246,7 +255,7 @@ impl Consensus {
         let network = Network {
             peers: peers.clone(),
             part: part.subscribe(),
-            lagging,
+            lagging: lagging.clone(),
             matched: Arc::clone(&matched),
             applied: Arc::clone(&applied),
         };
@@ -264,6 +273,9 @@ impl Consensus {
             term: 0,
             role: NodeRole::Learner,
         });
+        let process = u64::from_le_bytes(sealing::random()?);
+        let runs = Runs::open(dir, local.id);
+        runs.begin(peers.local().run, process)?;
         Ok(Arc::new(Self {
             local,
             timing,
@@ -276,15 +288,18 @@ impl Consensus {
             sealing,
             proposer: Proposer::default(),
             matched,
+            lagging,
             receiver,
             leadership,
             metrics,
             builds: levels::Builds::default(),
             statements: Statements::open(dir),
-            process: u64::from_le_bytes(sealing::random()?),
+            process,
             started: Instant::now(),
             part,
-            outdated: OnceLock::new(),
+            runs,
+            witnesses: standing::Witnesses::default(),
+            diverged: watch::Sender::new(None),
             changing: Mutex::new(()),
         }))
     }
@@ -329,11 +344,15 @@ impl Consensus {
         }
     }
 
-    /// Completes when the Raft core has failed: the node must end.
+    /// Completes when the node must end: the Raft core has failed, or the leader lacks committed entries.
     pub async fn failed(&self) -> String {
         // These end with the core. Those that say why would wake this task several times for each entry.
         let mut rare = self.raft.server_metrics();
-        while rare.changed().await.is_ok() {}
+        let mut diverged = self.diverged.subscribe();
+        tokio::select! {
+            () = async { while rare.changed().await.is_ok() {} } => {}
+            Ok(why) = diverged.wait_for(Option::is_some) => return why.clone().unwrap_or_default(),
+        }
         match &self.raft.metrics().borrow_watched().running_state {
             Err(fatal) => fatal.to_string(),
             Ok(()) => "the Raft core ended".to_owned(),

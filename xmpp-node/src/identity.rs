@@ -219,6 +219,8 @@ impl Identity {
 
 /// File with what the other members said of themselves; see [`crate::consensus`].
 pub(crate) const MEMBERS: &str = "members.json";
+/// File with the node's own runs; see [`crate::consensus`].
+pub(crate) const RUNS: &str = "runs.json";
 
 /// How often a lock that another process has is tried again, and after what time.
 const LOOKS: u32 = 10;
@@ -295,7 +297,7 @@ fn tombstone(id: &str) -> String {
 /// Deletes everything that a member has. The id is deleted last: as long as it is there, the next start goes on
 /// deleting.
 fn forget(dir: &Path) -> Result<(), IdentityError> {
-    for name in ["log", "snapshots", MEMBERS] {
+    for name in ["log", "snapshots", MEMBERS, RUNS] {
         remove(&dir.join(name))?;
     }
     File::open(dir)
@@ -322,7 +324,11 @@ fn parse_id(text: &str) -> Option<u64> {
     (text.len() == 16).then(|| u64::from_str_radix(text, 16).ok())?
 }
 
-fn write_atomically(dir: &Path, name: &str, content: &[u8]) -> Result<(), IdentityError> {
+pub(crate) fn write_atomically(
+    dir: &Path,
+    name: &str,
+    content: &[u8],
+) -> Result<(), IdentityError> {
     let path = dir.join(name);
     let write = || {
         let part = dir.join(format!("{name}.part"));

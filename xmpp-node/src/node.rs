@@ -41,7 +41,7 @@ use crate::admin::requests::forwarding::Answers;
 use crate::admission::Admission;
 use crate::applied_state::AppliedState;
 use crate::connection::{PASSWORDS_AT_ONCE, StreamContext, Welcome};
-use crate::consensus::{Consensus, Local, Parts};
+use crate::consensus::{Consensus, Parts};
 use crate::events::Event;
 use crate::identity::Identity;
 use crate::leader_contact::LeaderContact;
@@ -57,8 +57,8 @@ use crate::ticks;
 use crate::tls;
 use membership::{Removed, adopt};
 use parts::{
-    PeerPort, admission_bounds, client_rates, peer_port, peer_settings, ports, raise_file_limit,
-    resources, stream_limits, throttle_policy, timing,
+    PeerPort, admission_bounds, client_rates, local, peer_port, peer_settings, ports,
+    raise_file_limit, resources, stream_limits, throttle_policy, timing,
 };
 
 /// How often to look at quorum and readiness.
@@ -180,11 +180,7 @@ impl Node {
             Arc::new(Proposals::new(at)),
             Arc::new(LeaderContact::new(settings.timing.silence)),
         );
-        let local = Local {
-            id: at.node,
-            name: settings.name.clone(),
-            advertise: settings.advertise.to_string(),
-        };
+        let local = local(at.node, &settings);
         let parts = Parts {
             applied: Arc::clone(&applied),
             proposals: Arc::clone(&proposals),
@@ -420,7 +416,8 @@ impl Node {
         if self.outdated.load(Ordering::Acquire) {
             return Err(OUTDATED);
         }
-        if !self.streams.contact.is_open() {
+        // Until the others have confirmed it, it proposes nothing, and they may not know its address.
+        if !self.streams.contact.is_open() || !self.consensus.is_confirmed_member() {
             return Err("no contact with a leader and its quorum");
         }
         Ok(())

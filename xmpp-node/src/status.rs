@@ -333,6 +333,7 @@ impl Node {
                 false => self.peers.status(id).and_then(|peer| peer.failure),
             },
             build: self.consensus.build_status(id),
+            served_port: self.consensus.served_port(id),
         }
     }
 

@@ -86,6 +86,7 @@ pub(crate) fn node(
                 caught_up: Some(*caught_up),
                 failure: None,
                 build: None,
+                served_port: None,
             })
             .collect(),
         ..sample(1)

@@ -10,7 +10,8 @@ use anyhow::{Context as _, Result, ensure};
 use serde_json::Value;
 use tokio::time::timeout;
 use xmpp_demo::process::Process;
-use xmpp_node_api::admin::{Request, Response, Secret};
+use xmpp_node_api::admin::{Member, Request, Response, Secret};
+use xmpp_node_api::config::Config;
 use xmpp_node_api::status::{NodeId, NodeStatus};
 use xmpp_tests::lab::{Lab, PATIENCE, progress, until};
 
@@ -54,6 +55,16 @@ async fn joined_anew(lab: &Lab, node: usize, before: NodeId) -> Result<()> {
     Ok(())
 }
 
+async fn add_bob(lab: &Lab, node: usize) -> Result<()> {
+    let bob = Request::PutUser {
+        name: "bob".to_owned(),
+        password: Secret::new("correct horse 1".to_owned()),
+        replace: false,
+    };
+    lab.cluster.call(node, &bob).await?;
+    Ok(())
+}
+
 /// Sends messages to a user who is away, and returns when they are accepted.
 pub(super) async fn leave_for_bob(lab: &Lab, count: usize) -> Result<()> {
     let (bridge, _answers) = lab.bridge("spare1").await?;
@@ -81,12 +92,7 @@ async fn a_restored_member_makes_no_quorum_that_lacks_accepted_stanzas() -> Resu
     let lab = Lab::start().await?;
     let keeper = lab.leader().await?;
     let (away, restored) = ((keeper + 1) % 3, (keeper + 2) % 3);
-    let bob = Request::PutUser {
-        name: "bob".to_owned(),
-        password: Secret::new("correct horse 1".to_owned()),
-        replace: false,
-    };
-    lab.cluster.call(keeper, &bob).await?;
+    add_bob(&lab, keeper).await?;
     let backup = tempfile::tempdir()?;
     lab.cluster.terminate(restored, PATIENCE).await;
     copy(&lab.cluster.sites()[restored].dir, backup.path())?;
@@ -125,6 +131,11 @@ async fn a_restored_member_makes_no_quorum_that_lacks_accepted_stanzas() -> Resu
         lab.status(restored).await?.id == before,
         "without a quorum it gives nothing up"
     );
+    lab.cluster.terminate(away, PATIENCE).await;
+    lab.cluster.terminate(restored, PATIENCE).await;
+    lab.cluster.start_node(restored)?;
+    until("it knows that after a restart, without a witness", noticed).await?;
+    lab.cluster.start_node(away)?;
 
     lab.cluster.start_node(keeper)?;
     joined_anew(&lab, restored, before).await?;
@@ -132,6 +143,107 @@ async fn a_restored_member_makes_no_quorum_that_lacks_accepted_stanzas() -> Resu
         ensure!(waits_for_bob(&lab, node).await? == 30);
     }
     lab.agree(|_| true).await?;
+    Ok(())
+}
+
+/// Nobody who knows better runs when the old copy starts, so it votes.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_member_keeps_accepted_stanzas_that_the_others_went_on_without() -> Result<()> {
+    let lab = Lab::start().await?;
+    let keeper = lab.leader().await?;
+    let (away, restored) = ((keeper + 1) % 3, (keeper + 2) % 3);
+    add_bob(&lab, keeper).await?;
+    let backup = tempfile::tempdir()?;
+    lab.cluster.terminate(away, PATIENCE).await;
+    lab.cluster.terminate(restored, PATIENCE).await;
+    copy(&lab.cluster.sites()[restored].dir, backup.path())?;
+    lab.cluster.start_node(restored)?;
+    let is_ready = async |node| lab.status(node).await.is_ok_and(|it| it.ready.ok);
+    until("it is back", async || is_ready(restored).await).await?;
+    leave_for_bob(&lab, 30).await?;
+    lab.cluster.kill(restored).await;
+    let term = lab.status(keeper).await?.term;
+    lab.cluster.terminate(keeper, PATIENCE).await;
+    put_back(&lab, restored, backup.path())?;
+    lab.cluster.start_node(away)?;
+    lab.cluster.start_node(restored)?;
+    // With a later term than the keeper's, they win every election.
+    let gone_on = async || {
+        let later = |it: NodeStatus| it.ready.ok && it.term > term;
+        if lab.status(away).await.is_ok_and(later) {
+            return true;
+        }
+        let _ = lab
+            .cluster
+            .call(away, &Request::TransferLeader { to: None })
+            .await;
+        false
+    };
+    until("the others go on", gone_on).await?;
+
+    lab.cluster.start_node(keeper)?;
+    until("it ends", async || lab.cluster.ended()[keeper]).await?;
+    let log = lab.log(keeper)?;
+    ensure!(log.contains("went on without accepted entries"), "{log}");
+    lab.cluster.kill(away).await;
+    lab.cluster.kill(restored).await;
+    lab.cluster.start_node(keeper)?;
+    until("it answers", async || lab.status(keeper).await.is_ok()).await?;
+    lab.cluster.call(keeper, &Request::Recover {}).await?;
+    until("it goes on alone", async || is_ready(keeper).await).await?;
+    ensure!(waits_for_bob(&lab, keeper).await? == 30);
+    Ok(())
+}
+
+/// The copy knows neither of the members that run, so they must make themselves known.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_copy_from_before_the_others_joined_is_told_by_them() -> Result<()> {
+    let lab = Lab::start().await?;
+    lab.leader().await?;
+    let before = lab.status(0).await?.id;
+    let backup = tempfile::tempdir()?;
+    lab.cluster.terminate(0, PATIENCE).await;
+    copy(&lab.cluster.sites()[0].dir, backup.path())?;
+    lab.cluster.start_node(0)?;
+    for replaced in [1, 2] {
+        lab.leader().await?;
+        lab.cluster.kill(replaced).await;
+        fs::remove_dir_all(&lab.cluster.sites()[replaced].dir)?;
+        lab.cluster.start_node(replaced)?;
+    }
+    lab.leader().await?;
+    lab.cluster.kill(0).await;
+    put_back(&lab, 0, backup.path())?;
+    lab.cluster.start_node(0)?;
+    joined_anew(&lab, 0, before).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_copy_from_when_the_node_was_alone_does_not_lead() -> Result<()> {
+    let lab = Lab::start().await?;
+    lab.leader().await?;
+    for other in [1, 2] {
+        let member = Member::Id(lab.status(other).await?.id);
+        let remove = Request::RemoveMember { member };
+        let removed = async || lab.cluster.call(0, &remove).await.is_ok();
+        until("it is removed", removed).await?;
+        lab.cluster.kill(other).await;
+        fs::remove_dir_all(&lab.cluster.sites()[other].dir)?;
+    }
+    let before = lab.status(0).await?.id;
+    let backup = tempfile::tempdir()?;
+    lab.cluster.terminate(0, PATIENCE).await;
+    copy(&lab.cluster.sites()[0].dir, backup.path())?;
+    (0..3).try_for_each(|node| lab.cluster.start_node(node))?;
+    lab.leader().await?;
+    lab.cluster.kill(0).await;
+    put_back(&lab, 0, backup.path())?;
+    let earlier = lab.log(0)?.len();
+    lab.cluster.start_node(0)?;
+    joined_anew(&lab, 0, before).await?;
+    let log = lab.log(0)?.split_off(earlier);
+    let (with_copy, _) = log.split_once("an old copy").context("it says so")?;
+    ensure!(!with_copy.contains("this node leads"), "{log}");
     Ok(())
 }
 
@@ -187,13 +299,16 @@ async fn a_clone_beside_its_original_takes_no_part() -> Result<()> {
         elsewhere.path().join("clone.toml"),
         elsewhere.path().join("log"),
     );
-    fs::write(&file, config)?;
+    let mut config: Config = toml::from_str(&config)?;
+    config.cluster.seeds.clear();
+    fs::write(&file, toml::to_string(&config)?)?;
     let binary = xmpp_demo::files::find_binary(None)?;
     let _clone = Process::spawn("clone", &binary, &file, &log)?;
     let gave_up = async || {
         let log = fs::read_to_string(&log).unwrap_or_default();
         log.contains("another process runs as the same member")
             && log.contains("is alive; names are unique")
+            && log.contains("it waits for `xmpp cluster join`")
     };
     until("the clone is refused", gave_up).await?;
     lab.leader().await?;

@@ -40,6 +40,7 @@ pub fn sample(number: u64) -> NodeStatus {
             caught_up: (number == 1).then_some(true),
             failure: None,
             build: None,
+            served_port: None,
         });
     NodeStatus {
         name: name(number),

@@ -26,7 +26,11 @@ pub fn loss(survivors: &Survivors) -> String {
                 "nobody knows until when {name} has everything: what was accepted last may be lost"
             )
         }
-        (lacks, _, _) => {
+        (lacks, _, Some(until)) => format!(
+            "{name} lacks at least {lacks} entries of the log, which will be lost; it has everything that was accepted until {} UTC",
+            until.shown()
+        ),
+        (lacks, _, None) => {
             format!("{name} lacks at least {lacks} entries of the log, which will be lost")
         }
     }
@@ -42,6 +46,9 @@ pub fn node_status(status: &NodeStatus) -> String {
     };
     row("Node", format!("{} ({})", status.name, status.id));
     row("Version", status.version.clone());
+    if let Some(level) = &status.level {
+        row("Level", format!("{} of {}", level.current, level.supported));
+    }
     row("Uptime", age(status.uptime_seconds));
     row(
         "Cluster",
@@ -104,6 +111,15 @@ pub fn node_status(status: &NodeStatus) -> String {
     }
     for peer in &status.peers {
         row("Peer", peer_text(peer));
+    }
+    for peer in &status.peers {
+        let version = peer
+            .build
+            .as_ref()
+            .map(|build| build.version.as_deref().unwrap_or("0.1.0"));
+        if let Some(version) = version.filter(|version| *version != status.version) {
+            row("Other version", format!("{version} on {}", peer.name));
+        }
     }
     for bridge in &status.bridges {
         row("Callbridge", bridge_text(bridge));
@@ -226,9 +242,13 @@ pub fn age(seconds: u64) -> String {
 pub fn cluster_status(status: &NodeStatus) -> String {
     let mut text = format!("State: {}\nList of peers\n", status.role.shown());
     let leader = status.leader.as_ref().map(|leader| leader.id);
-    let peers = status.peers.iter().map(|peer| (peer.id, &peer.address));
-    let port = served_port(status);
-    for (id, address) in peers.chain([(status.id, &status.address)]) {
+    let peers = status
+        .peers
+        .iter()
+        .map(|peer| (peer.id, &peer.address, peer.served_port));
+    let own = served_port(status);
+    for (id, address, told) in peers.chain([(status.id, &status.address, None)]) {
+        let port = own.map(|own| told.unwrap_or(own));
         let mark = if leader == Some(id) { " (Leader)" } else { "" };
         let address = address.with_port(port.unwrap_or_else(|| address.port()));
         line(&mut text, format_args!("{address}{mark}"));
@@ -258,8 +278,8 @@ pub fn cluster_status(status: &NodeStatus) -> String {
     text
 }
 
-/// The port at which all members serve clients, or else bridges. It is unknown if the members have different ports, as on one
-/// host: then the list has the ports by which they reach each other.
+/// The port at which this node serves clients, or else bridges; it stands for members that do not tell theirs. None if the members
+/// have different peer ports, as on one host: then the list has those.
 fn served_port(status: &NodeStatus) -> Option<u16> {
     let mut peers = status.peers.iter();
     let alike = peers.all(|peer| peer.address.port() == status.address.port());

@@ -28,8 +28,12 @@ fn quorum(status: &NodeStatus) -> Option<Finding> {
     let (seen, needed) = (status.votes_seen, status.votes_needed);
     status.quorum_lost_since().map(|since| {
         let away = status.peers.iter().filter(|peer| !peer.reachable);
-        let mut fixes = vec!["mend each of these; state and queues are intact".to_owned()];
+        let mut fixes = vec!["mend each of these; this member keeps its state and queues".to_owned()];
         fixes.extend(away.clone().map(|peer| reached_again(peer, status)));
+        fixes.push(
+            "if they have other addresses now: xmpp cluster reach <address>; if their disks are lost for good: xmpp cluster recover"
+                .to_owned(),
+        );
         Finding {
             code: Code::QuorumLost.text().to_owned(),
             severity: Severity::Fault,

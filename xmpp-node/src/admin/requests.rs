@@ -319,7 +319,7 @@ fn failure(node: &Node, error: ConsensusError) -> AdminError {
         ConsensusError::Timeout => ErrorCode::Timeout,
         ConsensusError::Unreachable(_) => {
             return AdminError::new(ErrorCode::Unavailable, text).with_fix(
-                "name a member that runs, by an address that leads to it from here; its TCP port 7222 must be open",
+                "name a member that runs, by an address that leads to it from here; the TCP port of that address must be open",
             );
         }
         ConsensusError::Untrusted(_) => {

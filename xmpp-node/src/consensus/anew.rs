@@ -18,6 +18,7 @@ use xmpp_node_api::time::Timestamp;
 
 use super::Local;
 use super::log::{LogOptions, SegmentLog};
+use super::runs::Runs;
 use super::snapshot::SnapshotStore;
 use super::state_machine::run_blocking;
 use super::types::{LogId, Member, Membership, Payload, SnapshotMeta, TypeConfig};
@@ -47,11 +48,11 @@ pub(crate) async fn restore(
 }
 
 /// Makes this node the only member of its cluster. It keeps all that its log has, also entries that it did not know to be
-/// committed: the others may have accepted them.
+/// committed: the others may have accepted them. `led` says whether it was the last leader.
 ///
 /// # Errors
 /// The directory is in use, damaged or incomplete, or the snapshot cannot be written.
-pub(crate) async fn recover(dir: &Path, local: &Local) -> anyhow::Result<()> {
+pub(crate) async fn recover(dir: &Path, local: &Local, led: bool) -> anyhow::Result<()> {
     let options = LogOptions {
         must_exist: true,
         ..LogOptions::default()
@@ -93,13 +94,20 @@ pub(crate) async fn recover(dir: &Path, local: &Local) -> anyhow::Result<()> {
     drop(log);
     let first = LogId::new(*last.committed_leader_id(), last.index.saturating_add(LEAP));
     let members: Vec<u64> = members.nodes().map(|(id, _)| *id).collect();
-    router.recover(local.id, members, first.index, Timestamp::now().unix_ms());
+    router.recover(
+        local.id,
+        led,
+        members,
+        first.index,
+        Timestamp::now().unix_ms(),
+    );
     info!(
         last = last.index,
         first = first.index,
         "the cluster goes on with this node alone"
     );
-    write(dir, local, first, router).await
+    write(dir, local, first, router).await?;
+    Ok(Runs::open(dir, local.id).acquit()?)
 }
 
 async fn write(dir: &Path, local: &Local, last: LogId, router: Router) -> anyhow::Result<()> {

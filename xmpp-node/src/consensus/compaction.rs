@@ -21,8 +21,7 @@ const USER_BYTES: u64 = 512;
 fn enough(configured: u64, snapshot: u64, users: u64) -> u64 {
     // Otherwise a busy node with many users would do little else. A slow member may need as much log anyway.
     let worth = (users * USER_BYTES).clamp(configured, SHARES * configured);
-    // A member that receives a snapshot needs the entries after it next, and another snapshot would purge them. A
-    // large one takes long to send, so it must not be followed too soon.
+    // A large snapshot takes long to write.
     worth.max(snapshot / 2)
 }
 
@@ -52,6 +51,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
         }
         let work = replies.saturating_sub(at_snapshot.1) * REPLY_BYTES;
         if consensus.log.bytes_since(snapshot) + work > enough
+            && !consensus.lagging.needs_log(snapshot)
             && consensus.raft.trigger().snapshot().await.is_err()
         {
             return;

@@ -7,8 +7,14 @@
 //! The bound is twice the size of the snapshot plus [`SHARES`] times `limits.snapshot_log_bytes`. A
 //! healthy member never reaches it, even after it has received a snapshot: during that transfer the
 //! log grows by less than the size of the snapshot, or the member could never catch up.
+//!
+//! openraft keeps no entries for a member that is receiving a snapshot, although it needs them next. So within the same bound
+//! the leader takes no new snapshot while it sends one, which would purge them.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use tokio::time::{Instant, sleep};
 
 use super::log::LogReader;
 use super::raft::KEPT_ENTRIES;
@@ -17,12 +23,17 @@ use super::snapshot::SnapshotStore;
 /// The multiple of `limits.snapshot_log_bytes` that a member may lack, besides twice the snapshot.
 pub(super) const SHARES: u64 = 8;
 
+/// Time for the stream of entries to begin after a snapshot was sent.
+const FOLLOWS: Duration = Duration::from_millis(500);
+
 /// Judges how far members are behind.
 #[derive(Debug, Clone)]
 pub(super) struct Lagging {
     log: LogReader,
     snapshots: Arc<SnapshotStore>,
     snapshot_log_bytes: u64,
+    /// When a snapshot was last seen on its way to a member.
+    sending: Arc<Mutex<Option<Instant>>>,
 }
 
 impl Lagging {
@@ -35,7 +46,28 @@ impl Lagging {
             log,
             snapshots,
             snapshot_log_bytes,
+            sending: Arc::default(),
         }
+    }
+
+    /// Runs beside the transfer of a snapshot, and never returns.
+    pub(super) async fn sending<T>(&self) -> T {
+        loop {
+            // An attempt to reach a member that is away is over before this.
+            sleep(FOLLOWS / 2).await;
+            *self.sending.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
+        }
+    }
+
+    /// Whether a member is about to need the entries after the snapshot, which covers those up to `covered`.
+    pub(super) fn needs_log(&self, covered: Option<u64>) -> bool {
+        let sending = *self.sending.lock().unwrap_or_else(PoisonError::into_inner);
+        sending.is_some_and(|at| at.elapsed() < FOLLOWS)
+            && self.log.bytes_since(covered) <= self.bound(self.snapshots.len())
+    }
+
+    const fn bound(&self, snapshot_bytes: u64) -> u64 {
+        SHARES * self.snapshot_log_bytes + 2 * snapshot_bytes
     }
 
     /// Whether a member shall get the snapshot, as it has only the entries up to `held`, or none.
@@ -46,6 +78,6 @@ impl Lagging {
         let covered = meta.last_log_id.map_or(0, |last| last.index);
         // openraft keeps the last entries of a snapshot, and purges no small groups of entries.
         let has_more = covered > held.unwrap_or(0) + 2 * KEPT_ENTRIES;
-        has_more && self.log.bytes_since(held) > SHARES * self.snapshot_log_bytes + 2 * data.len()
+        has_more && self.log.bytes_since(held) > self.bound(data.len())
     }
 }

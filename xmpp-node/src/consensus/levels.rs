@@ -31,7 +31,7 @@ const PERIOD: Duration = Duration::from_secs(1);
 /// How long a member may take to answer.
 const PATIENCE: Duration = Duration::from_secs(1);
 
-/// A build of this program. New fields go to the end, and older builds do not read them.
+/// A build of this program.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Build {
     /// Such as `0.2.0 (1a2b3c4)`; empty if the build does not tell it.
@@ -104,14 +104,18 @@ fn newest() -> Level {
     Level::NEWEST
 }
 
-/// The builds of the other members, as they answered last. A member that did not answer is missing.
+/// The last answers of the other members. A member that did not answer is missing.
 #[derive(Debug, Default)]
-pub(super) struct Builds(Mutex<BTreeMap<u64, Build>>);
+pub(super) struct Builds(Mutex<BTreeMap<u64, Bytes>>);
 
 impl Builds {
+    fn answer(&self, id: u64) -> Option<Bytes> {
+        let answers = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        answers.get(&id).cloned()
+    }
+
     fn of(&self, id: u64) -> Option<Build> {
-        let builds = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        builds.get(&id).cloned()
+        Build::read(&self.answer(id)?)
     }
 }
 
@@ -139,14 +143,13 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
     }
 }
 
-/// Answers which build this node runs.
-pub(super) fn answer_build() -> Bytes {
-    rpc::encode(&Build::own())
+/// Answers which build this node runs. Older builds do not read the port behind it.
+pub(super) fn answer_build(consensus: &Consensus) -> Bytes {
+    rpc::encode(&(Build::own(), consensus.local.served_port))
 }
 
-async fn build_of(link: &Link) -> Option<Build> {
-    let answer = link.request(rpc::BUILD, Vec::new(), PATIENCE).await.ok()?;
-    Build::read(&answer)
+async fn ask_build(link: &Link) -> Option<Bytes> {
+    link.request(rpc::BUILD, Vec::new(), PATIENCE).await.ok()
 }
 
 impl Consensus {
@@ -154,7 +157,7 @@ impl Consensus {
     async fn ask_builds(&self) {
         let members = self.members().into_iter();
         let others = members.filter(|(id, _)| *id != self.local.id);
-        let asked = others.map(async |(id, _)| Some((id, build_of(&self.peers.link(id)?).await?)));
+        let asked = others.map(async |(id, _)| Some((id, ask_build(&self.peers.link(id)?).await?)));
         let builds = join_all(asked).await.into_iter().flatten().collect();
         *self.builds.0.lock().unwrap_or_else(PoisonError::into_inner) = builds;
     }
@@ -166,6 +169,13 @@ impl Consensus {
             version: Some(build.version).filter(|version| !version.is_empty()),
             supported: build.newest.0,
         })
+    }
+
+    /// The port at which a member serves clients, or else bridges; none if it does not tell.
+    #[must_use]
+    pub fn served_port(&self, id: u64) -> Option<u16> {
+        let answer = rpc::decode::<(Build, u16)>("build", &self.builds.answer(id)?);
+        answer.ok().map(|(_, port)| port)
     }
 
     /// The level, and what keeps it from rising.
@@ -256,7 +266,7 @@ impl Consensus {
         self.require_leader()?;
         let asked = async {
             let (_, link) = self.peers.dial_once(&member.peer).await.ok()?;
-            build_of(&link).await
+            Build::read(&ask_build(&link).await?)
         };
         let build = timeout(PATIENCE, asked).await.ok().flatten();
         self.take_learner(id, member, build.as_ref()).await
@@ -280,9 +290,10 @@ mod tests {
     #[test]
     fn an_empty_answer_is_that_of_a_build_before_levels() {
         assert_eq!(Build::read(b""), Some(Build::before_levels()));
-        assert_eq!(Build::read(&answer_build()), Some(Build::own()));
+        let own = rpc::encode(&Build::own());
+        assert_eq!(Build::read(&own), Some(Build::own()));
         // A later build tells more.
-        let longer = [&answer_build()[..], b"more"].concat();
+        let longer = [&own[..], b"more"].concat();
         assert_eq!(Build::read(&longer), Some(Build::own()));
         assert_eq!(Build::read(&[9]), None);
     }

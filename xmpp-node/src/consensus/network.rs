@@ -316,6 +316,7 @@ impl RaftNetworkV2<TypeConfig> for Client {
             .map_err(|_| StreamingError::Unreachable(Unreachable::new(&LinkError::Down)))?;
         let last = snapshot.meta.last_log_id;
         tokio::select! {
+            never = self.network.lagging.sending() => never,
             closed = cancel => Err(StreamingError::Closed(closed)),
             sent = snapshot_transfer::send(&link, vote, snapshot) => {
                 let answer = sent.map_err(|error| StreamingError::Unreachable(Unreachable::new(&error)))?;

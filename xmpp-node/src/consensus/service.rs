@@ -90,7 +90,9 @@ async fn append(
                 () = answers.closed() => return None,
             }
         }
-        Some((request, (incoming, gate)))
+        consensus
+            .admits(&request)
+            .then_some((request, (incoming, gate)))
     });
     let log = consensus.log.clone();
     let requests = requests.enumerate().map(move |(earlier, request)| {
@@ -148,7 +150,8 @@ async fn answer(consensus: &Arc<Consensus>, from: &Hello, kind: u8, body: Bytes)
         }
         rpc::APPEND => {
             consensus.log.hurry();
-            let appended = raft.append_entries(rpc::decode_append(body).ok()?);
+            let append = rpc::decode_append(body).ok();
+            let appended = raft.append_entries(append.filter(|it| consensus.admits(it))?);
             // While the disk stalls, heartbeats must not take the places of all other requests.
             let response = timeout(consensus.timing.election_max, appended)
                 .await
@@ -179,7 +182,7 @@ async fn answer(consensus: &Arc<Consensus>, from: &Hello, kind: u8, body: Bytes)
         rpc::END => Some(super::survivors::answer(consensus)),
         rpc::PROCESS => Some(super::standing::answer_process(consensus)),
         rpc::JOIN => super::joining::answer_join(consensus, &body).await,
-        rpc::BUILD => Some(super::levels::answer_build()),
+        rpc::BUILD => Some(super::levels::answer_build(consensus)),
         rpc::JOIN_WITH_BUILD => super::joining::answer_join_with_build(consensus, &body).await,
         _ => None,
     }

@@ -6,6 +6,7 @@
 //! the others every half second in which run it is and what its log holds ([`super::statements`]), and they answer what
 //! they knew of it before. The memory of a member is *outdated* if
 //! - a later run of it is known, from a statement or from the log: the copy was made before that run;
+//! - one of its runs is known with another process than it had ([`super::runs`]): the copy was started several times;
 //! - its log ends before an entry that it once held: the copy was made while that run went on, or a virtual machine was
 //!   set back;
 //! - the cluster was recovered without this member ([`super::anew`]);
@@ -26,13 +27,18 @@
 //! the copy was made from a running member that only confirmed entries after that, and only in the
 //! last half second before it stopped.
 
+mod memory;
+mod witnesses;
+
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures::future::join_all;
+use futures::future::{join, join_all};
 use openraft::async_runtime::WatchReceiver as _;
-use serde::{Deserialize, Serialize};
+use tokio::time::timeout;
 
+use self::memory::{Answer, LEFT_BEHIND, Memory, Question};
+pub(super) use self::witnesses::Witnesses;
 use super::statements::{Place, Statement};
 use super::types::Member;
 use super::{Consensus, rpc};
@@ -44,9 +50,8 @@ const PATIENCE: Duration = Duration::from_millis(500);
 const TWIN: Duration = Duration::from_millis(150);
 /// A member that starts waits so long for others that do not answer, since they may know more than those that do.
 const GRACE: Duration = Duration::from_secs(1);
-
-/// The last run and request of a member that the cluster was recovered without. Any memory is older.
-const LEFT_BEHIND: (u64, u64) = (u64::MAX, u64::MAX);
+/// A member that knows no others waits so long for [`Witnesses`]: they dial it twice a second, and ask as often.
+const ALONE: Duration = Duration::from_millis(1250);
 
 /// How far this node takes part.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -77,81 +82,10 @@ pub enum Standing {
     Unknown,
 }
 
-#[derive(Debug, Serialize, Deserialize)]
-struct Question {
-    said: Statement,
-    /// It has just started, so another process may be the same member.
-    starts: bool,
-}
-
-#[derive(Debug, Serialize, Deserialize)]
-struct Answer {
-    /// What the answering node says of itself.
-    said: Statement,
-    /// Whether the asking node is a member.
-    member: bool,
-    /// What was known of it before.
-    known: Option<Statement>,
-    /// Its last run in the log, and the last request of that run.
-    logged: Option<(u64, u64)>,
-    /// Another process answers as the same member.
-    twin: bool,
-    /// Whether the answering node has a leader with a quorum.
-    settled: bool,
-    /// What it knows of the other members.
-    others: Vec<(u64, Statement)>,
-}
-
 enum Reply {
     Full(Answer),
     /// Of a node that knows only the older question.
     Member(bool),
-}
-
-/// What this node remembers at the time of an answer.
-#[derive(Debug, Clone, Copy)]
-struct Memory {
-    run: u64,
-    process: u64,
-    /// The last request that left it in this run.
-    request: u64,
-    last: Place,
-}
-
-impl Memory {
-    /// How the answer of a member shows that this memory is outdated, if it does.
-    fn outdated(&self, answer: &Answer) -> Option<String> {
-        let ended = |at: Place| {
-            format!(
-                "its log held entry {}, and ends at {}",
-                at.index, self.last.index
-            )
-        };
-        let later = |run: u64| {
-            format!(
-                "its run {run} came before this one, which is run {}",
-                self.run
-            )
-        };
-        if answer.twin {
-            return Some("another process runs as the same member".to_owned());
-        }
-        if answer.logged == Some(LEFT_BEHIND) {
-            return Some("the cluster was recovered without this node".to_owned());
-        }
-        if let Some(logged) = answer
-            .logged
-            .filter(|logged| *logged > (self.run, self.request))
-        {
-            return Some(later(logged.0));
-        }
-        let known = answer.known.as_ref()?;
-        let same = known.run == self.run && known.is_process(self.process);
-        if known.run >= self.run && !same {
-            return Some(later(known.run));
-        }
-        (known.holds > self.last).then(|| ended(known.holds))
-    }
 }
 
 impl Consensus {
@@ -205,7 +139,8 @@ impl Consensus {
             .min(flushed)
             .filter(|_| flushed >= committed || same_leader);
         Statement {
-            run: self.peers.local().run,
+            // The runs of an old copy must not count against the newer directory, which may be found again.
+            run: self.runs.outdated().map_or(self.peers.local().run, |_| 0),
             process: self.process,
             holds: holds.map(Place::from).unwrap_or_default(),
             address: self.local.advertise.clone(),
@@ -234,11 +169,12 @@ impl Consensus {
         let replies = join_all(others.clone().map(async |(id, member)| {
             let reply = self.ask(self.peers.link(*id)?, &question).await?;
             Some((*id, member, reply))
-        }))
-        .await;
+        }));
+        let (replies, mut through) = join(replies, self.ask_witnesses(&question)).await;
         let replies: Vec<(u64, &Member, Reply)> = replies.into_iter().flatten().collect();
-        let known = self.outdated.get().cloned();
-        let (mut why, mut through) = (known.or_else(|| self.own_evidence()), None);
+        if let Some(why) = self.own_evidence() {
+            self.runs.condemn(&why);
+        }
         let voters = self.voters();
         let mut yes = usize::from(voters.contains(&self.local.id));
         let mut no = 0;
@@ -246,10 +182,7 @@ impl Consensus {
             let said = match reply {
                 Reply::Member(said) => *said,
                 Reply::Full(answer) => {
-                    self.hear(*id, answer);
-                    if let Some(how) = self.memory().outdated(answer) {
-                        why.get_or_insert_with(|| format!("{} knows that {how}", member.name));
-                    }
+                    self.hear(*id, &member.name, answer);
                     if answer.settled {
                         through.get_or_insert_with(|| answer.said.address.clone());
                     }
@@ -261,12 +194,13 @@ impl Consensus {
             }
         }
         let needed = voters.len() / 2 + 1;
-        let complete = replies.len() + 1 >= members.len() || self.started.elapsed() >= GRACE;
-        match &why {
-            // Whoever knows it may be gone at the next question.
-            Some(why) => drop(self.outdated.set(why.clone())),
-            None if complete => drop(self.take_part(Part::Follows)),
-            None => {}
+        let complete = match members.len() {
+            1 => self.started.elapsed() >= ALONE,
+            all => replies.len() + 1 >= all || self.started.elapsed() >= GRACE,
+        };
+        let why = self.runs.outdated();
+        if why.is_none() && complete {
+            self.take_part(Part::Follows);
         }
         if no >= needed {
             Standing::Removed
@@ -277,6 +211,21 @@ impl Consensus {
         } else {
             Standing::Unknown
         }
+    }
+
+    /// Hears the [`Witnesses`]. Returns the address of one that has a leader.
+    async fn ask_witnesses(&self, question: &Bytes) -> Option<String> {
+        let recent = self.witnesses.recent().into_iter();
+        let asked = recent.map(async |(id, address)| {
+            let dialled = timeout(PATIENCE, self.peers.dial_once(&address)).await;
+            let (hello, link) = dialled.ok()?.ok().filter(|(it, _)| it.node_id == id)?;
+            let Reply::Full(answer) = self.ask(link, question).await? else {
+                return None;
+            };
+            self.hear(id, &hello.name, &answer);
+            answer.settled.then_some(address)
+        });
+        join_all(asked).await.into_iter().flatten().next()
     }
 
     /// The log may have reached this node from a leader that does not know that it is outdated.
@@ -299,8 +248,11 @@ impl Consensus {
         rpc::decode("membership", &answer).ok().map(Reply::Member)
     }
 
-    /// Takes the statements in an answer into account.
-    fn hear(&self, id: u64, answer: &Answer) {
+    /// Takes an answer into account. The member that gave it may know less at the next question, or be gone.
+    fn hear(&self, id: u64, name: &str, answer: &Answer) {
+        if let Some(how) = self.memory().outdated(answer, |run| self.runs.process(run)) {
+            self.runs.condemn(&format!("{name} knows that {how}"));
+        }
         self.take_statement(id, &answer.said);
         for (id, said) in &answer.others {
             self.take_statement(*id, said);
@@ -321,7 +273,7 @@ impl Consensus {
             starts: !self.is_confirmed_member(),
         });
         match self.ask(link.clone(), &question).await {
-            Some(Reply::Full(answer)) => self.hear(hello.node_id, &answer),
+            Some(Reply::Full(answer)) => self.hear(hello.node_id, &hello.name, &answer),
             Some(Reply::Member(_)) | None => {
                 let said = Statement {
                     run: hello.run,
@@ -383,107 +335,18 @@ pub(super) async fn answer(consensus: &Consensus, from: &Hello, body: &[u8]) -> 
         let last = record.map(|node| (node.run, node.last_request));
         last.or_else(|| router.was_left_behind(id).then_some(LEFT_BEHIND))
     };
+    let member = members.iter().any(|(member, _)| *member == id);
+    // A node that was removed or left behind has no say.
+    if !member && !consensus.applied.router().was_removed(id) {
+        consensus.witnesses.note(id, &said.address);
+    }
     Some(rpc::encode(&Answer {
         said: consensus.statement(),
-        member: members.iter().any(|(member, _)| *member == id),
+        member,
         known,
         logged,
         twin,
         settled: consensus.contact.is_open(),
         others: consensus.statements.others(id),
     }))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn said(run: u64, process: u64, index: u64) -> Statement {
-        Statement {
-            run,
-            process,
-            holds: Place { term: 2, index },
-            address: "a:1".to_owned(),
-        }
-    }
-
-    #[test]
-    fn what_members_tell_each_other_is_written_as_before() {
-        let bytes = [5, 6, 2, 7, 3, b'a', b':', b'1'];
-        let question = Question {
-            said: said(5, 6, 7),
-            starts: true,
-        };
-        rpc::frozen(&question, &[&bytes[..], &[1]].concat());
-        let answer = Answer {
-            said: said(5, 6, 7),
-            member: true,
-            known: Some(said(5, 6, 7)),
-            logged: Some((5, 9)),
-            twin: false,
-            settled: true,
-            others: vec![(8, said(5, 6, 7))],
-        };
-        let expected = [&bytes[..], &[1, 1], &bytes, &[1, 5, 9, 0, 1, 1, 8], &bytes];
-        rpc::frozen(&answer, &expected.concat());
-    }
-
-    fn answer(known: Option<Statement>, logged: Option<(u64, u64)>, twin: bool) -> Answer {
-        Answer {
-            said: said(1, 1, 1),
-            member: true,
-            known,
-            logged,
-            twin,
-            settled: true,
-            others: Vec::new(),
-        }
-    }
-
-    /// Run 5, process 9, which has sent 3 requests and holds 100 entries.
-    const MEMORY: Memory = Memory {
-        run: 5,
-        process: 9,
-        request: 3,
-        last: Place {
-            term: 2,
-            index: 100,
-        },
-    };
-
-    #[test]
-    fn an_honest_start_and_a_running_member_are_not_outdated() {
-        let before = [None, Some(said(4, 8, 100)), Some(said(5, 9, 100))];
-        for known in before {
-            for logged in [None, Some((4, 700)), Some((5, 3))] {
-                let answer = answer(known.clone(), logged, false);
-                assert_eq!(MEMORY.outdated(&answer), None, "{answer:?}");
-            }
-        }
-        // A later leader has replaced what was never committed.
-        let memory = Memory {
-            last: Place { term: 3, index: 99 },
-            ..MEMORY
-        };
-        assert_eq!(
-            memory.outdated(&answer(Some(said(5, 9, 100)), None, false)),
-            None
-        );
-    }
-
-    #[test]
-    fn a_later_run_a_longer_log_and_a_twin_show_an_old_copy() {
-        for (known, logged, twin) in [
-            (Some(said(6, 8, 1)), None, false),
-            // A copy that counts the same run.
-            (Some(said(5, 8, 1)), None, false),
-            (Some(said(4, 8, 101)), None, false),
-            (None, Some((6, 1)), false),
-            (None, Some((5, 4)), false),
-            (None, None, true),
-        ] {
-            let answer = answer(known, logged, twin);
-            assert!(MEMORY.outdated(&answer).is_some(), "{answer:?}");
-        }
-    }
 }

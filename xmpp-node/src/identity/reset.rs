@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use super::{Identity, IdentityError, MEMBERS, at, locked, remove};
+use super::{Identity, IdentityError, MEMBERS, RUNS, at, locked, remove};
 
 impl Identity {
     /// Removes everything that a node keeps in the directory, and nothing else.
@@ -78,7 +78,7 @@ fn belongings(dir: &Path) -> Result<Vec<PathBuf>, IdentityError> {
         name.is_some_and(|name| {
             matches!(
                 name,
-                "log" | "snapshots" | "identity.json" | "sealing.key" | MEMBERS
+                "log" | "snapshots" | "identity.json" | "sealing.key" | MEMBERS | RUNS
             ) || name.starts_with("removed-")
         })
     };

@@ -24,7 +24,7 @@ use xmpp_node_api::version::VERSION;
 use super::Node;
 use super::membership::Removed;
 use crate::admin::WriteBackup;
-use crate::consensus::{Local, anew};
+use crate::consensus::anew;
 use crate::identity::Identity;
 use crate::sealing::{self, SealingKey};
 use crate::settings::Settings;
@@ -43,14 +43,17 @@ pub(super) enum Anew {
         id: Option<String>,
     },
     /// With what this member has, and no other member.
-    Recovered,
+    Recovered {
+        /// It was the last leader, as far as is known.
+        led: bool,
+    },
 }
 
 impl std::fmt::Debug for Anew {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(match self {
             Self::Restored { .. } => "Restored",
-            Self::Recovered => "Recovered",
+            Self::Recovered { .. } => "Recovered",
         })
     }
 }
@@ -60,13 +63,9 @@ impl Anew {
     pub(super) async fn write(self, settings: &Settings) -> anyhow::Result<()> {
         let dir = &settings.dir;
         let mut identity = Identity::open(dir)?;
-        let local = Local {
-            id: identity.id(),
-            name: settings.name.clone(),
-            advertise: settings.advertise.to_string(),
-        };
+        let local = super::parts::local(identity.id(), settings);
         match self {
-            Self::Recovered => anew::recover(dir, &local)
+            Self::Recovered { led } => anew::recover(dir, &local, led)
                 .await
                 .context("the cluster cannot go on with what this node has"),
             Self::Restored {
@@ -190,7 +189,9 @@ impl Node {
             return Err(AdminError::new(ErrorCode::Conflict, text)
                 .with_fix("`xmpp cluster remove <name>` removes a member that is gone for good"));
         }
-        self.begin_anew(Anew::Recovered).await;
+        let survivors = self.consensus.survivors().await;
+        let led = survivors.led && survivors.lacks == 0;
+        self.begin_anew(Anew::Recovered { led }).await;
         Ok(())
     }
 

@@ -26,6 +26,8 @@ use crate::ticks;
 
 /// How often a node without a cluster asks its seeds.
 const JOIN_PERIOD: Duration = Duration::from_millis(500);
+/// How many refusals in a row end the attempts of a node without seeds.
+const REFUSALS: u32 = 10;
 /// How often a member asks at its start whether it still is one, until a quorum answers.
 const STANDING_PERIOD: Duration = Duration::from_millis(50);
 /// How often a member asks again later.
@@ -206,8 +208,10 @@ impl Node {
     }
 
     /// Tries until the node is a voter. An attempt may fail after it has become a learner, and it may be initialised
-    /// meanwhile.
+    /// meanwhile. A node without seeds gives up if it is refused for long: it may be a clone, which would otherwise take
+    /// the place of its original at that one's next restart.
     async fn join_one_of(&self, addresses: Vec<String>) {
+        let mut refusals = 0;
         while !addresses.is_empty() && !self.consensus.votes() {
             if self.consensus.standing().await == Standing::Removed {
                 return;
@@ -215,8 +219,16 @@ impl Node {
             for address in &addresses {
                 match self.join(address, &[]).await {
                     Ok(()) => return,
-                    Err(error) => info!(address, %error, "not taken in yet"),
+                    Err(error) => {
+                        let refused = matches!(error, ConsensusError::JoinRefused(_));
+                        refusals = if refused { refusals + 1 } else { 0 };
+                        info!(address, %error, "not taken in yet");
+                    }
                 }
+            }
+            let unknown = self.consensus.members().is_empty();
+            if refusals >= REFUSALS && unknown && self.settings.seeds.is_empty() {
+                return warn!("the cluster refuses this node: it waits for `xmpp cluster join`");
             }
             sleep(JOIN_PERIOD).await;
         }

@@ -16,7 +16,7 @@ use xmpp_node_api::config::{Limits, OnConflict};
 
 use crate::admission::Bounds;
 use crate::connection::{Rates, Resources, StreamLimits};
-use crate::consensus::Timing;
+use crate::consensus::{Local, Timing};
 use crate::listener::Port;
 use crate::peer::{self, Certified};
 use crate::settings::Settings;
@@ -122,6 +122,17 @@ pub(super) fn peer_settings(settings: &Settings) -> peer::Settings {
     peer::Settings {
         ping_after: usual.ping_after.min(settings.timing.silence / 3),
         ..usual
+    }
+}
+
+/// Identity and addresses of this node, for consensus.
+pub(super) fn local(id: u64, settings: &Settings) -> Local {
+    let served = settings.clients.listen.unwrap_or(settings.listen.component);
+    Local {
+        id,
+        name: settings.name.clone(),
+        advertise: settings.advertise.to_string(),
+        served_port: served.port(),
     }
 }
 

@@ -1,5 +1,6 @@
 //! The planned stop of a node. It does not wait for members that are gone, or that stop at the same time.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep, timeout};
@@ -32,11 +33,11 @@ impl Node {
         let mut quorum_seen = Instant::now();
         let gone = async {
             loop {
-                if self.consensus.sees_quorum() {
+                if self.consensus.sees_quorum() && !self.outdated.load(Ordering::Acquire) {
                     quorum_seen = Instant::now();
                 }
-                // Without a quorum nothing is applied any more. No peer has been told that these commands were
-                // accepted.
+                // Without a quorum, or with an old copy, nothing is applied any more. No peer has been told that
+                // these commands were accepted.
                 let decided = self.streams.proposals.waiting().0 == 0
                     || quorum_seen.elapsed() > self.settings.timing.silence;
                 if decided && self.streams.applied.streams() == 0 {

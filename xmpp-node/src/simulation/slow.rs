@@ -1,6 +1,12 @@
-//! A member that receives entries more slowly than they are written, for a long time.
+//! Members whose links to the leader are slow.
+
+use std::sync::Arc;
+
+use xmpp_core::router::Command;
 
 use super::Announce;
+use super::bridge::domain;
+use super::host::Setup;
 use super::world::World;
 
 /// Bytes a millisecond that the slow member takes: a tenth of the traffic.
@@ -36,4 +42,32 @@ fn a_slow_member_neither_keeps_the_log_nor_the_others_waiting() {
     assert!(longest < 1_500_000, "the log had {longest} bytes");
     world.network.heal();
     world.until("the slow member catches up", 20_000, World::rests);
+}
+
+#[test]
+fn a_member_that_is_a_little_faster_than_the_traffic_catches_up_after_a_snapshot() {
+    let _announce = Announce(1);
+    let mut world = World::of(1, Some(3), Setup::default());
+    let leader = world.leader().expect("the cluster is complete");
+    let slow = (leader + 1) % world.hosts.len();
+    let node = Arc::clone(world.hosts[leader].node().expect("it leads"));
+    world.hosts[leader].run(async move {
+        // A state of 1 MiB, which takes long to send.
+        for number in 0..32 {
+            let (domain, sealed) = (&domain(&format!("idle{number}")), &[0; 32 << 10]);
+            let put = Command::PutBridge { domain, sealed };
+            node.consensus.configure(&put).await.expect("a bridge");
+        }
+    });
+    let (from, to) = (world.hosts[leader].address, world.hosts[slow].address);
+    world.hosts[slow].kill();
+    (0..5000).for_each(|_| world.step(true));
+    world.network.way(from, to, |way| way.rate = 15 * RATE);
+    world.start(slow);
+    let caught_up = (0..30_000).any(|_| {
+        world.step(true);
+        let node = world.hosts[slow].node();
+        node.is_some_and(|node| node.readiness().is_ok())
+    });
+    assert!(caught_up, "it gets one snapshot after the other");
 }

@@ -31,6 +31,9 @@ pub struct PeerStatus {
     /// The build that it runs; none if it does not tell this node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub build: Option<BuildStatus>,
+    /// The port at which it serves clients, or else bridges; none if it does not tell this node.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub served_port: Option<u16>,
 }
 
 /// Whether a member votes.

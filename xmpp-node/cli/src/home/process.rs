@@ -121,6 +121,9 @@ impl Started {
     pub(crate) fn ended(&mut self) -> Option<Failure> {
         let status = self.child.try_wait().ok().flatten()?;
         let said = tail(&self.log, self.from).unwrap_or_default();
+        // The cause follows what the node logs at each start.
+        let lines = said.lines().filter(|line| !line.contains(" INFO "));
+        let said = lines.collect::<Vec<_>>().join("\n");
         let said = match said.trim() {
             "" => "it said nothing",
             said => said,

@@ -1,29 +1,33 @@
 //! The state of a cluster that begins anew from one copy of it, as a cluster of one node.
 //!
-//! - A *recovered* cluster goes on with what one of its members had. Its sessions can be resumed. The other members are
-//!   left behind for good: their commands have no effect, and they are told so when they come back.
-//! - A *restored* cluster is a new one, with the content of a backup. Peers have sent and confirmed
-//!   more stanzas since the backup was made, so the counters of its sessions are outdated and
-//!   nobody can resume them. What waits for a bridge or a user still waits.
+//! - A *recovered* cluster goes on with what one of its members had. The other members are left behind for good: their
+//!   commands have no effect, and they are told so when they come back.
+//! - A *restored* cluster is a new one, with the content of a backup.
+//!
+//! Bridges and clients may have confirmed more stanzas than this copy knows of, and their count would confirm new ones that
+//! they never got. So no session can be resumed, unless the copy is that of the last leader. What waits for a bridge or a user still waits.
 //!
 //! No entry of the log makes these changes, since there is no other member that would have to decide alike.
 
-use super::{Context, NodeRun, Router, SessionId};
+use super::{Context, Level, NodeRun, Router, SessionId};
 
 /// Stands for the last run of a node that was left behind. No node counts so many starts.
 const LEFT_BEHIND: u64 = u64::MAX;
+/// How long restored stanzas wait for their bridge. An administrator must first add members and correct DNS.
+const RESTORED_SECONDS: u32 = 3600;
 
 impl Router {
     /// Goes on without the other nodes, as of the entry `index` at the time `stamp`. `keeper` is the node that has this
-    /// copy, and `members` are all members that there were.
+    /// copy, `led` says whether it led to the end, and `members` are all members that there were.
     pub fn recover(
         &mut self,
         keeper: u64,
+        led: bool,
         members: impl IntoIterator<Item = u64>,
         index: u64,
         stamp: u64,
     ) {
-        self.end_streams(index, stamp);
+        self.end_streams(led, index, stamp);
         let known = std::mem::take(&mut self.nodes).into_keys();
         for node in known.chain(members).filter(|node| *node != keeper) {
             self.remember_removed(NodeRun {
@@ -46,16 +50,19 @@ impl Router {
     /// Becomes the state of the new cluster `cluster`, as of the entry `index` at the time `stamp`.
     pub fn restore(&mut self, cluster: &str, index: u64, stamp: u64) {
         cluster.clone_into(&mut self.cluster);
-        for session in self.sessions.values_mut() {
-            session.managed = false;
+        self.end_streams(false, index, stamp);
+        // Only bridges have sessions now. Lower levels have no place for the time.
+        let waiting = self.sessions.values_mut().filter(|it| !it.queue.is_empty());
+        for session in waiting.filter(|_| self.level >= Level::DEVICES) {
+            session.options.detach_seconds = RESTORED_SECONDS;
         }
-        self.end_streams(index, stamp);
         self.nodes.clear();
         self.removed_nodes.clear();
     }
 
-    /// Ends all streams, and each session that cannot be resumed, as if all nodes had failed.
-    fn end_streams(&mut self, index: u64, stamp: u64) {
+    /// Ends all streams, and each session that cannot be resumed, as if all nodes had failed. Unless the counters are
+    /// `complete`, none can be.
+    fn end_streams(&mut self, complete: bool, index: u64, stamp: u64) {
         let mut context = Context {
             index,
             offset: 0,
@@ -68,6 +75,9 @@ impl Router {
             if let Some(session) = self.sessions.get_mut(&id) {
                 session.newcomer = None;
             }
+        }
+        for session in self.sessions.values_mut() {
+            session.managed &= complete;
         }
         // A session of a shared bridge hands its queue to those that are left, so those that can be resumed come last.
         let mut ending: Vec<(bool, SessionId)> = self

@@ -43,6 +43,17 @@ impl LogReader {
         self.shared.read(|log| log.state.last)
     }
 
+    /// The last entry that is known to be committed.
+    pub(crate) fn committed(&self) -> Option<LogId> {
+        self.shared.read(|log| log.state.committed)
+    }
+
+    /// The id of an entry, unless it was purged or is still to come.
+    pub(crate) fn id_at(&self, index: u64) -> Option<LogId> {
+        let found = self.shared.read(|log| log.range(&(index..=index)));
+        found.first().map(|entry| entry.log_id)
+    }
+
     /// Waits until every entry that the log has now is on disk.
     ///
     /// # Errors

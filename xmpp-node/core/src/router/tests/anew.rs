@@ -57,7 +57,7 @@ fn waiting_for_user(cluster: &Harness) -> Vec<String> {
 fn a_recovered_cluster_goes_on_with_its_sessions_and_without_the_other_nodes() {
     let mut cluster = busy();
     let before = cluster.router.queued();
-    cluster.router.recover(1, [1, 2, 3, 4], 1000, 7);
+    cluster.router.recover(1, true, [1, 2, 3, 4], 1000, 7);
     cluster.index = 1000;
     check(&cluster.router);
     assert_eq!(cluster.router.queued(), before);
@@ -74,6 +74,22 @@ fn a_recovered_cluster_goes_on_with_its_sessions_and_without_the_other_nodes() {
     let stream = cluster.resume(1, 1, "a", 0);
     assert!(cluster.is_served(1, 1, stream));
     assert_eq!(cluster.waiting(1), ["m1"]);
+}
+
+#[test]
+fn no_session_is_resumed_at_a_survivor_that_did_not_lead() {
+    let mut cluster = busy();
+    cluster.router.recover(1, false, [1, 2, 3], 1000, 7);
+    cluster.index = 1000;
+    check(&cluster.router);
+    cluster.restart(1);
+    // The bridge may have counted a stanza that only the lost nodes knew.
+    cluster.take_news();
+    cluster.resume(1, 1, "a", 1);
+    assert_eq!(cluster.refusals(), [(id(1), Refusal::ItemNotFound)]);
+    let stream = cluster.bind(1, 8, "a", true);
+    assert!(cluster.is_served(8, 1, stream));
+    assert_eq!(cluster.waiting(8), ["m1"]);
 }
 
 #[test]
@@ -99,6 +115,19 @@ fn in_a_restored_cluster_everything_still_waits_and_nothing_is_resumed() {
         assert!(anew.is_served(session, 9, stream), "{name}");
         assert_eq!(anew.waiting(session).len(), waits, "{name}");
     }
+}
+
+#[test]
+fn restored_stanzas_wait_an_hour_for_their_bridge_and_later_ones_as_usual() {
+    let mut cluster = busy();
+    cluster.raise();
+    cluster.router.restore("another", 1000, 7);
+    let mut anew = Harness::new();
+    anew.router = restored(&snapshot(&cluster.router)).expect("whole");
+    anew.index = 1000;
+    assert_eq!(anew.session(2).options.detach_seconds, 3600);
+    anew.bind(9, 12, "b", true);
+    assert_eq!(anew.session(12).options.detach_seconds, 0);
 }
 
 #[test]
