@@ -13,7 +13,7 @@ use futures::channel::mpsc;
 use futures::stream::FuturesUnordered;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::batch::v1::{CronJob, Job};
-use k8s_openapi::api::core::v1::{ConfigMap, Pod, Secret, Service};
+use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim, Pod, Secret, Service};
 use k8s_openapi::api::networking::v1::NetworkPolicy;
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use kube::api::PartialObjectMeta;
@@ -101,6 +101,12 @@ pub async fn run(
             by_label,
         )
         .watches(owned::<Pod>(&client, namespace), ours.clone(), by_label)
+        .watches(
+            owned::<PersistentVolumeClaim>(&client, namespace),
+            // Kubernetes gives the members' claims only the labels of the StatefulSet's selector.
+            watcher::Config::default().labels("app.kubernetes.io/name=xmpp-node"),
+            by_label,
+        )
         .watches(owned::<CronJob>(&client, namespace), ours.clone(), by_label)
         .watches(owned::<Job>(&client, namespace), ours.clone(), by_label)
         .watches(

@@ -32,7 +32,7 @@ rules:
     verbs: ["delete", "get", "list", "patch", "watch"]
   - apiGroups: [""]
     resources: ["persistentvolumeclaims"]
-    verbs: ["create", "delete", "get", "list", "patch"]
+    verbs: ["create", "delete", "get", "list", "patch", "watch"]
   - apiGroups: ["batch"]
     resources: ["cronjobs"]
     verbs: ["create", "delete", "get", "list", "patch", "watch"]

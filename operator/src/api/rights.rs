@@ -21,11 +21,7 @@ pub const RIGHTS: &[Right] = &[
     ("", "secrets", OWNED),
     ("", "services", OWNED),
     ("", "pods", &["delete", "get", "list", "patch", "watch"]),
-    (
-        "",
-        "persistentvolumeclaims",
-        &["create", "delete", "get", "list", "patch"],
-    ),
+    ("", "persistentvolumeclaims", OWNED),
     ("batch", "cronjobs", OWNED),
     ("batch", "jobs", &["create", "delete", "list", "watch"]),
     ("apps", "statefulsets", OWNED),
