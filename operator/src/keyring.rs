@@ -104,7 +104,7 @@ pub fn missing(
 ) -> Result<Vec<Value>, KeyError> {
     let mut made = Vec::new();
     let names = &cluster.names;
-    let mut trust = trust(cluster, secrets).map(str::to_owned);
+    let mut trust = trust(cluster, secrets);
     let mut authorities = vec![(names.internal_ca(), "internal")];
     if cluster.spec.tls_secret().is_none() {
         authorities.push((names.public_ca(), "public"));
@@ -138,13 +138,13 @@ pub fn missing(
 
 /// The CA that bridges have to trust, in PEM, if it is known.
 #[must_use]
-pub fn trust<'a>(cluster: &Cluster, secrets: &'a Secrets) -> Option<&'a str> {
+pub fn trust(cluster: &Cluster, secrets: &Secrets) -> Option<String> {
     let data = match cluster.spec.tls_secret() {
         // Members use this copy. The original may be faulty at the moment.
         Some(_) => secrets.own.get(&cluster.names.certificate())?,
         None => secrets.own.get(&cluster.names.public_ca())?,
     };
-    text(data, "ca.crt").filter(|ca| !ca.trim().is_empty())
+    Some(pem_text(data.get("ca.crt")?)).filter(|ca| !ca.trim().is_empty())
 }
 
 impl Keyring {
@@ -223,7 +223,7 @@ impl Keyring {
             let Some(found) = secrets.own.get(&names.bridge(&bridge.name)) else {
                 continue;
             };
-            let wanted = binding(cluster, &bridge.name, trust(cluster, secrets));
+            let wanted = binding(cluster, &bridge.name, trust(cluster, secrets).as_deref());
             let same = wanted
                 .iter()
                 .all(|(key, value)| found.get(key) == Some(value));
@@ -351,6 +351,17 @@ fn pair_data(pair: &Pair, certificate: &str, key: &str) -> Data {
 
 fn text<'a>(data: &'a Data, key: &str) -> Option<&'a str> {
     std::str::from_utf8(data.get(key)?).ok()
+}
+
+/// PEM as UTF-8, which a ConfigMap needs. Of a file in another encoding, the characters of ASCII remain, and with them all blocks.
+fn pem_text(bytes: &[u8]) -> String {
+    match str::from_utf8(bytes) {
+        Ok(text) if !text.contains('\0') => text.to_owned(),
+        _ => {
+            let ascii = bytes.iter().filter(|byte| matches!(byte, 1..0x80));
+            ascii.copied().map(char::from).collect()
+        }
+    }
 }
 
 fn is_good(certificate: &[u8], now: Timestamp) -> bool {

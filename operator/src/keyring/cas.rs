@@ -12,7 +12,7 @@
 use rustls::RootCertStore;
 use xmpp_files::pem;
 
-use super::{Secrets, text};
+use super::{Secrets, pem_text};
 use crate::cluster::Cluster;
 use crate::crd::CaRef;
 
@@ -67,8 +67,9 @@ pub fn cas(cluster: &Cluster, secrets: &Secrets, kept: [Option<&str>; 2]) -> Cas
         let Some(asked) = asked else {
             return Ca::NotAsked;
         };
-        let good = read(asked, secrets).ok().or(kept);
-        good.map_or(Ca::Unknown, |pem| Ca::Known(pem.to_owned()))
+        let good = read(asked, secrets).ok();
+        good.or_else(|| kept.map(str::to_owned))
+            .map_or(Ca::Unknown, Ca::Known)
     };
     Cas {
         bridges: known(cluster.spec.bridge_ca(), bridges),
@@ -99,7 +100,7 @@ pub fn ca_fault(cluster: &Cluster, secrets: &Secrets, cas: &Cas) -> Option<(&'st
     })
 }
 
-fn read<'a>(asked: &CaRef, secrets: &'a Secrets) -> Result<&'a str, (&'static str, String)> {
+fn read(asked: &CaRef, secrets: &Secrets) -> Result<String, (&'static str, String)> {
     let (kind, name, key) = asked.place();
     let of_secret = kind == "Secret";
     let found = match of_secret {
@@ -116,18 +117,16 @@ fn read<'a>(asked: &CaRef, secrets: &'a Secrets) -> Result<&'a str, (&'static st
             format!("does not exist: create it with the key {key}"),
         ));
     };
-    if data.get(key).is_none_or(Vec::is_empty) {
+    let Some(bytes) = data.get(key).filter(|bytes| !bytes.is_empty()) else {
         let reason = match of_secret {
             true => "SecretIncomplete",
             false => "ConfigMapIncomplete",
         };
         let what = format!("has no {key}: put the CA there, in PEM, or name another key");
         return Err((reason, what));
-    }
-    let unreadable = |what: &str| Err(("CaUnreadable", format!("{key} {what}")));
-    let Some(pem) = text(data, key) else {
-        return unreadable("is not text: put the CA there, in PEM");
     };
+    let unreadable = |what: &str| Err(("CaUnreadable", format!("{key} {what}")));
+    let pem = pem_text(bytes);
     if pem.len() > LONGEST {
         return unreadable("has more than 65536 bytes: keep only the CAs that are needed");
     }
@@ -136,9 +135,11 @@ fn read<'a>(asked: &CaRef, secrets: &'a Secrets) -> Result<&'a str, (&'static st
         return unreadable("contains a private key: put only certificates there");
     }
     let mut roots = RootCertStore::empty();
-    let taken = pem::certificates(pem.as_bytes())
-        .is_ok_and(|all| all.into_iter().all(|one| roots.add(one).is_ok()));
-    match taken {
+    let all = match pem::certificates(bytes) {
+        Ok(all) => all,
+        Err(fault) => return unreadable(&fault.to_string()),
+    };
+    match all.into_iter().all(|one| roots.add(one).is_ok()) {
         true => Ok(pem),
         false => {
             unreadable("contains something other than certificates in PEM: put only the CA there")
@@ -219,5 +220,27 @@ mod tests {
         let cas = cas(&cluster, &secrets, [Some("old"), None]);
         assert_eq!(cas.bridges.pem(), Some(pair.certificate.as_str()));
         assert_eq!(cas.clients.pem(), Some(pair.certificate.as_str()));
+    }
+
+    #[test]
+    fn a_ca_is_read_as_a_node_reads_it() {
+        let (cluster, now) = (asking(), "2026-03-01T12:00:00Z".parse().expect("a time"));
+        let ca = Authority::create("a CA", now, 30)
+            .expect("made")
+            .certificate;
+        let read = |bytes: Vec<u8>| {
+            let mut secrets = Secrets::default();
+            let data = Data::from([("ca.crt".to_owned(), bytes)]);
+            secrets.given.insert("devices".to_owned(), Some(data));
+            read(cluster.spec.bridge_ca().expect("asked"), &secrets)
+        };
+        let wide = format!("\u{feff}{ca}");
+        let wide = wide.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        assert_eq!(read(wide).as_ref(), Ok(&ca));
+        let latin = read([b"M\xfcller\n", ca.as_bytes()].concat());
+        assert!(latin.is_ok_and(|text| text.ends_with(&ca)));
+        let der = pem::certificates(ca.as_bytes()).expect("one")[0].to_vec();
+        let (_, fault) = read(der).expect_err("no PEM");
+        assert!(fault.contains("openssl x509 -inform der"), "{fault}");
     }
 }

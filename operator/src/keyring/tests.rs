@@ -1,4 +1,4 @@
-//! What is made once, what is renewed, and what is said of what a user gave.
+//! What is made once, what is renewed, and the messages about Secrets that the owner supplies.
 
 use super::*;
 use crate::build::tests::cluster;
@@ -193,7 +193,7 @@ fn members_have_a_copy_of_the_last_good_certificate_of_a_user() {
     assert!(!copied(&mut secrets, now()));
     good.remove("more");
     assert_eq!(secrets.own["xmpp-certificate"], good);
-    assert_eq!(trust(&cluster, &secrets), Some(pair.certificate.as_str()));
+    assert_eq!(trust(&cluster, &secrets).as_ref(), Some(&pair.certificate));
     // Neither what is no good nor what is gone takes it away.
     for given in [None, Some(Data::from([("tls.crt".to_owned(), Vec::new())]))] {
         secrets.given.insert("calls-tls".to_owned(), given);

@@ -206,7 +206,7 @@ fn build(
     let inputs = Inputs {
         replicas: plan.replicas,
         claims: observed.claim_template(cluster),
-        trust: keyring::trust(cluster, &observed.secrets).map(str::to_owned),
+        trust: keyring::trust(cluster, &observed.secrets),
         cas: observed.cas(cluster),
         lacks_keys: keyring::client_keys(cluster, &observed.secrets).lacking,
         releases: releases(pass),

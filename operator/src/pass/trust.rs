@@ -1,5 +1,5 @@
-//! Keeps `ca.crt` in the Secrets of bridges and in `<cluster>-trust` in step with the members' certificate,
-//! where the step *apply* does not. That step cannot remove a key with which an object was created, and a paused cluster goes without it.
+//! Keeps `ca.crt` in the Secrets of bridges and in `<cluster>-trust` in step with the members' certificate. The step *apply* cannot do
+//! this in two cases: it cannot remove a key with which an object was created, and it does not run while the cluster is paused.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -14,6 +14,7 @@ impl Reconciler {
     pub(super) async fn correct_trust(&self, pass: &Pass<'_>) -> Result<(), PassError> {
         let (cluster, secrets) = (pass.cluster, &pass.observed.secrets);
         let known = keyring::trust(cluster, secrets);
+        let known = known.as_deref();
         if known.is_some() && !cluster.spec.paused {
             return Ok(());
         }
