@@ -378,12 +378,12 @@ spec:
                 nullable: true
                 properties:
                   anonymous:
-                    description: 'Lets clients connect without an account. Default:
+                    description: 'Lets clients connect without a password. Default:
                       they cannot.'
                     nullable: true
                     properties:
                       enabled:
-                        description: Lets clients connect without an account.
+                        description: Lets clients connect without a password.
                         type: boolean
                       users:
                         description: Most such clients that one member adds to the
@@ -536,7 +536,7 @@ spec:
                     maxItems: 16
                     type: array
                   token:
-                    description: 'Requires a token of clients without an account.
+                    description: 'Requires a token of clients without a password.
                       Default: they need none.'
                     nullable: true
                     properties:

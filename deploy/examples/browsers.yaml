@@ -1,4 +1,4 @@
-# Conferences of browsers: chat rooms, clients without an account, and TURN for calls. The TURN server's shared secret comes from
+# Conferences of browsers: chat rooms, clients without a password, and TURN for calls. The TURN server's shared secret comes from
 #   kubectl create secret generic turn --from-file=secret=turn.secret
 apiVersion: xmppcluster.dev/v1alpha1
 kind: XmppCluster

@@ -8,7 +8,7 @@
 //! | [`recovery`] | *pure*: how a cluster goes on that has lost a majority for good |
 //!
 //! The Jobs run `xmpp backup` and `xmpp restore` of the members' image. They ask the members with a certificate of the role `backup`,
-//! which can do nothing else. **No backup replaces a state**: a Job restores only if no member was ever initialised, and a node with
+//! which otherwise may only read. **No backup replaces a state**: a Job restores only if no member was ever initialised, and a node with
 //! data refuses it in any case.
 
 mod history;

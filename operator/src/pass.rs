@@ -10,16 +10,17 @@
 //! | 4 | judge | [`crate::view`] | *pure*: the state of each member and its pod | `Observed`, `Answers` | [`View`] |
 //! | 5 | plan | [`crate::plan`] | *pure*: the one next step | `View` | [`Plan`] |
 //! | 6 | build | `build` | *pure*: all objects that there should be | `Observed`, `Plan` | objects |
-//! | 7 | keep | `keep` | *writes* owners of objects that must last, and what a later resource has to know | `Observed` | |
+//! | 7 | keep | `keep` | *writes* owners of objects that must last, and records the cluster's id, domain, image and level | `Observed` | |
 //! | 8 | apply | `apply`, `trust` | *writes* these objects, **the StatefulSet included** | objects | [`Done`] |
 //! | 9 | grow | `volumes` | *writes* the size of claims | `Observed` | `Done` |
-//! | 10 | settle | `bridges`, `users`, `rooms`, `backups`, `foreign` | *writes* bridges, users and rooms, to the leader; the schedule of backups; and what other programs fulfil | `Observed`, `View` | `Done` |
+//! | 10 | settle | `bridges`, `users`, `rooms`, `backups`, `foreign` | *writes* bridges, users and rooms, to the leader; the schedule of backups; and objects for other controllers | `Observed`, `View` | `Done` |
 //! | 11 | take | `step` | *writes* one change of the membership, the leadership or a pod | `Plan` | `Plan`, `Done` |
 //! | 12 | look up | [`crate::dns`] | *reads* the SRV records, if nothing else is to be done | `Cluster` | `DnsFinding` |
 //! | 13 | conclude | `conclude` | *pure*: everything that is wrong | all of the above | [`Findings`] |
 //! | 14 | report | `report` | *writes* status and events | `Findings` | |
 //!
-//! No other step than *apply* writes a StatefulSet. While `spec.paused` is true, only certificates are renewed and the status is written.
+//! Only *apply* writes a StatefulSet, except that *keep* corrects its owners.
+//! While `spec.paused` is true, only certificates are renewed and the status is written.
 //!
 //! A pass may end after any write, and the next one goes on from what it then finds. At most one step that cannot be undone is
 //! taken, and none in a pass that has just changed an object on which the plan stands. What the API server refuses, or what cannot be
@@ -312,6 +313,10 @@ impl Pass<'_> {
 
 impl Done {
     /// Notes it if the API server has refused a request, and then returns `None`. Any other error ends the pass.
+    #[expect(
+        clippy::result_large_err,
+        reason = "it passes on what the steps return"
+    )]
     fn note<T>(&mut self, result: Result<T, PassError>) -> Result<Option<T>, PassError> {
         match result {
             Err(PassError::Api(error)) if error.is_refusal() => {

@@ -339,11 +339,11 @@ spec:
                 nullable: true
                 properties:
                   anonymous:
-                    description: "Lets clients connect without an account. Default: they cannot."
+                    description: "Lets clients connect without a password. Default: they cannot."
                     nullable: true
                     properties:
                       enabled:
-                        description: Lets clients connect without an account.
+                        description: Lets clients connect without a password.
                         type: boolean
                       users:
                         description: Most such clients that one member adds to the cluster. Default 1000.
@@ -493,7 +493,7 @@ spec:
                     maxItems: 16
                     type: array
                   token:
-                    description: "Requires a token of clients without an account. Default: they need none."
+                    description: "Requires a token of clients without a password. Default: they need none."
                     nullable: true
                     properties:
                       audience:

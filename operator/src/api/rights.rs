@@ -6,7 +6,7 @@ pub type Right = (&'static str, &'static str, &'static [&'static str]);
 /// Verbs for the objects that a cluster consists of. Some are never deleted, but on OpenShift only who may delete an object may change
 /// its owners.
 const OWNED: &[&str] = &["create", "delete", "get", "list", "patch", "watch"];
-/// Verbs for the objects that other programs fulfil.
+/// Verbs for the objects for other controllers.
 const FOREIGN: &[&str] = &["create", "delete", "get", "patch"];
 
 /// Permissions in the namespaces of the clusters.

@@ -1,7 +1,7 @@
-//! Goes on with one member when a majority has lost its volumes for good, after an administrator has typed which one. Pure, but for
+//! Goes on with one member when a majority has lost its volumes for good, once an administrator has named it in an annotation. Pure, but for
 //! [`ask`].
 //!
-//! A member is *lost* if another node answers in its pod, which is an empty one: its volume was replaced. A member that merely does not
+//! A member is *lost* if an empty node answers in its pod: its volume was replaced. A member that merely does not
 //! answer may still come back, so it does not count as lost. If its machine is gone for good, somebody deletes its claim and its pod.
 //!
 //! The consent names the member, and the term in which its log ends. Each leader begins a new term, so the same annotation is no consent

@@ -1,4 +1,4 @@
-//! Adds to a member's configuration what concerns browsers: origins, clients without an account, tokens and relays.
+//! Adds to a member's configuration what concerns browsers: origins, clients without a password, tokens and relays.
 
 use serde_json::json;
 use toml::{Table, Value};

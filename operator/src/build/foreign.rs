@@ -1,4 +1,4 @@
-//! Builds the objects that other programs fulfil: an Ingress or a route of the Gateway API for browsers, a certificate of cert-manager,
+//! Builds the objects for other controllers: an Ingress or a route of the Gateway API for browsers, a certificate of cert-manager,
 //! and the records of ExternalDNS. Pure.
 //!
 //! Their kinds may be missing in a Kubernetes cluster, so `crate::pass` applies them one by one, and reports what is refused.
@@ -38,7 +38,7 @@ pub struct Foreign {
     pub object: Option<Value>,
 }
 
-/// *Pure.* All objects that other programs fulfil, also those that the spec does not ask for. `trusted` tells whether there is a
+/// *Pure.* All objects for other controllers, also those that the spec does not ask for. `trusted` tells whether there is a
 /// ConfigMap with the CA of the members' certificate.
 #[must_use]
 pub fn foreign(cluster: &Cluster, trusted: bool, outside: &[ExternalAddress]) -> Vec<Foreign> {

@@ -62,7 +62,7 @@ fn built(which: &str) -> Vec<Value> {
     objects(&cluster, &inputs).expect("they can be written")
 }
 
-/// The objects that other programs fulfil, for a cluster that asks for all of them.
+/// The objects for other controllers, for a cluster that asks for all of them.
 fn fulfilled_by_others() -> Vec<Value> {
     let mut browsers = cluster("browsers");
     let mut found = foreign(&browsers, true, &[]);

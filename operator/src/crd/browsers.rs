@@ -101,11 +101,11 @@ pub struct GatewayRef {
     pub section_name: Option<String>,
 }
 
-/// Clients without an account (SASL ANONYMOUS). Each gets a random name, which ends with its session.
+/// Clients without a password (SASL ANONYMOUS). Each gets a random name, which ends with its session.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct AnonymousSpec {
-    /// Lets clients connect without an account.
+    /// Lets clients connect without a password.
     pub enabled: bool,
     /// Most such clients that one member adds to the cluster. Default 1000.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -113,7 +113,7 @@ pub struct AnonymousSpec {
     pub users: Option<i64>,
 }
 
-/// JSON Web Tokens that clients without an account must have. They are checked with exactly one of `key` and `jwks`.
+/// JSON Web Tokens that clients without a password must have. They are checked with exactly one of `key` and `jwks`.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(validation = Rule::new("has(self.key) != has(self.jwks)").message("token must have exactly one of key and jwks"))]
@@ -248,14 +248,14 @@ impl XmppClusterSpec {
         asked.filter(|asked| asked.enabled)
     }
 
-    /// Clients without an account, if they are served.
+    /// Clients without a password, if they are served.
     #[must_use]
     pub fn anonymous(&self) -> Option<&AnonymousSpec> {
         let asked = self.served_clients()?.anonymous.as_ref();
         asked.filter(|asked| asked.enabled)
     }
 
-    /// What tokens of clients without an account are checked with.
+    /// What tokens of clients without a password are checked with.
     #[must_use]
     pub fn token(&self) -> Option<&TokenSpec> {
         self.anonymous()?;

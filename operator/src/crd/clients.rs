@@ -37,10 +37,10 @@ pub struct ClientsSpec {
     /// Lets browsers connect by WebSocket. Default: they cannot.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub web_socket: Option<WebSocketSpec>,
-    /// Lets clients connect without an account. Default: they cannot.
+    /// Lets clients connect without a password. Default: they cannot.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub anonymous: Option<AnonymousSpec>,
-    /// Requires a token of clients without an account. Default: they need none.
+    /// Requires a token of clients without a password. Default: they need none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub token: Option<TokenSpec>,
     /// STUN and TURN servers for calls, at most 16.

@@ -1,4 +1,4 @@
-//! Each rule of the CRD, with one that it takes and one that it refuses; and the examples.
+//! Each rule of the CRD, with a manifest that it accepts and one that it refuses; and the examples.
 //!
 //! Patterns and bounds are part of the same schema; here a small reader of OpenAPI checks them. The API server has the last word.
 //!

@@ -1,4 +1,4 @@
-//! The certificate by which Jobs ask members for backups. Its role allows nothing else.
+//! The certificate by which Jobs ask members for backups. Its role allows backups, restores, and requests that only read.
 
 use jiff::Timestamp;
 use serde_json::Value;

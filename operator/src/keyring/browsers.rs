@@ -1,4 +1,4 @@
-//! The Secret of what members need for clients without accounts and for calls: the key of tokens, and what is shared with TURN servers.
+//! The Secret of what members need for clients without passwords and for calls: the key of tokens, and what is shared with TURN servers.
 //!
 //! Members read this copy. If the resource names a Secret that is faulty or gone, they go on with the last good content. As long as
 //! there has never been any, they stay as they are: without the key of tokens, everybody could enter.

@@ -1,4 +1,4 @@
-//! The step *settle* of a pass, for objects that other programs fulfil: an Ingress or a route for browsers, a certificate of
+//! The step *settle* of a pass, for objects for other controllers: an Ingress or a route for browsers, a certificate of
 //! cert-manager, and the records of ExternalDNS.
 //!
 //! Their kinds may be missing in a Kubernetes cluster, and an object that is refused concerns nothing else, so neither ends the pass.
@@ -22,7 +22,7 @@ pub(super) struct SettledForeign {
 }
 
 impl Reconciler {
-    /// *Writes.* Brings the objects that other programs fulfil in line with the spec.
+    /// *Writes.* Brings the objects for other controllers in line with the spec.
     pub(super) async fn settle_foreign(
         &self,
         pass: &Pass<'_>,

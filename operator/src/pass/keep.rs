@@ -1,6 +1,6 @@
 //! The step *keep* of a pass: sees to it that no garbage collector and no other tool deletes what the cluster cannot do without.
 //!
-//! That are the claims of its volumes, its record, its CAs, the secrets of its bridges and the record of its users. They belong to the
+//! These are the claims of its volumes, its record, its CAs, the secrets of its bridges and the record of its users. They belong to the
 //! `XmppCluster` if `storage.whenDeleted` is `Delete`, and otherwise to nobody; never to a StatefulSet or a pod, which anybody may delete.
 //! Their owners are corrected in each pass: the field may have changed, and objects that come from a backup name owners that no longer
 //! exist, for which Kubernetes deletes them.

@@ -1,4 +1,4 @@
-//! Whose turn it is to take over an update by itself. One cluster does so after another, in all namespaces, so that an update that
+//! Decides which cluster is updated automatically next. One is updated after another, in all namespaces, so that an update that
 //! fails harms only one of them.
 
 use std::collections::BTreeSet;
