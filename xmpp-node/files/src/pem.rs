@@ -246,9 +246,12 @@ fn single_blanks(text: &str) -> String {
 /// Whether what looks like the beginning of a block is only text: a comment, or a mention. `before` is the start of its line.
 fn is_text(before: &str, after: &str) -> bool {
     let content = after.split(DASHES).next().unwrap_or_default();
-    // In a file that has lost its line ends, a comment would reach to the end.
-    let commented = is_comment(before) && content.contains(['\n', '\r']);
-    commented || (before.contains(char::is_alphanumeric) && !has_base64(content))
+    let has_words = before.contains(char::is_alphanumeric);
+    // A block may also follow a comment that lacks its line end.
+    let commented = is_comment(before)
+        && (!has_words && content.contains(['\n', '\r'])
+            || content.lines().skip(1).any(is_comment));
+    commented || (has_words && !before.ends_with(DASHES) && !has_base64(content))
 }
 
 fn last_line(text: &str) -> &str {

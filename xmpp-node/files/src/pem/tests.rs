@@ -38,6 +38,10 @@ fn no_certificate_of_a_bundle_is_left_out() {
             format!("{}{two}", one.trim_end()).into_bytes(),
         ),
         (
+            "after a comment without a line end",
+            format!("{one}# the CA{two}").into_bytes(),
+        ),
+        (
             "with a byte order mark",
             format!("{mark}{one}{two}").into_bytes(),
         ),
@@ -164,6 +168,11 @@ fn what_a_node_cannot_use_is_named_by_line() {
         (block("OPENSSH PRIVATE KEY"), Wanted::Key, Problem::OtherKey),
         (
             format!("{one}{}", &one[..200]),
+            Wanted::Certificate,
+            Problem::Unfinished,
+        ),
+        (
+            format!("\n{}{}", one.trim_end(), &one[..40]),
             Wanted::Certificate,
             Problem::Unfinished,
         ),
