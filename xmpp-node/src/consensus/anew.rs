@@ -48,11 +48,17 @@ pub(crate) async fn restore(
 }
 
 /// Makes this node the only member of its cluster. It keeps all that its log has, also entries that it did not know to be
-/// committed: the others may have accepted them. `led` says whether it was the last leader.
+/// committed: the others may have accepted them. `led` says whether it was the last leader, and
+/// `witnesses` are further members that its log does not know.
 ///
 /// # Errors
 /// The directory is in use, damaged or incomplete, or the snapshot cannot be written.
-pub(crate) async fn recover(dir: &Path, local: &Local, led: bool) -> anyhow::Result<()> {
+pub(crate) async fn recover(
+    dir: &Path,
+    local: &Local,
+    led: bool,
+    witnesses: Vec<u64>,
+) -> anyhow::Result<()> {
     let options = LogOptions {
         must_exist: true,
         ..LogOptions::default()
@@ -93,7 +99,11 @@ pub(crate) async fn recover(dir: &Path, local: &Local, led: bool) -> anyhow::Res
     };
     drop(log);
     let first = LogId::new(*last.committed_leader_id(), last.index.saturating_add(LEAP));
-    let members: Vec<u64> = members.nodes().map(|(id, _)| *id).collect();
+    let members: Vec<u64> = members
+        .nodes()
+        .map(|(id, _)| *id)
+        .chain(witnesses)
+        .collect();
     router.recover(
         local.id,
         led,

@@ -55,6 +55,12 @@ pub enum ConsensusError {
 }
 
 impl ConsensusError {
+    /// Whether a cluster has refused this node because a running member has its name. The cause reaches it only as text.
+    #[must_use]
+    pub fn is_name_taken(&self) -> bool {
+        matches!(self, Self::JoinRefused(reason) if reason.contains("is alive; names are unique"))
+    }
+
     /// The node at an address was not reached.
     pub(super) fn dialling(address: &str, error: &DialError) -> Self {
         let failure = error.failure();

@@ -30,6 +30,7 @@
 mod memory;
 mod witnesses;
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -213,16 +214,35 @@ impl Consensus {
         }
     }
 
-    /// Hears the [`Witnesses`]. Returns the address of one that has a leader.
-    async fn ask_witnesses(&self, question: &Bytes) -> Option<String> {
+    /// The ids of nodes that take this one for a member, and that it does not know.
+    #[must_use]
+    pub fn witnesses(&self) -> Vec<u64> {
+        self.witnesses
+            .recent()
+            .into_iter()
+            .map(|(id, _)| id)
+            .collect()
+    }
+
+    /// A link to each of the [`Witnesses`] that can be reached, with its address.
+    pub(super) async fn reach_witnesses(&self) -> Vec<(Arc<Hello>, Link, String)> {
         let recent = self.witnesses.recent().into_iter();
-        let asked = recent.map(async |(id, address)| {
+        let reached = recent.map(async |(id, address)| {
             let dialled = timeout(PATIENCE, self.peers.dial_once(&address)).await;
             let (hello, link) = dialled.ok()?.ok().filter(|(it, _)| it.node_id == id)?;
+            Some((hello, link, address))
+        });
+        join_all(reached).await.into_iter().flatten().collect()
+    }
+
+    /// Hears the [`Witnesses`]. Returns the address of one that has a leader.
+    async fn ask_witnesses(&self, question: &Bytes) -> Option<String> {
+        let reached = self.reach_witnesses().await.into_iter();
+        let asked = reached.map(async |(hello, link, address)| {
             let Reply::Full(answer) = self.ask(link, question).await? else {
                 return None;
             };
-            self.hear(id, &hello.name, &answer);
+            self.hear(hello.node_id, &hello.name, &answer);
             answer.settled.then_some(address)
         });
         join_all(asked).await.into_iter().flatten().next()

@@ -38,14 +38,19 @@ impl Consensus {
     pub async fn survivors(&self) -> Survivors {
         let members = self.members();
         let others = members.iter().filter(|(id, _)| *id != self.local.id);
-        let others = join_all(others.map(async |(id, member)| {
+        let others = others.map(|(id, member)| (member.name.clone(), self.peers.link(*id)));
+        // They joined after this node's directory was copied.
+        let witnesses = self.reach_witnesses().await.into_iter();
+        let others =
+            others.chain(witnesses.map(|(hello, link, _)| (hello.name.clone(), Some(link))));
+        let others: Vec<_> = others.collect();
+        let others = join_all(others.into_iter().map(async |(name, link)| {
             let end = async {
-                let link = self.peers.link(*id)?;
-                let answer = link.request(rpc::END, Vec::new(), PATIENCE).await.ok()?;
+                let answer = link?.request(rpc::END, Vec::new(), PATIENCE).await.ok()?;
                 rpc::decode::<Place>("end of the log", &answer).ok()
             };
             Survivor {
-                name: member.name.clone(),
+                name,
                 end: end.await.map(Shown::from),
             }
         }))

@@ -46,6 +46,8 @@ pub(super) enum Anew {
     Recovered {
         /// It was the last leader, as far as is known.
         led: bool,
+        /// Members that its log does not know.
+        witnesses: Vec<u64>,
     },
 }
 
@@ -65,7 +67,7 @@ impl Anew {
         let mut identity = Identity::open(dir)?;
         let local = super::parts::local(identity.id(), settings);
         match self {
-            Self::Recovered { led } => anew::recover(dir, &local, led)
+            Self::Recovered { led, witnesses } => anew::recover(dir, &local, led, witnesses)
                 .await
                 .context("the cluster cannot go on with what this node has"),
             Self::Restored {
@@ -191,7 +193,8 @@ impl Node {
         }
         let survivors = self.consensus.survivors().await;
         let led = survivors.led && survivors.lacks == 0;
-        self.begin_anew(Anew::Recovered { led }).await;
+        let witnesses = self.consensus.witnesses();
+        self.begin_anew(Anew::Recovered { led, witnesses }).await;
         Ok(())
     }
 

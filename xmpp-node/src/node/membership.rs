@@ -208,7 +208,7 @@ impl Node {
     }
 
     /// Tries until the node is a voter. An attempt may fail after it has become a learner, and it may be initialised
-    /// meanwhile. A node without seeds gives up if it is refused for long: it may be a clone, which would otherwise take
+    /// meanwhile. A node without seeds gives up if its name stays in use: it may be a clone, which would otherwise take
     /// the place of its original at that one's next restart.
     async fn join_one_of(&self, addresses: Vec<String>) {
         let mut refusals = 0;
@@ -220,8 +220,11 @@ impl Node {
                 match self.join(address, &[]).await {
                     Ok(()) => return,
                     Err(error) => {
-                        let refused = matches!(error, ConsensusError::JoinRefused(_));
-                        refusals = if refused { refusals + 1 } else { 0 };
+                        refusals = if error.is_name_taken() {
+                            refusals + 1
+                        } else {
+                            0
+                        };
                         info!(address, %error, "not taken in yet");
                     }
                 }

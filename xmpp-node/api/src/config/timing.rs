@@ -16,7 +16,7 @@ pub struct Timing {
     /// and at least `quorum_grace`. XEP-0198 announces it as `max`. `[clients]` can say otherwise for clients.
     #[serde(with = "duration_text")]
     pub detach_timeout: Duration,
-    /// How long a node without a quorum keeps its streams before it closes them with `system-shutdown`. Default 5s;
+    /// How long a node without a quorum keeps its streams before it closes them. Default 5s;
     /// 500ms to 10m, and at least four times `election_max`, so that no ordinary election closes a stream.
     #[serde(with = "duration_text")]
     pub quorum_grace: Duration,
