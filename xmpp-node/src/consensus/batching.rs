@@ -15,6 +15,7 @@
 //! chunks are dropped, and the nodes that sent them send them again.
 
 use std::collections::VecDeque;
+use std::ops::Add;
 use std::pin::pin;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -30,7 +31,7 @@ use xmpp_core::router::BatchBuilder;
 use xmpp_node_api::time::Timestamp;
 
 use super::StateMachine;
-use super::gathering::Gathering;
+use super::gathering::{Amount, Gathering};
 use super::types::{Batch, Raft};
 use crate::trace::{self, Step};
 
@@ -50,19 +51,30 @@ const ATTEMPTS: u32 = 400;
 /// The leader's queue of chunks. See the module documentation.
 #[derive(Debug, Default)]
 pub(super) struct Proposer {
-    queue: Mutex<VecDeque<Vec<Bytes>>>,
+    queue: Mutex<VecDeque<Chunk>>,
     wake: Notify,
+}
+
+#[derive(Debug)]
+struct Chunk {
+    pieces: Vec<Bytes>,
+    bytes: usize,
+    came: Instant,
 }
 
 impl Proposer {
     /// Queues a chunk, given in pieces of which the first is its header. If there is no room, the node that sent it
     /// sends it again.
-    pub(super) fn push(&self, chunk: Vec<Bytes>) {
+    pub(super) fn push(&self, pieces: Vec<Bytes>) {
         let mut queue = self.lock();
-        if queue.iter().map(|chunk| size(chunk)).sum::<usize>() >= QUEUE_BYTES {
+        if queue.iter().map(|chunk| chunk.bytes).sum::<usize>() >= QUEUE_BYTES {
             return;
         }
-        queue.push_back(chunk);
+        queue.push_back(Chunk {
+            bytes: pieces.iter().map(Bytes::len).sum(),
+            pieces,
+            came: Instant::now(),
+        });
         drop(queue);
         self.wake.notify_one();
     }
@@ -75,29 +87,33 @@ impl Proposer {
     /// Proposes until the Raft core ends.
     pub(super) async fn run(&self, raft: &Raft<StateMachine>) {
         let mut in_flight = FuturesOrdered::new();
-        let mut batches: VecDeque<Batch> = VecDeque::new();
+        let mut batches: VecDeque<(Batch, Amount)> = VecDeque::new();
         let mut attempts = 0;
         let mut gathering = Gathering::new(Instant::now());
         let mut alarm = pin!(sleep_until(Instant::now()));
         loop {
-            let (now, ready) = (
-                Instant::now(),
-                in_flight.is_empty() && !self.lock().is_empty(),
-            );
-            let pause = ready.then(|| gathering.pause(now)).flatten();
-            if let Some(until) = pause.filter(|until| *until != alarm.deadline()) {
-                alarm.as_mut().reset(until);
-            }
+            let (now, mut pause) = (Instant::now(), None);
             while in_flight.len() < ENTRIES_IN_FLIGHT
-                && let Some(batch) = self.gather(in_flight.is_empty() && pause.is_none())
+                && let (gathered, Some(since)) = self.gathered()
+                && (in_flight.is_empty() || gathered.bytes >= WORTH_BYTES)
             {
-                gathering.proposed(now);
+                if gathered.bytes < ENTRY_BYTES
+                    && let Some(until) = gathering.pause(gathered, since, now)
+                {
+                    pause = Some(until);
+                    break;
+                }
+                let (batch, amount) = self.take();
+                gathering.proposed(amount, now);
                 let (responder, answer) = ProgressResponder::complete_only();
-                batches.push_back(batch.clone());
+                batches.push_back((batch.clone(), amount));
                 if raft.write(batch).responder(responder).await.is_err() {
                     return;
                 }
                 in_flight.push_back(answer);
+            }
+            if let Some(until) = pause.filter(|until| *until != alarm.deadline()) {
+                alarm.as_mut().reset(until);
             }
             let refused = tokio::select! {
                 () = self.wake.notified(), if in_flight.len() < ENTRIES_IN_FLIGHT => continue,
@@ -105,6 +121,8 @@ impl Proposer {
                 Some(answer) = in_flight.next() => !matches!(answer, Ok(Ok(_))),
             };
             if !refused {
+                let amounts = batches.iter().map(|(_, amount)| *amount);
+                gathering.applied(amounts.fold(self.gathered().0, Add::add));
                 batches.pop_front();
                 attempts = 0;
                 continue;
@@ -125,7 +143,7 @@ impl Proposer {
                 continue;
             }
             sleep(RETRY).await;
-            for batch in &batches {
+            for (batch, _) in &batches {
                 let (responder, answer) = ProgressResponder::complete_only();
                 if raft
                     .write(batch.clone())
@@ -140,34 +158,36 @@ impl Proposer {
         }
     }
 
-    fn gather(&self, idle: bool) -> Option<Batch> {
+    /// What waits, and since when.
+    fn gathered(&self) -> (Amount, Option<Instant>) {
+        let queue = self.lock();
+        let amount = Amount {
+            chunks: queue.len(),
+            bytes: queue.iter().map(|chunk| chunk.bytes).sum(),
+        };
+        (amount, queue.front().map(|chunk| chunk.came))
+    }
+
+    /// Takes the chunks for one entry.
+    fn take(&self) -> (Batch, Amount) {
         let mut queue = self.lock();
-        let (mut chunks, mut bytes) = (0, 0);
+        let mut amount = Amount::default();
         for chunk in queue.iter() {
-            let more = size(chunk);
-            if chunks > 0 && bytes + more > ENTRY_BYTES {
+            if amount.chunks > 0 && amount.bytes + chunk.bytes > ENTRY_BYTES {
                 break;
             }
-            chunks += 1;
-            bytes += more;
+            amount.chunks += 1;
+            amount.bytes += chunk.bytes;
         }
-        if chunks == 0 || (!idle && bytes < WORTH_BYTES && chunks == queue.len()) {
-            return None;
+        let mut batch = BatchBuilder::new(Timestamp::now().unix_ms(), amount.bytes);
+        for Chunk { pieces, .. } in queue.drain(..amount.chunks) {
+            trace::passed(Step::Batched, &pieces);
+            pieces.iter().for_each(|piece| batch.encoded(piece));
         }
-        let mut batch = BatchBuilder::new(Timestamp::now().unix_ms(), bytes);
-        for chunk in queue.drain(..chunks) {
-            trace::passed(Step::Batched, &chunk);
-            chunk.iter().for_each(|piece| batch.encoded(piece));
-        }
-        Some(Batch(batch.finish()))
+        (Batch(batch.finish()), amount)
     }
 
-    fn lock(&self) -> MutexGuard<'_, VecDeque<Vec<Bytes>>> {
+    fn lock(&self) -> MutexGuard<'_, VecDeque<Chunk>> {
         self.queue.lock().unwrap_or_else(PoisonError::into_inner)
     }
-}
-
-/// Bytes of a chunk.
-fn size(chunk: &[Bytes]) -> usize {
-    chunk.iter().map(Bytes::len).sum()
 }

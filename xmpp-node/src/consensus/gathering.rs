@@ -1,55 +1,82 @@
-//! Decides when the leader waits for more chunks instead of proposing a small entry. This module
-//! has no clock.
+//! Decides when the leader waits for more chunks instead of proposing a small entry. This module has no clock.
 //!
-//! With a fast disk, an entry is applied before much has gathered behind it, and the nodes spend
-//! most of their time on entries of one or two stanzas. So once entries follow each other more
-//! closely than [`SPACING`], the leader pauses to keep them that far apart. Lighter traffic and
-//! short bursts never wait.
+//! With a fast disk, an entry is applied before much has gathered behind it, and the nodes spend most of their time on
+//! entries of one or two stanzas. So while traffic is *dense*, a chunk waits up to [`WAIT`] for others. Lighter traffic
+//! and short bursts never wait, nor does a chunk that has waited so long for the entry before it.
 //!
-//! A pause gains nothing if all senders are waiting for answers. So after a pause in which no
-//! further chunks arrived, the leader proposes the next entries at once again.
+//! Waiting gains nothing once all senders wait for answers. So it ends as soon as so much has gathered as was under way
+//! when the last entry was applied. A single sender that awaits each answer is never held up, and several of them come
+//! to share one entry.
 
+use std::ops::Add;
 use std::time::Duration;
 
 use tokio::time::Instant;
 
+/// The longest wait.
+const WAIT: Duration = Duration::from_micros(700);
+/// Traffic is dense if chunks follow each other more closely.
 const SPACING: Duration = Duration::from_micros(900);
-/// How far entries may run ahead of their spacing.
+/// So many bytes of a chunk count like a further one.
+const CHUNK_BYTES: usize = 4096;
+/// How far chunks may run ahead of their spacing before traffic counts as dense.
 const BURST: Duration = SPACING.saturating_mul(32);
+/// No more of their lead is remembered, so light traffic soon ceases to wait.
+const MOST_AHEAD: Duration = SPACING.saturating_mul(40);
+
+/// An amount of chunks.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) struct Amount {
+    pub(super) chunks: usize,
+    pub(super) bytes: usize,
+}
+
+impl Add for Amount {
+    type Output = Self;
+
+    fn add(self, more: Self) -> Self {
+        Self {
+            chunks: self.chunks + more.chunks,
+            bytes: self.bytes + more.bytes,
+        }
+    }
+}
 
 /// See the module documentation.
 #[derive(Debug)]
 pub(super) struct Gathering {
-    /// When the next entry would be due if all had kept their spacing.
+    /// When the next chunk would be due if all had kept their spacing.
     due: Instant,
-    /// When the last chunk came during the present pause.
-    paused: Option<Instant>,
+    /// What was under way when the last entry was applied.
+    expected: Amount,
 }
 
 impl Gathering {
     pub(super) fn new(now: Instant) -> Self {
         Self {
             due: now,
-            paused: None,
+            expected: Amount::default(),
         }
     }
 
-    /// Until when the chunks that are there now should wait, if at all.
-    pub(super) fn pause(&mut self, now: Instant) -> Option<Instant> {
-        let until = (self.due > now + BURST).then(|| self.due - BURST)?;
-        self.paused = Some(now);
-        Some(until)
+    /// Until when the chunks that have gathered should wait, if at all. The first of them came at `since`.
+    pub(super) fn pause(&self, gathered: Amount, since: Instant, now: Instant) -> Option<Instant> {
+        let Amount { chunks, bytes } = self.expected;
+        let complete = gathered.chunks >= chunks || gathered.bytes >= bytes - bytes / 8;
+        let until = since + WAIT;
+        (self.due > now + BURST && !complete && now < until).then_some(until)
     }
 
-    /// An entry was made.
-    pub(super) fn proposed(&mut self, now: Instant) {
-        let latest = now + BURST;
-        let due = match self.paused.take() {
-            Some(last) if now > last + SPACING => now,
-            Some(_) => latest,
-            None => self.due.clamp(now, latest),
-        };
-        self.due = due + SPACING;
+    /// An entry was made of so much.
+    pub(super) fn proposed(&mut self, entry: Amount, now: Instant) {
+        let chunks = entry.chunks + entry.bytes / CHUNK_BYTES;
+        let taken = SPACING.saturating_mul(chunks.try_into().unwrap_or(u32::MAX));
+        self.due = (self.due.max(now) + taken).min(now + MOST_AHEAD);
+    }
+
+    /// An entry was applied. So much was under way: that entry, later ones, and what has gathered.
+    pub(super) fn applied(&mut self, under_way: Amount) {
+        self.expected = under_way;
     }
 }
 
@@ -57,42 +84,70 @@ impl Gathering {
 mod tests {
     use super::*;
 
-    /// The entries and the pauses for chunks that come so many microseconds apart. `patient` senders wait for each entry.
-    fn play(chunks: u32, apart: u64, patient: bool) -> (u32, u32) {
-        let mut now = Instant::now();
-        let (mut gathering, mut entries, mut pauses) = (Gathering::new(now), 0, 0);
-        for _ in 0..chunks {
-            now += Duration::from_micros(apart);
-            if let Some(until) = gathering.pause(now) {
-                assert!(until <= now + SPACING);
-                pauses += 1;
-                if !patient {
-                    continue;
-                }
-                // The runtime sleeps for whole milliseconds.
-                now += Duration::from_millis(1);
+    /// The time from the proposal of an entry until it is applied, in microseconds.
+    const COMMIT: u64 = 300;
+
+    /// Plays chunks of these sizes that come at these microseconds, with one entry in flight. With `again`, each sender
+    /// sends anew so long after its chunk was applied. Returns the chunks for each entry, and the longest pause.
+    fn play(mut coming: Vec<(u64, usize)>, again: Option<fn(usize) -> u64>) -> (usize, u64) {
+        let start = Instant::now();
+        let mut gathering = Gathering::new(start);
+        let (mut gathered, mut in_flight) = (Vec::new(), (0, Vec::new()));
+        let (mut chunks, mut entries, mut paused, mut longest) = (0, 0, 0, 0);
+        let amount = |chunks: &[(u64, usize)]| Amount {
+            chunks: chunks.len(),
+            bytes: chunks.iter().map(|(_, bytes)| bytes).sum(),
+        };
+        let at = |micros| start + Duration::from_micros(micros);
+        for now in (0..1_000_000).step_by(50) {
+            gathered.extend(coming.extract_if(.., |(due, _)| *due <= now));
+            if in_flight.0 <= now && !in_flight.1.is_empty() {
+                gathering.applied(amount(&in_flight.1) + amount(&gathered));
+                let answered = in_flight.1.drain(..);
+                coming.extend(answered.flat_map(|(_, it)| again.map(|of| (now + of(it), it))));
             }
-            gathering.proposed(now);
-            entries += 1;
+            let Some(&(since, _)) = gathered.first().filter(|_| in_flight.1.is_empty()) else {
+                continue;
+            };
+            let pause = gathering.pause(amount(&gathered), at(since), at(now));
+            paused = pause.map_or(0, |_| paused + 50);
+            longest = longest.max(paused);
+            if pause.is_none() {
+                gathering.proposed(amount(&gathered), at(now));
+                (chunks, entries) = (chunks + gathered.len(), entries + 1);
+                in_flight = (now + COMMIT, std::mem::take(&mut gathered));
+            }
         }
-        (entries, pauses)
+        ((chunks + entries / 2) / entries, longest)
+    }
+
+    fn steady(chunks: u64, apart: u64) -> Vec<(u64, usize)> {
+        (0..chunks).map(|number| (number * apart, 300)).collect()
     }
 
     #[test]
     fn light_traffic_and_bursts_never_wait() {
-        assert_eq!(play(5000, 1000, false), (5000, 0));
-        assert_eq!(play(32, 1, false), (32, 0));
+        assert_eq!(play(steady(900, 1000), None), (1, 0));
+        assert_eq!(play(steady(32, 100), None).1, 0);
     }
 
     #[test]
-    fn dense_traffic_shares_entries() {
-        let (entries, _) = play(5000, 200, false);
-        assert!((1000..1050).contains(&entries), "{entries}");
+    fn dense_traffic_shares_entries_and_waits_only_briefly() {
+        let (chunks, longest) = play(steady(2000, 200), None);
+        assert!(chunks >= 4, "{chunks}");
+        assert!(u128::from(longest) <= WAIT.as_micros(), "{longest}");
     }
 
     #[test]
-    fn senders_that_wait_for_answers_are_seldom_held_up() {
-        let (_, pauses) = play(5000, 400, true);
-        assert!(pauses < 100, "{pauses}");
+    fn a_sender_that_awaits_each_answer_is_never_held_up() {
+        assert_eq!(play(vec![(0, 300)], Some(|_| 100)), (1, 0));
+    }
+
+    #[test]
+    fn senders_that_await_answers_share_entries_and_wait_only_for_each_other() {
+        let senders = vec![(0, 20_000), (250, 20_200)];
+        let (chunks, longest) = play(senders, Some(|bytes| bytes as u64 - 19_950));
+        assert_eq!(chunks, 2);
+        assert!(longest < 2 * COMMIT, "{longest}");
     }
 }
