@@ -255,6 +255,7 @@ impl Consensus {
         let network = Network {
             peers: peers.clone(),
             part: part.subscribe(),
+            log: reader.clone(),
             lagging: lagging.clone(),
             matched: Arc::clone(&matched),
             applied: Arc::clone(&applied),

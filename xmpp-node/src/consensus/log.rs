@@ -9,6 +9,9 @@
 //! Entries that are committed when they arrive are on the disks of a majority already. They are *deferred*: the writer
 //! takes them with the next other operation, or 20 ms after its last work. They too are answered only once they are synced.
 //!
+//! A leader can commit nothing until another voter has an entry too. So the answer for its own sync waits for that, or for
+//! the same 20 ms, which saves waking the async side once for each entry.
+//!
 //! # Why not a database
 //! Every stanza waits until this log is synced on a majority of nodes, so the log decides the latency and the CPU time
 //! of the server. With an embedded database (redb) in its place, each stanza took a multiple of the CPU time, and

@@ -49,6 +49,10 @@ impl Matched {
         }
     }
 
+    pub(super) fn votes(&self, target: u64) -> bool {
+        self.lock().voters.contains(&target)
+    }
+
     /// The last entry that the member has confirmed, if it has confirmed any.
     pub(super) fn last(&self, target: u64) -> Option<u64> {
         self.of(target).map(|member| member.last.1)

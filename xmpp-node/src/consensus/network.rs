@@ -19,13 +19,14 @@ use openraft::raft::{
 };
 use openraft::type_config::alias::SnapshotOf;
 use tokio::sync::watch;
-use tokio::time::{Instant, MissedTickBehavior, interval_at, sleep, sleep_until};
+use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::task::AbortOnDropHandle;
 use tracing::info;
 use xmpp_node_api::status::NodeId;
 
 use super::forms::Formed;
 use super::lagging::Lagging;
+use super::log::LogReader;
 use super::matched::Matched;
 use super::pacing::{Pacing, Urgency};
 use super::rpc::{self, Unreadable};
@@ -35,6 +36,7 @@ use super::standing::Part;
 use super::types::{Member, TypeConfig, Vote};
 use crate::applied_state::AppliedState;
 use crate::peer::{Link, LinkError, Peers, StreamSender};
+use crate::ticks;
 
 /// How often to look whether a member is too far behind.
 const LOOK: Duration = Duration::from_secs(1);
@@ -46,6 +48,7 @@ const BACKOFF: Duration = Duration::from_millis(20);
 pub(super) struct Network {
     pub(super) peers: Peers,
     pub(super) part: watch::Receiver<Part>,
+    pub(super) log: LogReader,
     pub(super) lagging: Lagging,
     pub(super) matched: Arc<Matched>,
     pub(super) applied: Arc<AppliedState>,
@@ -163,7 +166,12 @@ impl Client {
     ) -> Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>> {
         let (matched, target) = (&self.network.matched, self.target);
         match &answer {
-            Ok(Some(done)) => matched.note(target, term, done.index),
+            Ok(Some(done)) => {
+                matched.note(target, term, done.index);
+                if matched.votes(target) {
+                    self.network.log.copied_upto(done.index);
+                }
+            }
             Err(StreamAppendError::Conflict(lacks)) if matched.has(target, term, lacks.index) => {
                 return Err(unreachable(LinkError::Failed));
             }
@@ -251,8 +259,9 @@ impl RaftNetworkV2<TypeConfig> for Client {
             let pump = AbortOnDropHandle::new(tokio::spawn(pump));
             let (matched, target) = (&self.network.matched, self.target);
             let lagging = &self.network.lagging;
-            let mut look = interval_at(Instant::now() + LOOK, LOOK);
-            look.set_missed_tick_behavior(MissedTickBehavior::Delay);
+            let mut look = ticks::every(LOOK);
+            // The first tick comes at once, before the member could confirm anything.
+            look.reset_at(ticks::last_before(Instant::now() + 2 * LOOK, LOOK));
             let answers = stream::unfold(Some((receiver, pump, 0, look)), move |state| {
                 let sent = Arc::clone(&sent);
                 async move {

@@ -38,6 +38,8 @@ pub(super) async fn follow(consensus: Arc<Consensus>) {
         };
         consensus.peers.set_members(members);
         consensus.matched.set_voters(consensus.voters());
+        // This node may now be a follower, or a majority by itself.
+        consensus.log.hurry();
         consensus.leadership.send_if_modified(|known| {
             let before = std::mem::replace(known, now);
             if now.leader.is_some() && (before.leader, before.term) != (now.leader, now.term) {

@@ -67,7 +67,12 @@ impl LogReader {
         self.shared.defer_upto(index);
     }
 
-    /// Somebody waits for the disk: nothing is deferred any more.
+    /// Another voter has the entries up to this index. Until one has later entries, this leader need not hear of their sync.
+    pub(crate) fn copied_upto(&self, index: u64) {
+        self.shared.copied_upto(index);
+    }
+
+    /// Somebody waits for the disk: neither writes nor their answers are put off any more.
     pub(crate) fn hurry(&self) {
         self.shared.hurry();
     }

@@ -66,6 +66,10 @@ struct Inner {
     committed_changed: bool,
     /// Nobody waits until the entries up to this index are on disk.
     deferred: Option<u64>,
+    /// Nobody waits to hear that entries behind this index are on disk.
+    copied: Option<u64>,
+    /// Operations that are on disk and not answered yet.
+    synced: Vec<Operation>,
     waiting: Waiting,
     closing: bool,
     failed: Option<String>,
@@ -122,13 +126,38 @@ impl Shared {
     }
 
     pub(super) fn defer_upto(&self, index: u64) {
-        self.lock().deferred = Some(index);
+        let mut inner = self.lock();
+        (inner.deferred, inner.copied) = (Some(index), None);
+        answer(inner);
+    }
+
+    pub(super) fn copied_upto(&self, index: u64) {
+        let mut inner = self.lock();
+        inner.copied = inner.copied.max(Some(index));
+        answer(inner);
+    }
+
+    /// These operations are on disk.
+    pub(super) fn synced(&self, operations: Vec<Operation>) {
+        let mut inner = self.lock();
+        inner.synced.extend(operations);
+        answer(inner);
+    }
+
+    /// No answer is put off any longer.
+    pub(super) fn answer_all(&self) {
+        let mut inner = self.lock();
+        if !inner.synced.is_empty() {
+            inner.copied = None;
+        }
+        answer(inner);
     }
 
     pub(super) fn hurry(&self) {
         let mut inner = self.lock();
-        inner.deferred = None;
+        (inner.deferred, inner.copied) = (None, None);
         self.wake(inner);
+        self.answer_all();
     }
 
     pub(super) fn save_vote(&self, vote: Vote) -> io::Result<oneshot::Receiver<io::Result<()>>> {
@@ -179,6 +208,7 @@ impl Shared {
 
     /// Refuses everything from now on, and answers what is queued.
     pub(super) fn fail(&self, why: &str) {
+        self.answer_all();
         let mut inner = self.lock();
         inner.failed = Some(why.to_owned());
         let queue = std::mem::take(&mut inner.queue);
@@ -274,6 +304,19 @@ impl Shared {
     /// Nothing under the lock panics half-way, so a poisoned lock still guards a whole state.
     fn lock(&self) -> MutexGuard<'_, Inner> {
         self.inner.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Answers the operations that are on disk, if somebody waits for one of them.
+fn answer(mut inner: MutexGuard<'_, Inner>) {
+    let awaited = |operation: &Operation| {
+        let first = operation.entries().first().zip(inner.copied);
+        first.is_none_or(|(first, copied)| first.log_id.index <= copied)
+    };
+    if inner.synced.iter().any(awaited) {
+        let synced = std::mem::take(&mut inner.synced);
+        drop(inner);
+        synced.into_iter().for_each(|it| it.complete(None));
     }
 }
 

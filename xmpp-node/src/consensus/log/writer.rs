@@ -120,6 +120,9 @@ impl Serving {
 
     /// Does this work. Returns whether there can be more.
     pub(super) fn work(&mut self, work: Work) -> bool {
+        if !matches!(work, Work::Write { .. }) {
+            self.shared.answer_all();
+        }
         let (operations, result) = match work {
             Work::Write {
                 operations,
@@ -142,9 +145,7 @@ impl Serving {
         };
         match result {
             Ok(()) => {
-                operations
-                    .into_iter()
-                    .for_each(|operation| operation.complete(None));
+                self.shared.synced(operations);
                 self.files.trash.shrink(self.files.group.len());
                 true
             }

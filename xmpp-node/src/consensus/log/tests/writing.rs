@@ -2,6 +2,7 @@
 
 use std::sync::mpsc;
 
+use futures::FutureExt as _;
 use openraft::storage::IOFlushed;
 use openraft::type_config::TypeConfigExt as _;
 
@@ -94,6 +95,50 @@ fn only_a_few_committed_entries_wait_and_only_while_nobody_waits_for_them() {
     }
     let when_idle = deferred().next_work(true, Duration::ZERO);
     assert!(matches!(when_idle, Work::Write { .. }));
+}
+
+#[test]
+fn a_leader_hears_of_its_sync_as_soon_as_that_could_commit_something() {
+    let write = |shared: &Shared| match shared.next_work(false, Duration::ZERO) {
+        Work::Write { operations, .. } => shared.synced(operations),
+        Work::Settle { .. } | Work::Close { .. } => panic!("there is something to write"),
+    };
+    let synced = |shared: &Shared, index| {
+        let (sender, answer) = TypeConfig::oneshot();
+        let appended = shared.append(vec![batch(1, index, 10)], IOFlushed::signal(sender));
+        appended.expect("queues");
+        write(shared);
+        answer
+    };
+    let reasons: [&dyn Fn(&Shared); 5] = [
+        &|shared| shared.copied_upto(1),
+        &|shared| shared.defer_upto(0),
+        &Shared::hurry,
+        &Shared::answer_all,
+        &|shared| {
+            drop(shared.save_vote(Vote::new(2, 1)));
+            write(shared);
+        },
+    ];
+    for (number, reason) in reasons.into_iter().enumerate() {
+        let shared = Shared::new(Memory::default());
+        assert!(synced(&shared, 0).now_or_never().is_some(), "it is alone");
+        shared.copied_upto(0);
+        let mut answer = synced(&shared, 1);
+        assert!((&mut answer).now_or_never().is_none());
+        reason(&shared);
+        let answer = answer.now_or_never();
+        assert!(matches!(answer, Some(Ok(Ok(())))), "reason {number}");
+    }
+}
+
+#[tokio::test]
+async fn an_entry_that_no_other_member_confirms_is_answered_when_the_writer_is_idle() {
+    let dir = new_dir();
+    let mut log = SegmentLog::open(dir.path(), LogOptions::default()).expect("opens");
+    log.reader().copied_upto(0);
+    let appended = tokio::time::timeout(Duration::from_secs(30), append(&mut log, 1, 0..3));
+    appended.await.expect("all are answered");
 }
 
 #[test]
