@@ -78,6 +78,7 @@ mod timers;
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
@@ -180,6 +181,8 @@ pub struct Consensus {
     /// Why this node cannot follow its leader.
     diverged: watch::Sender<Option<String>>,
     changing: Mutex<()>,
+    /// See [`heartbeat`].
+    rests: AtomicBool,
 }
 
 impl std::fmt::Debug for Consensus {
@@ -302,6 +305,7 @@ impl Consensus {
             witnesses: standing::Witnesses::default(),
             diverged: watch::Sender::new(None),
             changing: Mutex::new(()),
+            rests: AtomicBool::new(false),
         }))
     }
 

@@ -53,7 +53,6 @@ use crate::refusals::Refusals;
 use crate::settings::Settings;
 use crate::status::Since;
 use crate::throttle::Throttle;
-use crate::ticks;
 use crate::tls;
 use membership::{Removed, adopt};
 use parts::{
@@ -356,9 +355,8 @@ impl Node {
 
     /// Closes streams while the node drains, and when it had no quorum for `timing.quorum_grace`.
     async fn welcome(self: Arc<Self>) {
-        let mut tick = ticks::every(WELCOME_PERIOD);
+        let mut draining = self.draining.subscribe();
         loop {
-            tick.tick().await;
             self.note_changes();
             let open = !*self.draining.borrow()
                 && !self.outdated.load(Ordering::Acquire)
@@ -373,6 +371,11 @@ impl Node {
                 *known = now;
                 changed
             });
+            tokio::select! {
+                () = self.consensus.next_tick(WELCOME_PERIOD) => {}
+                // The sender lives as long as this does.
+                _ = draining.changed() => {}
+            }
         }
     }
 

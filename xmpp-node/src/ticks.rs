@@ -7,7 +7,7 @@
 use std::sync::LazyLock;
 use std::time::{Duration, UNIX_EPOCH};
 
-use tokio::time::{Instant, Interval, MissedTickBehavior, interval_at};
+use tokio::time::{Instant, Interval, MissedTickBehavior, Sleep, interval_at, sleep_until};
 
 static ORIGIN: LazyLock<Instant> = LazyLock::new(|| {
     let now = std::time::Instant::now();
@@ -23,6 +23,11 @@ pub(crate) fn every(period: Duration) -> Interval {
     ticks
 }
 
+/// Waits until the next multiple of `period`, for work whose period changes.
+pub(crate) fn next(period: Duration) -> Sleep {
+    sleep_until(last_before(Instant::now() + period, period))
+}
+
 /// The last multiple of `period` that is not after `time`.
 pub(crate) fn last_before(time: Instant, period: Duration) -> Instant {
     let since = time.saturating_duration_since(*ORIGIN).as_nanos();
@@ -32,7 +37,7 @@ pub(crate) fn last_before(time: Instant, period: Duration) -> Instant {
 
 #[cfg(test)]
 mod tests {
-    use tokio::time::{sleep, sleep_until};
+    use tokio::time::sleep;
 
     use super::*;
 

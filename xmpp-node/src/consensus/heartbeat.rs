@@ -5,24 +5,85 @@
 //! a node at rest. A leader needs it only for heartbeats, and a follower only for its election
 //! timeout, which is at least two heartbeats long and begins only when the leader's lease has
 //! ended.
+//!
+//! A node *rests* while it has a leader and its log does not grow. It then leaves out every second heartbeat, and with it
+//! its other frequent work. No timeout changes, so it does so only if [`SPARE_BEATS`] still fit into each.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
 
-use super::Consensus;
+use super::{Consensus, Timing};
 use crate::ticks;
+
+/// The heartbeats at rest that must be missed before a lease or a contact is lost.
+const SPARE_BEATS: u32 = 3;
 
 /// Runs until the Raft core ends.
 pub(super) async fn run(consensus: Arc<Consensus>) {
     let Consensus { raft, contact, .. } = &*consensus;
     let period = consensus.timing.heartbeat;
-    let mut ticks = ticks::every(period);
+    let overdue = at_rest(&consensus.timing, period) + period;
+    let mut last = None;
     loop {
-        ticks.tick().await;
-        let is_led =
-            contact.is_open() && consensus.leader().is_some() && contact.age() < 2 * period;
+        let is_led = contact.is_open() && consensus.leader().is_some() && contact.age() < overdue;
+        let before = std::mem::replace(&mut last, consensus.log.last_log_id());
+        let rests = is_led && before == last;
+        consensus.rests.store(rests, Ordering::Relaxed);
         raft.runtime_config().tick(!is_led);
         if raft.is_leader() && raft.trigger().heartbeat().await.is_err() {
             return;
+        }
+        consensus.next_tick(period).await;
+    }
+}
+
+/// What becomes of a period at rest. It doubles, unless it would then be longer than that of the heartbeats.
+fn at_rest(timing: &Timing, period: Duration) -> Duration {
+    let fits = SPARE_BEATS * 2 * timing.heartbeat <= timing.silence.min(timing.election_max);
+    match fits && period <= timing.heartbeat {
+        true => 2 * period,
+        false => period,
+    }
+}
+
+impl Consensus {
+    /// Waits until work with this period is due, which is less often at rest.
+    pub(crate) async fn next_tick(&self, period: Duration) {
+        let period = match self.rests.load(Ordering::Relaxed) {
+            true => at_rest(&self.timing, period),
+            false => period,
+        };
+        ticks::next(period).await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_period_grows_at_rest_only_if_it_stays_far_below_each_timeout() {
+        let ms = Duration::from_millis;
+        for (heartbeat, election_max, silence, period, expected) in [
+            (50, 300, 300, 50, 100),
+            (50, 299, 300, 50, 50),
+            (50, 300, 299, 50, 50),
+            (10, 100, 100, 10, 20),
+            // The leader's timers would take their own period for a pause of the process.
+            (10, 100, 100, 50, 50),
+            (1000, 6000, 6000, 50, 100),
+        ] {
+            let timing = Timing {
+                heartbeat: ms(heartbeat),
+                election_min: ms(2 * heartbeat),
+                election_max: ms(election_max),
+                silence: ms(silence),
+                detach_timeout: Duration::ZERO,
+                snapshot_log_bytes: 0,
+                raise_level_after: Duration::ZERO,
+            };
+            assert_eq!(at_rest(&timing, ms(period)), ms(expected), "{timing:?}");
         }
     }
 }

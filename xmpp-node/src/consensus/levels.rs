@@ -26,7 +26,7 @@ use super::{Consensus, ConsensusError, rpc};
 use crate::peer::Link;
 use crate::ticks;
 
-/// How often a node asks the other members which build they run.
+/// How often a node asks the other members which build they run, if that may have changed.
 const PERIOD: Duration = Duration::from_secs(1);
 /// How long a member may take to answer.
 const PATIENCE: Duration = Duration::from_secs(1);
@@ -125,9 +125,14 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
     let mut tick = ticks::every(PERIOD);
     // Since when all members have supported the next level. A new leader begins anew.
     let mut since = None;
+    let mut links = consensus.peers.events();
     loop {
         tick.tick().await;
-        consensus.ask_builds().await;
+        // Another build is another process, and comes with a new connection.
+        if !links.is_empty() || !consensus.knows_builds() {
+            links = links.resubscribe();
+            consensus.ask_builds().await;
+        }
         let status = consensus.level_status();
         let next = status.next().filter(|_| status.blocked_by.is_empty());
         let (Some(next), true) = (next, consensus.raft.is_leader() && !after.is_zero()) else {
@@ -153,6 +158,11 @@ async fn ask_build(link: &Link) -> Option<Bytes> {
 }
 
 impl Consensus {
+    fn knows_builds(&self) -> bool {
+        let mut members = self.members().into_iter();
+        members.all(|(id, _)| id == self.local.id || self.builds.answer(id).is_some())
+    }
+
     /// Asks all other members at once which build they run.
     async fn ask_builds(&self) {
         let members = self.members().into_iter();

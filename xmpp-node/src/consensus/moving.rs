@@ -40,7 +40,9 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
             consensus.statements.retain(is_member);
         }
         let saving = Arc::clone(&consensus);
-        if let Err(error) = run_blocking(move || saving.statements.save()).await {
+        if consensus.statements.is_unsaved()
+            && let Err(error) = run_blocking(move || saving.statements.save()).await
+        {
             warn!(%error, "what the other members said is not kept");
         }
         if consensus.raft.is_leader()

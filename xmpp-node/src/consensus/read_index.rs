@@ -16,7 +16,6 @@ use tokio::time::{Instant, sleep, timeout};
 use xmpp_node_api::status::NodeRole;
 
 use super::{Consensus, rpc};
-use crate::ticks;
 
 /// Pause after an attempt that failed, unless the leader changes.
 const RETRY: Duration = Duration::from_millis(20);
@@ -26,7 +25,6 @@ const PATIENCE: Duration = Duration::from_millis(250);
 /// Asks for read indexes whenever the gate is closed or a stream waits, for ever.
 pub(super) async fn run(consensus: Arc<Consensus>) {
     let contact = &consensus.contact;
-    let mut tick = ticks::every(consensus.timing.heartbeat);
     let (mut gate, mut leadership) = (contact.watch(), consensus.leadership());
     loop {
         let unfinished = !contact.is_open() || contact.waiting().is_some();
@@ -34,7 +32,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
         // The senders live as long as this does.
         tokio::select! {
             // The gate of a follower is closed by `heartbeat`, which looks at it.
-            _ = tick.tick(), if leads => {}
+            () = consensus.next_tick(consensus.timing.heartbeat), if leads => {}
             () = sleep(RETRY), if unfinished => {}
             () = contact.wanted() => {}
             _ = gate.changed() => {}

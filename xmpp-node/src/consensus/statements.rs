@@ -162,6 +162,11 @@ impl Statements {
         self.moved.subscribe()
     }
 
+    /// Whether something has changed since the file was written.
+    pub(super) fn is_unsaved(&self) -> bool {
+        self.lock().unsaved
+    }
+
     /// Writes the file, if something has changed.
     pub(super) fn save(&self) -> io::Result<()> {
         let text = {

@@ -50,7 +50,6 @@ struct Timers {
 
 /// Runs the timers while this node leads, for ever.
 pub(super) async fn run(consensus: Arc<Consensus>) {
-    let mut tick = ticks::every(PERIOD);
     let mut timers = Timers::default();
     let mut last = Instant::now();
     let (mut links, mut leadership) = (consensus.peers.events(), consensus.leadership());
@@ -62,7 +61,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
             .any(|(since, _)| *since + CLOSED > last);
         // The senders live as long as this does.
         tokio::select! {
-            _ = tick.tick(), if leads => {}
+            () = consensus.next_tick(PERIOD), if leads => {}
             () = sleep(CLOSED), if closing => {}
             _ = links.recv() => {}
             _ = leadership.changed() => {}

@@ -9,7 +9,7 @@ use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 use secrecy::ExposeSecret as _;
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::sleep;
 use tracing::{debug, info, warn};
 use xmpp_node_api::admin::KnownBridge;
 
@@ -123,8 +123,7 @@ impl Node {
     async fn stay(&self) -> Removed {
         let (mut denied, mut replaced) = (0, 0);
         loop {
-            let next = Instant::now() + STAYING_PERIOD;
-            sleep_until(ticks::last_before(next, STANDING_PERIOD)).await;
+            ticks::next(STAYING_PERIOD).await;
             let members = self.consensus.members();
             if members.is_empty() {
                 continue;

@@ -1,7 +1,7 @@
 //! Notices events of the cluster, for the log, by comparing the cluster as this node sees it now with the cluster as it
 //! saw it before.
 //!
-//! It compares every 50 ms, and whenever leadership changes. One pure function finds all events. A
+//! It compares every 50 to 100 ms, and whenever leadership changes. One pure function finds all events. A
 //! change that is undone between two comparisons causes no event. Bounds: one entry for each
 //! member.
 
@@ -13,14 +13,12 @@ use xmpp_node_api::status::NodeId;
 
 use super::{Node, WELCOME_PERIOD};
 use crate::events::Event;
-use crate::ticks;
 
 impl Node {
     /// Logs each change: changes of leadership at once, others at the next look.
     pub(super) async fn tell_changes(self: Arc<Self>) {
         let mut leadership = self.consensus.leadership();
         let mut known = Known::default();
-        let mut tick = ticks::every(WELCOME_PERIOD);
         loop {
             for event in known.look(self.sight(), Instant::now()) {
                 event.tell();
@@ -28,7 +26,7 @@ impl Node {
             tokio::select! {
                 // The sender lives as long as this does.
                 _ = leadership.changed() => {}
-                _ = tick.tick() => {}
+                () = self.consensus.next_tick(WELCOME_PERIOD) => {}
             }
         }
     }

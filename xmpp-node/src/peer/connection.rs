@@ -141,7 +141,7 @@ pub(super) async fn drive<S: Side>(opened: Opened, side: &mut S, shared: Shared<
 /// The peer needs to hear this node often, but on any connection: `told` is the last write on all of them.
 fn ping_due(wrote: Instant, told: Instant, settings: &Settings) -> Instant {
     let half = settings.ping_after / 2;
-    ticks::last_before((told.max(wrote) + 2 * half).min(wrote + 5 * half), half)
+    ticks::last_before((told.max(wrote) + 2 * half).min(wrote + 6 * half), half)
 }
 
 enum End {
@@ -315,8 +315,8 @@ mod tests {
         let wrote = ticks::last_before(Instant::now() + ms(60_000), ms(50));
         let due = |told| ping_due(wrote, wrote + ms(told), &Settings::default()) - wrote;
         assert_eq!(
-            [0, 49, 50, 150, 240].map(due),
-            [100, 100, 150, 250, 250].map(ms)
+            [0, 49, 50, 150, 290].map(due),
+            [100, 100, 150, 250, 300].map(ms)
         );
     }
 }

@@ -7,8 +7,8 @@ use super::pipe::QUEUE_BYTES;
 /// Times and sizes; the defaults suit one data centre.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Settings {
-    /// A ping is sent when nothing was written to a peer for this long, or nothing on one of its connections for two and
-    /// a half times as long. Default 100 ms: a silence of 300 ms is then three missed pings.
+    /// A ping is sent when nothing was written to a peer for this long, or nothing on one of its connections for three
+    /// times as long. Default 100 ms: a silence of 300 ms is then three missed pings.
     pub ping_after: Duration,
     /// A connection on which nothing was heard for this long is given up and dialled anew, because
     /// TCP's own retries become slower with each loss. Default 1 s, noticed up to one `ping_after`
