@@ -10,12 +10,12 @@
 //! |---|---|
 //! | anything, until appends have come for [`STEADY`] without a pause of [`HOLD`] | at once: light traffic never waits |
 //! | new entries, to a member that was in the quickest majority last time | at once |
-//! | new entries, to the other members | if they are not committed after [`HEDGE`] |
+//! | new entries, to the other members | if they are not committed after [`PATIENCE`] times the usual time |
 //! | committed entries and the commit index | as soon as an entry concerns the member |
 //! | the rest | after [`HOLD`], or once [`MUCH_ENTRIES`] or [`MUCH_BYTES`] are held back |
 //!
 //! A member may take its time to write entries that are committed already ([`super::log`]). Whenever all members get a
-//! new entry at once, the quickest majority is found anew, so a member that has become slow costs one [`HEDGE`].
+//! new entry at once, the quickest majority is found anew, so a member that has become slow delays one entry.
 //!
 //! To Raft all this is a network with delays: it changes nothing about when an entry counts as committed.
 
@@ -33,8 +33,10 @@ use crate::peer::MAX_BODY_BYTES;
 const HOLD: Duration = Duration::from_millis(20);
 /// A shorter burst is not worth the delay.
 const STEADY: Duration = Duration::from_millis(100);
-/// How long the quickest majority has for an entry before all members get it.
+/// The quickest majority has at least so long for an entry before all members get it.
 const HEDGE: Duration = Duration::from_millis(1);
+/// It has so many times the usual time of a commit, or else each entry would be late on ordinary disks.
+const PATIENCE: u32 = 3;
 /// So many entries, or bytes of them, are worth a message.
 const MUCH_ENTRIES: usize = 32;
 const MUCH_BYTES: usize = 256 * 1024;
@@ -55,6 +57,10 @@ pub(super) struct Pacing {
     emptied: Option<Instant>,
     /// The last entry that the member can apply with what was sent.
     told: u64,
+    /// The entry whose commit is being timed, and when it came.
+    timed: Option<(LogId, Instant)>,
+    /// The moving average of these times.
+    usual: Duration,
 }
 
 /// What is known of the member.
@@ -71,6 +77,7 @@ impl Pacing {
     pub(super) fn push(&mut self, next: Append, now: Instant) {
         let unbroken = self.busy.filter(|(_, latest)| now < *latest + HOLD);
         self.busy = Some((unbroken.map_or(now, |(first, _)| first), now));
+        self.time(&next, now);
         let held = match &mut self.held {
             None => self.held.insert(next),
             Some(held) => {
@@ -85,6 +92,24 @@ impl Pacing {
         if committed_entries(held) < held.entries.len() {
             self.stalled.get_or_insert(now);
         }
+    }
+
+    fn time(&mut self, next: &Append, now: Instant) {
+        if let Some((_, since)) = self
+            .timed
+            .take_if(|(id, _)| Some(*id) <= next.leader_commit)
+        {
+            // One stall says little about the next entry.
+            let took = (now - since).min(self.hedge());
+            self.usual = (7 * self.usual + took) / 8;
+        }
+        let new = next.entries.get(committed_entries(next));
+        self.timed = self.timed.or_else(|| Some((new?.log_id, now)));
+    }
+
+    /// How long the quickest majority has for an entry.
+    fn hedge(&self) -> Duration {
+        (PATIENCE * self.usual).clamp(HEDGE, HOLD)
     }
 
     /// What must be sent now.
@@ -114,7 +139,10 @@ impl Pacing {
     /// When something will be due, if nothing else happens.
     pub(super) fn deadline(&self) -> Option<Instant> {
         let held = self.held.as_ref().and(self.emptied)? + HOLD;
-        Some(self.stalled.map_or(held, |since| held.min(since + HEDGE)))
+        Some(
+            self.stalled
+                .map_or(held, |since| held.min(since + self.hedge())),
+        )
     }
 
     /// What is still held back when the stream ends.

@@ -38,6 +38,8 @@ struct Inner {
     ways: BTreeMap<(IpAddr, IpAddr), Way>,
     /// Machines without power.
     dark: BTreeSet<IpAddr>,
+    /// The number of writes of each machine.
+    packets: BTreeMap<IpAddr, u64>,
 }
 
 /// The way from one machine to another.
@@ -123,12 +125,18 @@ impl Network {
             connections_ever: 0,
             ways: BTreeMap::new(),
             dark: BTreeSet::new(),
+            packets: BTreeMap::new(),
         })))
     }
 
     /// Changes the way from one machine to another.
     pub(super) fn way(&self, from: IpAddr, to: IpAddr, change: impl FnOnce(&mut Way)) {
         change(self.lock().ways.entry((from, to)).or_default());
+    }
+
+    /// The packets that a machine has sent so far.
+    pub(super) fn packets_from(&self, machine: IpAddr) -> u64 {
+        self.lock().packets.get(&machine).copied().unwrap_or(0)
     }
 
     /// All ways are as usual from now on.
@@ -387,6 +395,7 @@ impl AsyncWrite for TcpStream {
         let count = bytes.len();
         if count > 0 {
             other.send(due, bytes);
+            *inner.packets.entry(from).or_default() += 1;
         }
         Poll::Ready(Ok(count))
     }

@@ -123,6 +123,28 @@ fn all_members_get_an_entry_that_is_not_committed_in_time() {
 }
 
 #[test]
+fn the_time_for_a_commit_follows_the_disks_but_not_a_single_stall() {
+    let mut stream = Stream::busy(false);
+    let mut commits = |count, each: Duration| {
+        let before = stream.messages;
+        for _ in 0..count {
+            stream.append(10);
+            stream.after(each);
+            stream.commit(stream.leader.0);
+        }
+        (stream.messages - before, stream.pacing.hedge())
+    };
+    commits(40, 2 * HEDGE);
+    let (messages, hedge) = commits(100, 2 * HEDGE);
+    assert_eq!(messages, 10, "one for each HOLD");
+    assert!((5 * HEDGE..=6 * HEDGE).contains(&hedge), "{hedge:?}");
+    let (messages, hedge) = commits(1, HOLD / 2);
+    assert!(messages == 1 && hedge < 8 * HEDGE, "{messages}, {hedge:?}");
+    assert_eq!(commits(40, HEDGE / 10).1, HEDGE);
+    assert_eq!(commits(40, HOLD).1, HOLD);
+}
+
+#[test]
 fn a_member_that_is_concerned_gets_what_is_committed_and_no_more() {
     let mut stream = Stream::busy(false);
     stream.append(10);
@@ -158,7 +180,7 @@ fn whatever_happens_a_member_gets_everything_in_order_and_in_time() {
             assert!(member.0.min(member.1) >= stream.urgency.concerned, "{seed}");
             assert!(stream.leader.0 - member.0 < MUCH_ENTRIES as u64, "{seed}");
             let most = match member.0.max(stream.leader.1) < stream.leader.0 {
-                true => HEDGE,
+                true => stream.pacing.hedge(),
                 false => HOLD,
             };
             match stream.pacing.deadline() {

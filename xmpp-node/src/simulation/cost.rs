@@ -1,0 +1,61 @@
+//! What a cluster costs, counted in packets: each wakes a process, and their number does not depend on the machine.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use xmpp_core::router::Command;
+use xmpp_node_api::config::Timing;
+
+use super::Announce;
+use super::host::Setup;
+use super::world::World;
+
+const MILLISECONDS: u64 = 4000;
+
+/// Three nodes that have settled, and their leader.
+fn settled(timing: Timing) -> (World, usize) {
+    let setup = Setup {
+        timing,
+        ..Setup::default()
+    };
+    let mut world = World::of(1, Some(3), setup);
+    (0..2000).for_each(|_| world.step(false));
+    let leader = world.leader().expect("the cluster is complete");
+    (world, leader)
+}
+
+#[test]
+fn a_cluster_at_rest_leaves_heartbeats_out_only_if_its_timeouts_allow_it() {
+    let _announce = Announce(1);
+    for (election_max, apart) in [(300, 100), (299, 50)] {
+        let (mut world, leader) = settled(Timing {
+            election_max: Duration::from_millis(election_max),
+            ..Timing::default()
+        });
+        let follower = &world.hosts[(leader + 1) % world.hosts.len()];
+        let contact = Arc::clone(&follower.node().expect("it runs").streams.contact);
+        let (clock, mut longest) = (follower.handle().expect("it runs"), 0);
+        for _ in 0..MILLISECONDS {
+            world.step(false);
+            let _its_time = clock.enter();
+            longest = longest.max(contact.age().as_millis());
+        }
+        assert!(longest.abs_diff(apart) < 10, "{longest} ms, not {apart}");
+    }
+}
+
+#[test]
+fn with_ordinary_disks_not_every_follower_gets_a_packet_for_each_entry() {
+    let _announce = Announce(1);
+    let (mut world, leader) = settled(Timing::default());
+    let node = Arc::clone(world.hosts[leader].node().expect("it leads"));
+    let from = world.hosts[leader].address;
+    let before = (world.network.packets_from(from), node.consensus.committed());
+    for _ in 0..MILLISECONDS {
+        node.streams.proposals.propose(&Command::NodeUp);
+        world.step(false);
+    }
+    let packets = world.network.packets_from(from) - before.0;
+    let entries = node.consensus.committed() - before.1;
+    assert!(packets < 2 * entries, "{packets} for {entries} entries");
+}
