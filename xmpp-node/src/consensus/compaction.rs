@@ -14,13 +14,13 @@ const PERIOD: Duration = Duration::from_millis(100);
 /// A node that starts applies its log again, and a short entry for a large room takes long. So each stanza that the server
 /// itself has queued counts like so many bytes of log.
 const REPLY_BYTES: u64 = 16;
-/// Writing a user into a snapshot takes about a third of the time that so many bytes of stanzas take.
-const USER_BYTES: u64 = 512;
+/// Writing a user or a session into a snapshot takes about a third of the time that so many bytes of stanzas take.
+const RECORD_BYTES: u64 = 512;
 
 /// Bytes of log after which the next snapshot is due.
-fn enough(configured: u64, snapshot: u64, users: u64) -> u64 {
-    // Otherwise a busy node with many users would do little else. A slow member may need as much log anyway.
-    let worth = (users * USER_BYTES).clamp(configured, SHARES * configured);
+fn enough(configured: u64, snapshot: u64, records: u64) -> u64 {
+    // Otherwise a busy node with many of them would do little else. A slow member may need as much log anyway.
+    let worth = (records * RECORD_BYTES).clamp(configured, SHARES * configured);
     // A large snapshot takes long to write.
     worth.max(snapshot / 2)
 }
@@ -37,14 +37,15 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
             .borrow_watched()
             .snapshot
             .map(|log_id| log_id.index);
-        let (replies, users) = {
+        let (replies, records) = {
             let router = consensus.applied.router();
-            (router.ledger().replies, router.users().len() as u64)
+            let records = router.users().len() + router.sessions().len();
+            (router.ledger().replies, records as u64)
         };
         let enough = enough(
             consensus.timing.snapshot_log_bytes,
             consensus.receiver.store().len(),
-            users,
+            records,
         );
         if at_snapshot.0 != snapshot {
             at_snapshot = (snapshot, replies);
@@ -63,17 +64,18 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
 mod tests {
     #[test]
     fn a_large_state_is_written_less_often_and_the_log_stays_bounded() {
-        for (snapshot_mib, users, log_mib) in [
+        for (snapshot_mib, records, log_mib) in [
             (0, 0, 8),
             (2, 10_000, 8),
+            (6, 50_000, 24),
             (19, 100_000, 48),
             (95, 500_000, 64),
             (400, 10, 200),
         ] {
             assert_eq!(
-                super::enough(8 << 20, snapshot_mib << 20, users) >> 20,
+                super::enough(8 << 20, snapshot_mib << 20, records) >> 20,
                 log_mib,
-                "{users} users"
+                "{records} users and sessions"
             );
         }
     }

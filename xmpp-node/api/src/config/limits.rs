@@ -59,7 +59,7 @@ pub struct Limits {
     /// Bytes of one session that were read but are not accepted yet. Default 1 048 576; 10 000 to 67 108 864, and
     /// at least `max_stanza_bytes`.
     pub session_window_bytes: usize,
-    /// Bytes of log after which a snapshot is taken; more with a large snapshot or very many users. Default 8 388 608; 1 048 576 to 17 179 869 184.
+    /// Bytes of log after which a snapshot is taken; more with a large snapshot or very many users and sessions. Default 8 388 608; 1 048 576 to 17 179 869 184.
     pub snapshot_log_bytes: usize,
 }
 
