@@ -3,7 +3,7 @@
 //! It keeps one message at a time in memory. Tests with real clients are in `tests/interop`.
 
 use std::collections::HashMap;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -17,13 +17,15 @@ use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConfig, RootCertStore};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::net::TcpStream;
+use tokio::net::{TcpSocket, TcpStream};
 use tokio::sync::mpsc;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 use xmpp_core::framer::{Element, Frame, Framer, Limits};
 use xmpp_core::ns;
 use xmpp_demo::site::DOMAIN;
+
+use crate::server::{USERS, user};
 
 /// Buffer space for one read, in bytes.
 const READ: usize = 4096;
@@ -37,6 +39,8 @@ pub struct Clients {
     /// Salted passwords by user, since PBKDF2 in each client would distort the measurement.
     salted: Mutex<HashMap<String, [u8; 32]>>,
     numbers: AtomicUsize,
+    /// Their address, unless the system chooses it.
+    from: Option<IpAddr>,
 }
 
 impl Clients {
@@ -59,7 +63,33 @@ impl Clients {
             password: password.to_owned(),
             salted: Mutex::default(),
             numbers: AtomicUsize::new(0),
+            from: None,
         })
+    }
+
+    /// Lets them connect from this IPv4 address.
+    #[must_use]
+    pub fn coming_from(self, from: IpAddr) -> Self {
+        Self {
+            from: Some(from),
+            ..self
+        }
+    }
+
+    /// A new client with a session, and its address. The number decides its user and resource.
+    ///
+    /// # Errors
+    /// If it is refused.
+    pub async fn session(
+        self: &Arc<Self>,
+        to: SocketAddr,
+        number: usize,
+    ) -> Result<(String, Client)> {
+        let (user, resource) = (user(number % USERS), format!("r{number}"));
+        let mut client = self.connect(to).await?;
+        client.log_in(&user).await?;
+        client.bind(&resource).await?;
+        Ok((format!("{user}@{DOMAIN}/{resource}"), client))
     }
 
     /// Opens a stream and waits for its features.
@@ -67,7 +97,14 @@ impl Clients {
     /// # Errors
     /// If the connection or the stream fails.
     pub async fn connect(self: &Arc<Self>, to: SocketAddr) -> Result<Client> {
-        let socket = TcpStream::connect(to).await?;
+        let socket = match self.from {
+            None => TcpStream::connect(to).await?,
+            Some(from) => {
+                let socket = TcpSocket::new_v4()?;
+                socket.bind((from, 0).into())?;
+                socket.connect(to).await?
+            }
+        };
         socket.set_nodelay(true)?;
         let name = ServerName::try_from(DOMAIN)?;
         let mut client = Client {

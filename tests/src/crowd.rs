@@ -1,6 +1,8 @@
 //! Measures many clients, for `xmpp-bench`: the memory of an idle client, the CPU time of a login, and how
 //! soon clients resume their sessions at another node after theirs was killed.
 
+pub mod processes;
+
 use std::sync::Arc;
 use std::time::Duration;
 

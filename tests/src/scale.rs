@@ -9,11 +9,12 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::time::{Duration, Instant, SystemTime};
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, anyhow};
 use clap::ValueEnum;
 use xmpp_node_api::admin::{Request, Secret};
 
 use crate::beside::{Part, Plan};
+use crate::crowd::processes::Processes;
 use crate::crowd::{PASSWORD, crowd, put_user};
 use crate::lab::{Lab, until};
 use crate::load::{self, Load, Mode};
@@ -53,7 +54,7 @@ impl std::str::FromStr for Series {
             Cause::Nodes => ("1,3,5,7", 1, 7),
             Cause::Bytes => ("300,3000,30000", 150, 100_000),
             Cause::Bridges => ("40,400,4096", 10, 4096),
-            Cause::Clients => ("180,1800,18000", 1, 100_000),
+            Cause::Clients => ("500,5000,50000", 1, 100_000),
             Cause::Rooms => ("10,100,1000", 1, 10_000),
             Cause::Users => ("1000,10000,100000", 1, 500_000),
         };
@@ -80,18 +81,32 @@ pub(crate) async fn run(
     let mut record = Record::new(Part::Scale, plan)?;
     record.name = format!("scale-{name}");
     for &size in &series.sizes {
-        let case = format!("{name}: {size}");
+        let mut case = format!("{name}: {size}");
         say(&format!("scale, {case}"));
         let size_of = |cause, usual| if series.cause == cause { size } else { usual };
         let server = Server::ours(binary, size_of(Cause::Nodes, 3).try_into()?, plan.pairs).await?;
         let lab = server.lab().context("the cluster is ours")?;
         record.programs.insert(server.version.clone());
+        let filled = fill(&server, lab, series.cause, size).await;
+        if let Ok((_, connected)) = &filled
+            && let Some(Processes {
+                nodes: nodes @ 2.., ..
+            }) = connected.downcast_ref()
+        {
+            case += &format!(" on {nodes} nodes");
+        }
         let mut note = |figures| record.note(&case, OURS, figures);
-        match fill(&server, lab, series.cause, size).await {
-            Ok((figures, _connected)) => {
+        match filled {
+            Ok((figures, mut connected)) => {
                 note(Ok(figures));
                 for _ in 0..plan.rounds {
                     note(loads(&server, size_of(Cause::Bytes, plan.bytes), plan.measure).await);
+                }
+                if connected
+                    .downcast_mut()
+                    .is_some_and(|clients| !Processes::are_all_there(clients))
+                {
+                    note(Err(anyhow!("idle clients have lost their streams")));
                 }
                 note(snapshot_and_start(&server, lab).await);
             }
@@ -111,7 +126,7 @@ async fn fill(
     if matches!(cause, Cause::Clients | Cause::Rooms) {
         server.clients().await?;
     }
-    let (leader, before) = (server.first().await?, Threads::of(server.pids()));
+    let before = Threads::of(server.pids());
     let connected: Box<dyn Any> = match cause {
         Cause::Nodes | Cause::Bytes => Box::new(()),
         Cause::Bridges => {
@@ -126,12 +141,7 @@ async fn fill(
             };
             Box::new(crowd(size.saturating_sub(lab.cluster.bridges().len()), add).await?)
         }
-        Cause::Clients => Box::new(
-            crowd(size, async |_| {
-                Ok(server.client(leader).await?.1.serve(|_| ()))
-            })
-            .await?,
-        ),
+        Cause::Clients => Box::new(Processes::connect(server, size).await?),
         Cause::Rooms => Box::new(
             Audience::enter(
                 server,

@@ -229,14 +229,14 @@ impl Server {
     /// If it is refused.
     pub async fn client(&self, node: usize) -> Result<(String, Client)> {
         let all = self.clients().await?;
-        let number = all.next_number();
-        let (user, resource) = (user(number % USERS), format!("r{number}"));
-        let mut client = all
-            .connect(self.nodes[node % self.nodes.len()].client)
-            .await?;
-        client.log_in(&user).await?;
-        client.bind(&resource).await?;
-        Ok((format!("{user}@{DOMAIN}/{resource}"), client))
+        let to = self.nodes[node % self.nodes.len()].client;
+        all.session(to, all.next_number()).await
+    }
+
+    /// The file of the CA that its certificates come from.
+    #[must_use]
+    pub fn ca(&self) -> &Path {
+        &self.ca
     }
 
     /// Switches the chat rooms on, and returns their domain.

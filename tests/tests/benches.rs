@@ -100,6 +100,18 @@ fn parts_are_measured_by_turns_and_kept_and_make_one_page() -> Result<()> {
 }
 
 #[test]
+fn clients_for_which_the_leader_has_no_files_go_to_other_nodes() -> Result<()> {
+    let limited = "ulimit -n 600; exec \"$0\" --scale clients:150 --for 2s --rounds 1 -o json";
+    let report = report("sh", &["-c", limited, env!("CARGO_BIN_EXE_xmpp-bench")])?;
+    let runs = list(&report["parts"][0], "runs")?;
+    ensure!(runs.len() == 3, "{report}");
+    for run in runs {
+        ensure!(run["case"] == "clients: 150 on 2 nodes", "{run}");
+    }
+    Ok(())
+}
+
+#[test]
 fn after_a_fault_of_each_kind_every_pair_has_its_gap_and_nothing_is_lost() -> Result<()> {
     let words = "--kills 2 --rate 300 --freeze 2s -o json";
     let arguments: Vec<&str> = words.split(' ').collect();

@@ -12,6 +12,7 @@ use clap::{Parser, ValueEnum as _};
 use rustix::process::{Resource, getrlimit, setrlimit};
 use xmpp_tests::bench::{Plan, run};
 use xmpp_tests::beside::{self, Part};
+use xmpp_tests::crowd::processes;
 use xmpp_tests::load::Mode::{self, Rate, Window};
 use xmpp_tests::peers::{Peer, relay};
 use xmpp_tests::record::Records;
@@ -84,6 +85,8 @@ struct Arguments {
     trace: bool,
     #[arg(long, hide = true, num_args = 5..=6)]
     as_relay: Option<Vec<String>>,
+    #[arg(long, hide = true, num_args = 5)]
+    as_crowd: Option<Vec<String>>,
     /// How often each server gets each load in a comparison; medians are shown.
     #[arg(long, value_name = "N", default_value = "3", value_parser = clap::value_parser!(u8).range(1..=100))]
     rounds: u8,
@@ -140,6 +143,13 @@ async fn main() -> ExitCode {
     files.current = files.maximum;
     if let Err(error) = setrlimit(Resource::Nofile, files) {
         eprintln!("the limit of open files stays as it is: {error}");
+    }
+    if let Some(arguments) = &arguments.as_crowd {
+        if let Err(error) = processes::serve(arguments).await {
+            eprintln!("idle clients: {error:#}");
+        }
+        // The runtime would wait for its reader of standard input.
+        std::process::exit(1);
     }
     let began = Instant::now();
     let say = |line: &str| eprintln!("[{:>6.1} s] {line}", began.elapsed().as_secs_f64());
