@@ -1,5 +1,5 @@
-//! Sends the leader's heartbeats, and runs openraft's clock only while this node has no recent
-//! contact with a leader.
+//! Sends the leader's heartbeats, notes their answers as its contact, and runs openraft's clock only while this node has
+//! no recent contact with a leader.
 //!
 //! openraft's clock wakes a node five times for each heartbeat, which would be most of the work of
 //! a node at rest. A leader needs it only for heartbeats, and a follower only for its election
@@ -7,17 +7,22 @@
 //! ended.
 //!
 //! A node *rests* while it has a leader and its log does not grow. It then leaves out every second heartbeat, and with it
-//! its other frequent work. No timeout changes, so it does so only if [`SPARE_BEATS`] still fit into each.
+//! its other frequent work. No timeout changes, so it does so only if [`PERIODS`] still fit into each. A leader ceases
+//! to rest as soon as a heartbeat has found no quorum. The price: a pause of the leader may begin one heartbeat later
+//! after the last one, and then reaches the timeouts of the others that much sooner.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use openraft::Instant as _;
+use openraft::async_runtime::WatchReceiver as _;
+
 use super::{Consensus, Timing};
 use crate::ticks;
 
-/// The heartbeats at rest that must be missed before a lease or a contact is lost.
-const SPARE_BEATS: u32 = 3;
+/// So many periods at rest must fit into a lease, and into the silence after which a contact is lost.
+const PERIODS: u32 = 3;
 
 /// Runs until the Raft core ends.
 pub(super) async fn run(consensus: Arc<Consensus>) {
@@ -26,21 +31,36 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
     let overdue = at_rest(&consensus.timing, period) + period;
     let mut last = None;
     loop {
+        let leads = raft.is_leader();
+        let answered = leads && quorum_is_fresh(&consensus);
+        if answered {
+            contact.heard();
+        }
         let is_led = contact.is_open() && consensus.leader().is_some() && contact.age() < overdue;
         let before = std::mem::replace(&mut last, consensus.log.last_log_id());
-        let rests = is_led && before == last;
+        let rests = is_led && before == last && (answered || !leads);
         consensus.rests.store(rests, Ordering::Relaxed);
         raft.runtime_config().tick(!is_led);
-        if raft.is_leader() && raft.trigger().heartbeat().await.is_err() {
+        if leads && raft.trigger().heartbeat().await.is_err() {
             return;
         }
         consensus.next_tick(period).await;
     }
 }
 
+/// Whether a quorum has acknowledged this leader lately. A single voter is a quorum by itself, and sends no heartbeats.
+fn quorum_is_fresh(consensus: &Consensus) -> bool {
+    if consensus.voters().len() == 1 {
+        return true;
+    }
+    let metrics = consensus.raft.data_metrics();
+    let acked = metrics.borrow_watched().last_quorum_acked;
+    acked.is_some_and(|acked| acked.elapsed() < consensus.contact.silence() / 2)
+}
+
 /// What becomes of a period at rest. It doubles, unless it would then be longer than that of the heartbeats.
 fn at_rest(timing: &Timing, period: Duration) -> Duration {
-    let fits = SPARE_BEATS * 2 * timing.heartbeat <= timing.silence.min(timing.election_max);
+    let fits = PERIODS * 2 * timing.heartbeat <= timing.silence.min(timing.election_max);
     match fits && period <= timing.heartbeat {
         true => 2 * period,
         false => period,

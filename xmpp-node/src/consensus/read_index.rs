@@ -10,10 +10,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use openraft::async_runtime::WatchReceiver as _;
-use openraft::{Instant as _, ReadPolicy};
+use openraft::ReadPolicy;
 use tokio::time::{Instant, sleep, timeout};
-use xmpp_node_api::status::NodeRole;
 
 use super::{Consensus, rpc};
 
@@ -28,18 +26,13 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
     let (mut gate, mut leadership) = (contact.watch(), consensus.leadership());
     loop {
         let unfinished = !contact.is_open() || contact.waiting().is_some();
-        let leads = leadership.borrow().role == NodeRole::Leader;
         // The senders live as long as this does.
         tokio::select! {
-            // The gate of a follower is closed by `heartbeat`, which looks at it.
-            () = consensus.next_tick(consensus.timing.heartbeat), if leads => {}
             () = sleep(RETRY), if unfinished => {}
             () = contact.wanted() => {}
+            // `heartbeat` looks at the gate, which closes it when its time has come.
             _ = gate.changed() => {}
             _ = leadership.changed() => {}
-        }
-        if consensus.raft.is_leader() && quorum_is_fresh(&consensus) {
-            contact.heard();
         }
         let (closed, waiting) = (!contact.is_open(), contact.waiting());
         if !closed && waiting.is_none() {
@@ -56,16 +49,6 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
             }
         }
     }
-}
-
-/// Whether a quorum has acknowledged this leader lately. A single voter is a quorum by itself, and sends no heartbeats.
-fn quorum_is_fresh(consensus: &Consensus) -> bool {
-    if consensus.voters().len() == 1 {
-        return true;
-    }
-    let metrics = consensus.raft.data_metrics();
-    let acked = metrics.borrow_watched().last_quorum_acked;
-    acked.is_some_and(|acked| acked.elapsed() < consensus.contact.silence() / 2)
 }
 
 async fn read_index_applied(consensus: &Consensus) -> Option<()> {

@@ -18,7 +18,7 @@ use super::Consensus;
 use crate::proposals::FAN_OUT;
 use crate::ticks;
 
-/// How often the leader looks at its timers. It also does so when a link or the leader changes.
+/// How often the leader looks at its timers, half as often at rest. It also does so when a link or the leader changes.
 const PERIOD: Duration = Duration::from_millis(50);
 /// How often it looks at sessions that wait for a stream. There may be many, and they wait for long.
 const DETACHED_PERIOD: Duration = Duration::from_millis(100);

@@ -1,4 +1,4 @@
-//! What a cluster costs, counted in packets: each wakes a process, and their number does not depend on the machine.
+//! The heartbeats and packets that a cluster saves: each wakes a process, and their number does not depend on the machine.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -41,6 +41,20 @@ fn a_cluster_at_rest_leaves_heartbeats_out_only_if_its_timeouts_allow_it() {
             longest = longest.max(contact.age().as_millis());
         }
         assert!(longest.abs_diff(apart) < 10, "{longest} ms, not {apart}");
+    }
+}
+
+#[test]
+fn a_leader_at_rest_keeps_its_contact_through_a_pause_of_two_heartbeats() {
+    let _announce = Announce(1);
+    let (mut world, leader) = settled(Timing::default());
+    let node = Arc::clone(world.hosts[leader].node().expect("it leads"));
+    let gate = node.streams.contact.watch();
+    // The pauses begin at all phases of the heartbeats.
+    for _ in 0..50 {
+        world.hosts[leader].frozen = Some((world.now, 120));
+        (0..702).for_each(|_| world.step(false));
+        assert!(!gate.has_changed().expect("it runs"), "at {}", world.now);
     }
 }
 
