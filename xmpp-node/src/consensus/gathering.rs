@@ -1,11 +1,11 @@
 //! Decides when the leader waits for more chunks instead of proposing a small entry. This module has no clock.
 //!
 //! With a fast disk, an entry is applied before much has gathered behind it, and the nodes spend most of their time on
-//! entries of one or two stanzas. So while traffic is *dense*, a chunk waits up to [`WAIT`] for others. Lighter traffic
+//! entries of one or two stanzas. So while traffic is *dense*, a chunk waits for others, for about [`WAIT`]. Lighter traffic
 //! and short bursts never wait, nor does a chunk that has waited so long for the entry before it.
 //!
 //! Waiting gains nothing once all senders wait for answers. So it ends as soon as so much has gathered as was under way
-//! when the last entry was applied. A single sender that awaits each answer is never held up, and several of them come
+//! when the last entry was applied. A single sender that awaits each answer does not wait, and several of them come
 //! to share one entry.
 
 use std::ops::Add;
@@ -13,8 +13,8 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// The longest wait.
-const WAIT: Duration = Duration::from_micros(700);
+/// The next chunk after this time ends a wait. Without one, a timer of the runtime does, a millisecond or two later.
+const WAIT: Duration = Duration::from_micros(450);
 /// Traffic is dense if chunks follow each other more closely.
 const SPACING: Duration = Duration::from_micros(900);
 /// So many bytes of a chunk count like a further one.
@@ -134,7 +134,7 @@ mod tests {
     #[test]
     fn dense_traffic_shares_entries_and_waits_only_briefly() {
         let (chunks, longest) = play(steady(2000, 200), None);
-        assert!(chunks >= 4, "{chunks}");
+        assert!(chunks >= 3, "{chunks}");
         assert!(u128::from(longest) <= WAIT.as_micros(), "{longest}");
     }
 

@@ -15,7 +15,7 @@
 //! | the rest | after [`HOLD`], or once [`MUCH_ENTRIES`] or [`MUCH_BYTES`] are held back |
 //!
 //! A member may take its time to write entries that are committed already ([`super::log`]). Whenever all members get a
-//! new entry at once, the quickest majority is found anew, so a member that has become slow delays one entry.
+//! new entry at once, the quickest majority is found anew, so a member that has become slow is soon replaced.
 //!
 //! To Raft all this is a network with delays: it changes nothing about when an entry counts as committed.
 
