@@ -78,10 +78,10 @@ impl Processes {
     }
 }
 
-/// Keeps clients connected until standard input ends.
+/// Keeps clients connected until standard input ends, or one of them loses its stream.
 ///
 /// # Errors
-/// If the arguments are not those that [`Processes::connect`] gives, or a client is refused or loses its stream.
+/// If the arguments are not those that [`Processes::connect`] gives, or a client is refused.
 pub async fn serve(arguments: &[String]) -> Result<()> {
     let [ca, from, to, first, count] = arguments else {
         bail!("a crowd needs a CA, two addresses, the number of its first client, and their count");
@@ -96,7 +96,8 @@ pub async fn serve(arguments: &[String]) -> Result<()> {
     let mut closed: FuturesUnordered<_> = clients.iter().map(|client| client.closed()).collect();
     let input = spawn_blocking(|| io::copy(&mut io::stdin(), &mut io::sink()));
     tokio::select! {
-        _ = input => Ok(()),
-        _ = closed.next() => bail!("a client has lost its stream"),
+        _ = input => {}
+        _ = closed.next() => {}
     }
+    Ok(())
 }

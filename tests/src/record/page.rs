@@ -145,7 +145,8 @@ const fn section(part: Part) -> (&'static str, &'static str, &'static [Figure]) 
              the leader, rooms of 10 occupants, or users. Bridges then send at `rate:1000` for CPU time and p99, and at `window:64`\n\
              for the most deliveries. Memory, snapshot and start are measured once; the start is that of a killed follower.\n\
              The snapshot includes about 0.2 MiB of stanzas under way. Its time is exact to a few ms, that of the start to 20 ms.\n\
-             Clients are on several nodes only where the leader may not open enough files (`ulimit -Hn`).",
+             Clients are on several nodes only where the leader may not open enough files (`ulimit -Hn`). The killed follower\n\
+             then has clients too, whose sessions are detached while it starts.",
             &[],
         ),
     }
