@@ -10,7 +10,7 @@
 //! | `world` | the cluster, and how it comes to rest at the end |
 //! | `faults` | what goes wrong |
 //! | `slow` | a member that receives entries too slowly |
-//! | `cost` | the packets of a cluster at rest and under load |
+//! | `cost` | the heartbeats that a cluster saves at rest, and the packets under load |
 //! | `phone` | phones that sleep, with sessions that were recorded from real apps |
 //!
 //! All nodes run in turn on one thread, a millisecond each, or longer where hours must pass. Each has a tokio runtime with a paused clock of its own, so

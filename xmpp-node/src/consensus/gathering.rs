@@ -18,7 +18,7 @@ const WAIT: Duration = Duration::from_micros(450);
 /// Traffic is dense if chunks follow each other more closely.
 const SPACING: Duration = Duration::from_micros(900);
 /// So many bytes of a chunk count like a further one.
-const CHUNK_BYTES: usize = 4096;
+const LIKE_A_CHUNK_BYTES: usize = 4096;
 /// How far chunks may run ahead of their spacing before traffic counts as dense.
 const BURST: Duration = SPACING.saturating_mul(32);
 /// No more of their lead is remembered, so light traffic soon ceases to wait.
@@ -69,7 +69,7 @@ impl Gathering {
 
     /// An entry was made of so much.
     pub(super) fn proposed(&mut self, entry: Amount, now: Instant) {
-        let chunks = entry.chunks + entry.bytes / CHUNK_BYTES;
+        let chunks = entry.chunks + entry.bytes / LIKE_A_CHUNK_BYTES;
         let taken = SPACING.saturating_mul(chunks.try_into().unwrap_or(u32::MAX));
         self.due = (self.due.max(now) + taken).min(now + MOST_AHEAD);
     }

@@ -7,9 +7,9 @@
 //! ended.
 //!
 //! A node *rests* while it has a leader and its log does not grow. It then leaves out every second heartbeat, and with it
-//! its other frequent work. No timeout changes, so it does so only if [`PERIODS`] still fit into each. A leader ceases
-//! to rest as soon as a heartbeat has found no quorum. The price: a pause of the leader may begin one heartbeat later
-//! after the last one, and then reaches the timeouts of the others that much sooner.
+//! its other frequent work. No timeout changes, so it does so only if [`BEATS_IN_TIMEOUT`] still fit into each. A leader ceases
+//! to rest as soon as a heartbeat has found no quorum. The price: a leader that pauses while it rests is
+//! replaced up to one `timing.heartbeat` sooner.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -21,8 +21,8 @@ use openraft::async_runtime::WatchReceiver as _;
 use super::{Consensus, Timing};
 use crate::ticks;
 
-/// So many periods at rest must fit into a lease, and into the silence after which a contact is lost.
-const PERIODS: u32 = 3;
+/// So many heartbeats at rest must fit into a lease, and into the silence after which a contact is lost.
+const BEATS_IN_TIMEOUT: u32 = 3;
 
 /// Runs until the Raft core ends.
 pub(super) async fn run(consensus: Arc<Consensus>) {
@@ -60,7 +60,7 @@ fn quorum_is_fresh(consensus: &Consensus) -> bool {
 
 /// What becomes of a period at rest. It doubles, unless it would then be longer than that of the heartbeats.
 fn at_rest(timing: &Timing, period: Duration) -> Duration {
-    let fits = PERIODS * 2 * timing.heartbeat <= timing.silence.min(timing.election_max);
+    let fits = BEATS_IN_TIMEOUT * 2 * timing.heartbeat <= timing.silence.min(timing.election_max);
     match fits && period <= timing.heartbeat {
         true => 2 * period,
         false => period,
