@@ -59,6 +59,38 @@ fn a_leader_at_rest_keeps_its_contact_through_a_pause_of_two_heartbeats() {
 }
 
 #[test]
+fn a_leader_ceases_to_rest_when_a_heartbeat_is_not_answered() {
+    let _announce = Announce(1);
+    let (mut world, leader) = settled(Timing::default());
+    let follower = &world.hosts[(leader + 1) % world.hosts.len()];
+    let contact = Arc::clone(&follower.node().expect("it runs").streams.contact);
+    let clock = follower.handle().expect("it runs");
+    let until_heartbeat = |world: &mut World| {
+        let age = || {
+            let _its_time = clock.enter();
+            contact.age()
+        };
+        let heard = |_: &u64| {
+            let before = age();
+            world.step(false);
+            age() < before
+        };
+        (1..1000).find(heard).expect("heartbeats go on")
+    };
+    until_heartbeat(&mut world);
+    (0..20).for_each(|_| world.step(false));
+    let to = world.hosts[leader].address;
+    for host in &world.hosts {
+        world
+            .network
+            .way(host.address, to, |way| way.blocked = true);
+    }
+    // The leader misses the answer to the first of these when it sends the second.
+    let apart = [(); 3].map(|()| until_heartbeat(&mut world));
+    assert!(apart[2].abs_diff(50) < 10, "{apart:?}");
+}
+
+#[test]
 fn with_ordinary_disks_not_every_follower_gets_a_packet_for_each_entry() {
     let _announce = Announce(1);
     let (mut world, leader) = settled(Timing::default());
