@@ -74,6 +74,7 @@ mod snapshot_transfer;
 mod statements;
 mod survivors;
 mod timers;
+mod underway;
 
 use std::collections::BTreeSet;
 use std::path::Path;

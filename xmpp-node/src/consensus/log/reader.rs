@@ -4,6 +4,7 @@ use std::fmt;
 use std::io;
 use std::ops::RangeBounds;
 use std::sync::Arc;
+use std::time::Duration;
 
 use openraft::{OptionalSend, RaftLogReader};
 
@@ -60,6 +61,13 @@ impl LogReader {
     /// The log has failed, and the process ends.
     pub async fn synced(&self) -> io::Result<()> {
         self.shared.sync()?.await.map_err(io::Error::other)?
+    }
+
+    /// For how long the write or sync that is under way has run; `None` while the writer rests. Entries, votes, new
+    /// segments and deletions all count. This never waits for the disk.
+    #[must_use]
+    pub fn syncing_for(&self) -> Option<Duration> {
+        self.shared.writing.age()
     }
 
     /// The entries up to this index are committed, so those that are appended from now on may wait for others.

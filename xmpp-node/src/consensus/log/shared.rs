@@ -10,6 +10,7 @@ use openraft::storage::IOFlushed;
 use tokio::sync::oneshot;
 
 use super::super::types::{Entry, LogId, TypeConfig, Vote};
+use super::super::underway::Underway;
 use super::memory::{Memory, weight};
 
 /// An operation is added to a group while the group weighs less than this, bytes.
@@ -56,6 +57,8 @@ pub(super) enum Work {
 pub(super) struct Shared {
     inner: Mutex<Inner>,
     work: Condvar,
+    /// The work that the writer has taken.
+    pub(super) writing: Underway,
 }
 
 #[derive(Default)]
@@ -93,7 +96,7 @@ impl Shared {
                 memory,
                 ..Inner::default()
             }),
-            work: Condvar::new(),
+            ..Self::default()
         }
     }
 

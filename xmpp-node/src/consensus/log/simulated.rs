@@ -24,6 +24,7 @@ pub(super) async fn run(writer: Writer) {
                 continue;
             }
         } else {
+            let _writing = serving.shared.writing.begin();
             sleep(disk_delay()).await;
         }
         quiet = Duration::ZERO;

@@ -43,7 +43,13 @@ impl Writer {
         let shared = Arc::clone(&serving.shared);
         let _unwinding = FailOnPanic(&shared);
         let idle = serving.idle;
-        while serving.work(shared.next_work(serving.unsettled(), idle)) {}
+        loop {
+            let work = shared.next_work(serving.unsettled(), idle);
+            let _writing = shared.writing.begin();
+            if !serving.work(work) {
+                return;
+            }
+        }
     }
 }
 
