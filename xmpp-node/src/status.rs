@@ -242,6 +242,7 @@ impl Node {
                     .syncs()
                     .status(&self.settings.dir, self.settings.timing.heartbeat),
             ),
+            timing: None,
             level: Some(self.consensus.level_status()),
             web_apps: Some(web_apps),
         }
@@ -334,6 +335,8 @@ impl Node {
             },
             build: self.consensus.build_status(id),
             served_port: self.consensus.served_port(id),
+            round_trip_us: None,
+            health: None,
         }
     }
 

@@ -87,6 +87,8 @@ pub(crate) fn node(
                 failure: None,
                 build: None,
                 served_port: None,
+                round_trip_us: None,
+                health: None,
             })
             .collect(),
         ..sample(1)

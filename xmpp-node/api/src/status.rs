@@ -3,9 +3,12 @@
 //! It holds what this node knows. When the cluster has lost its quorum, it names the missing members and since when
 //! they are missing.
 
+mod disk;
+mod health;
 mod level;
 mod peer;
 mod quorum;
+mod timing;
 mod web_apps;
 
 use std::fmt;
@@ -18,8 +21,11 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use crate::address::HostPort;
 use crate::time::Timestamp;
 
+pub use self::disk::{DiskFile, DiskStatus, PendingWrite};
+pub use self::health::Health;
 pub use self::level::{BuildStatus, LevelStatus};
 pub use self::peer::{LinkCause, LinkFailure, MemberRole, PeerStatus};
+pub use self::timing::TimingStatus;
 pub use self::web_apps::{LimitUsage, RelayStatus, WebAppStatus};
 
 /// The Raft identity of a node, drawn at random and kept on its volume. It is written as 16 hexadecimal digits, since
@@ -134,6 +140,9 @@ pub struct NodeStatus {
     /// Speed and free space of its disk.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disk: Option<DiskStatus>,
+    /// The times in force.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub timing: Option<TimingStatus>,
     /// The level of the cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub level: Option<LevelStatus>,
@@ -160,22 +169,6 @@ pub struct ServiceStatus {
     /// Admin API, by mutual TLS.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub admin: Option<SocketAddr>,
-}
-
-/// Speed and free space of a node's disk. The times are those of the last 512 syncs of the log.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct DiskStatus {
-    /// Number of measured syncs, at most 512.
-    pub syncs: u32,
-    /// Median duration, in microseconds.
-    pub sync_p50_us: u64,
-    /// 99th percentile of the duration, in microseconds.
-    pub sync_p99_us: u64,
-    /// `timing.heartbeat` in microseconds; a sync should take much less.
-    pub heartbeat_us: u64,
-    /// Free space for the node's user where the state is, in bytes; none if the system does not tell.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub free_bytes: Option<u64>,
 }
 
 /// Role of a node.

@@ -41,6 +41,8 @@ pub fn sample(number: u64) -> NodeStatus {
             failure: None,
             build: None,
             served_port: None,
+            round_trip_us: None,
+            health: None,
         });
     NodeStatus {
         name: name(number),
@@ -80,6 +82,7 @@ pub fn sample(number: u64) -> NodeStatus {
         now: Some(NOW),
         serves: None,
         disk: None,
+        timing: None,
         level: None,
         web_apps: None,
     }

@@ -38,6 +38,7 @@ impl Syncs {
             sync_p50_us: quantile(&sorted, 50),
             sync_p99_us: quantile(&sorted, 99),
             heartbeat_us: u64::try_from(heartbeat.as_micros()).unwrap_or(u64::MAX),
+            pending: None,
             free_bytes: rustix::fs::statvfs(dir)
                 .ok()
                 .map(|disk| disk.f_bavail.saturating_mul(disk.f_frsize)),

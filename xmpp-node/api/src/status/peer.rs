@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{BuildStatus, NodeId};
+use super::{BuildStatus, Health, NodeId};
 use crate::address::HostPort;
 use crate::time::Timestamp;
 
@@ -34,6 +34,12 @@ pub struct PeerStatus {
     /// The port at which it serves clients, or else bridges; none if it does not tell this node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub served_port: Option<u16>,
+    /// The measured round trip to it, in microseconds; none while it is unreachable.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub round_trip_us: Option<u64>,
+    /// What it said of itself within the last seconds; none if it does not tell this node.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub health: Option<Health>,
 }
 
 /// Whether a member votes.

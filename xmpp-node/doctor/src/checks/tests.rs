@@ -213,6 +213,7 @@ fn a_disk_is_slow_by_the_heartbeat_and_full_by_what_is_left() {
         sync_p99_us: 80_000,
         heartbeat_us: 50_000,
         free_bytes: Some(1 << 40),
+        pending: None,
     };
     let with_disk = |disk| with(3, |status| status.disk = Some(disk));
     let finding = only(&with_disk(disk), Code::SlowDisk, "node xmpp3");

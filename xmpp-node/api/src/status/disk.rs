@@ -1,0 +1,59 @@
+//! A node's disk: its speed, its free space, and what it has not finished yet.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+/// Speed and free space of a node's disk. The times are those of the last 512 syncs of the log.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DiskStatus {
+    /// Number of measured syncs, at most 512.
+    pub syncs: u32,
+    /// Median duration, in microseconds.
+    pub sync_p50_us: u64,
+    /// 99th percentile of the duration, in microseconds.
+    pub sync_p99_us: u64,
+    /// `timing.heartbeat` in microseconds, as it is configured; a sync should take much less.
+    pub heartbeat_us: u64,
+    /// Free space for the node's user where the state is, in bytes; none if the system does not tell.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub free_bytes: Option<u64>,
+    /// The write or sync that is under way; of several, one that hangs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pending: Option<PendingWrite>,
+}
+
+/// A write or sync that is under way.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PendingWrite {
+    /// What is written.
+    pub file: DiskFile,
+    /// For how long it has run, in milliseconds.
+    pub age_ms: u64,
+    /// Whether the node takes its disk for hanging, since a working one would have finished.
+    pub hangs: bool,
+}
+
+/// What a node writes to its disk.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum DiskFile {
+    /// The log, with the vote.
+    Log,
+    /// A snapshot.
+    Snapshot,
+    /// Anything else in its directory.
+    #[serde(other)]
+    Other,
+}
+
+impl fmt::Display for PendingWrite {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let what = match self.file {
+            DiskFile::Log => "a write to the log",
+            DiskFile::Snapshot => "a write of a snapshot",
+            DiskFile::Other => "an operation in node.dir",
+        };
+        write!(f, "{what} has not ended after {} s", self.age_ms / 1_000)
+    }
+}

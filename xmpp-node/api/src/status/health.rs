@@ -1,0 +1,102 @@
+//! Whether a member can be relied on. A member that answers may still be of no use to a majority: its disk may hang, or
+//! it may not be ready. All programs that count members use this module.
+
+use serde::{Deserialize, Serialize};
+
+use super::{NodeStatus, PeerStatus, PendingWrite, Readiness};
+
+/// What a member tells the others about itself.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Health {
+    /// Whether it accepts stanzas now.
+    pub ready: Readiness,
+    /// Whether it refuses new streams, as `drain` asked it to.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub draining: bool,
+    /// The operation that its disk has not finished yet.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pending: Option<PendingWrite>,
+}
+
+impl Health {
+    /// The write that hangs, if one does.
+    #[must_use]
+    pub fn hanging(&self) -> Option<PendingWrite> {
+        self.pending.filter(|pending| pending.hangs)
+    }
+
+    /// Why the member counts as missing, as words that follow its name.
+    #[must_use]
+    pub fn fault(&self) -> Option<String> {
+        match self.hanging() {
+            Some(pending) => Some(format!("has a disk that hangs: {pending}")),
+            None => (!self.ready.ok).then(|| format!("is not ready: {}", self.ready.reason)),
+        }
+    }
+}
+
+impl NodeStatus {
+    /// What this node tells the others about itself.
+    #[must_use]
+    pub fn health(&self) -> Health {
+        Health {
+            ready: self.ready.clone(),
+            draining: self.draining,
+            pending: self.disk.and_then(|disk| disk.pending),
+        }
+    }
+}
+
+impl PeerStatus {
+    /// Why the member counts as missing, as words that follow its name. A member that does not tell its health counts
+    /// as long as it is reachable.
+    #[must_use]
+    pub fn fault(&self) -> Option<String> {
+        match self.reachable {
+            true => self.health.as_ref()?.fault(),
+            false => Some("is not reachable".to_owned()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_member_is_missing_if_its_disk_hangs_or_it_is_not_ready() {
+        let (ready, unready) = (
+            r#""ready":{"ok":true,"reason":""}"#,
+            r#""ready":{"ok":false,"reason":"why"}"#,
+        );
+        let pending = |file, hangs| {
+            format!(r#","pending":{{"file":"{file}","age_ms":7900,"hangs":{hangs}}}"#)
+        };
+        let hangs = |what| format!("has a disk that hangs: {what} has not ended after 7 s");
+        for (ready, more, fault) in [
+            (ready, String::new(), None),
+            (ready, pending("snapshot", false), None),
+            (ready, r#","of_a_later_release":1"#.to_owned(), None),
+            (unready, String::new(), Some("is not ready: why".to_owned())),
+            (
+                ready,
+                pending("log", true),
+                Some(hangs("a write to the log")),
+            ),
+            (
+                unready,
+                pending("log", true),
+                Some(hangs("a write to the log")),
+            ),
+            (
+                ready,
+                pending("archive", true),
+                Some(hangs("an operation in node.dir")),
+            ),
+        ] {
+            let json = format!("{{{ready}{more}}}");
+            let health: Health = serde_json::from_str(&json).expect("is readable");
+            assert_eq!(health.fault(), fault, "{json}");
+        }
+    }
+}
