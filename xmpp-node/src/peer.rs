@@ -12,7 +12,7 @@
 //! ```
 //! In reading order: `frame` and `outbox` (bytes), `hello` and `handshake` (identities), `connection` (one socket),
 //! `pipe`, `client`, `stream`, `link` and `dialer` (the side that dials), `service` and `server` (the side that
-//! accepts), `registry` and `event` (the state of all links).
+//! accepts), `registry` and `event` (the state of all links), `round_trip` (which all timeouts of a link follow).
 //!
 //! # Bounds
 //! | What | Bound | Past it |
@@ -42,6 +42,7 @@ mod link;
 mod outbox;
 mod pipe;
 mod registry;
+mod round_trip;
 mod server;
 mod service;
 mod settings;
@@ -73,6 +74,7 @@ pub use link::{Link, MAX_IN_FLIGHT};
 pub use outbox::{Parts, WRITE_BYTES};
 pub use pipe::{FRAME_COST_BYTES, LinkError, QUEUE_BYTES};
 pub use registry::{EVENT_CAPACITY, MAX_CONNECTIONS, MAX_CONNECTIONS_PER_PEER};
+pub use round_trip::RoundTrip;
 pub use server::MAX_HANDSHAKES;
 pub use service::{MAX_REQUESTS, MAX_STREAMS, Service, StreamEnds};
 pub use settings::Settings;
@@ -240,15 +242,15 @@ impl Peers {
     pub async fn dial_once(&self, address: &str) -> Result<(Arc<Hello>, Link), DialError> {
         let stop = self.inner.stop.child_token();
         let dialer = self.inner.dialer.clone();
+        let heard = Arc::new(Heard::new());
+        // Nothing is known of the way there.
+        let slack = dialer.settings.connect_timeout;
         let opened = tokio::select! {
-            opened = dialer.dial(address, None) => opened?,
+            opened = dialer.dial(address, None, slack, &heard) => opened?,
             () = stop.cancelled() => return Err(DialError::ShuttingDown),
         };
         let hello = opened.hello.clone();
-        let core = Arc::new(LinkCore::new(
-            Arc::new(Heard::new()),
-            Arc::new(Notify::new()),
-        ));
+        let core = Arc::new(LinkCore::new(heard, Arc::new(Notify::new())));
         let link = Link::new(core.clone(), Some(stop.clone().drop_guard()));
         let side = dialer.connect(&hello, &core);
         self.inner

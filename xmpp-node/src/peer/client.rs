@@ -8,11 +8,14 @@ use std::task::{Context, Poll, ready};
 
 use bytes::Bytes;
 use tokio::sync::{Semaphore, mpsc, oneshot};
+use tokio::time::Instant;
 
 use super::connection::{Fault, Next, Side};
 use super::frame::{Failure, Frame, Header, Tag};
+use super::heard::Heard;
 use super::outbox::{Outbox, Outgoing};
 use super::pipe::{Command, LinkError, Queued};
+use super::round_trip::{PROBE, PROBE_PERIOD};
 
 /// The state of one dialled connection.
 pub(super) struct ClientSide {
@@ -21,6 +24,15 @@ pub(super) struct ClientSide {
     next_id: u64,
     /// At most one for each kind.
     streams: HashMap<u8, OpenStream>,
+    heard: Arc<Heard>,
+    probe: Probe,
+}
+
+/// The measurement of the round trip.
+#[derive(Clone, Copy)]
+enum Probe {
+    Due(Instant),
+    Sent { id: u64, at: Instant },
 }
 
 /// The task's end of an ordered stream; dropping it ends both ends of the caller.
@@ -37,12 +49,14 @@ impl Drop for OpenStream {
 }
 
 impl ClientSide {
-    pub(super) fn new(commands: mpsc::UnboundedReceiver<Queued>) -> Self {
+    pub(super) fn new(commands: mpsc::UnboundedReceiver<Queued>, heard: Arc<Heard>) -> Self {
         Self {
             commands,
             pending: HashMap::new(),
             next_id: 1,
             streams: HashMap::new(),
+            heard,
+            probe: Probe::Due(Instant::now()),
         }
     }
 
@@ -102,6 +116,12 @@ impl ClientSide {
     }
 
     fn answer(&mut self, id: u64, result: Result<Bytes, LinkError>) {
+        if let Probe::Sent { id: sent, at } = self.probe
+            && sent == id
+        {
+            let hurries = self.heard.probes().add(at.elapsed());
+            self.probe = Probe::Due(if hurries { at } else { at + PROBE_PERIOD });
+        }
         // If the id is unknown, the caller has given up. The caller of this one may have, too.
         if let Some(answer) = self.pending.remove(&id) {
             let _ = answer.send(result);
@@ -171,8 +191,18 @@ impl Side for ClientSide {
         }
     }
 
-    fn tick(&mut self) {
+    fn tick(&mut self, outbox: &mut Outbox) {
+        let waited = self.pending.len();
         self.sweep();
+        // A request may have timed out because the round trip has grown.
+        let timed_out = self.pending.len() < waited;
+        let at = Instant::now();
+        if matches!(self.probe, Probe::Due(due) if due <= at || timed_out) {
+            let id = self.next_id;
+            self.next_id += 1;
+            self.probe = Probe::Sent { id, at };
+            outbox.push(Outgoing::empty(Header::new(Tag::Request, PROBE, id)));
+        }
     }
 
     fn close(&mut self) {

@@ -32,7 +32,7 @@ use crate::ticks;
 /// it.
 pub const PAUSE_READING_BYTES: usize = 1024 * 1024;
 
-/// Time for writing the rest and the `bye` frame, and for the other side to close in turn.
+/// Time for writing the rest and the `bye` frame, and for the other side to close in turn; and two round trips.
 pub const CLOSE_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// One side of a connection. It knows what frames mean.
@@ -56,8 +56,8 @@ pub(super) trait Side {
     /// returns are written if there is time.
     fn close(&mut self);
 
-    /// Called about every [`Settings::ping_after`].
-    fn tick(&mut self) {}
+    /// Called about every [`Settings::ping_after`]. A frame that it puts into `outbox` takes the place of a ping.
+    fn tick(&mut self, _outbox: &mut Outbox) {}
 }
 
 /// The next step of a side.
@@ -130,7 +130,7 @@ pub(super) async fn drive<S: Side>(opened: Opened, side: &mut S, shared: Shared<
         }
         End::Purpose => {
             // A peer that does not read within this time gets no more.
-            let _ = timeout(CLOSE_TIMEOUT, line.close(side)).await;
+            let _ = timeout(CLOSE_TIMEOUT + shared.heard.slack(), line.close(side)).await;
             DownReason::Bye
         }
     }
@@ -210,9 +210,9 @@ impl Line {
                     Next::Close => return End::Purpose,
                 },
                 () = alarm.as_mut() => {
-                    side.tick();
+                    side.tick(&mut self.outbox);
                     let now = Instant::now();
-                    if self.is_over(now, may_read, shared.settings) {
+                    if self.is_over(now, may_read, shared) {
                         return End::Peer(match self.write_failed {
                             true => DownReason::Closed,
                             false => DownReason::Silent,
@@ -265,13 +265,13 @@ impl Line {
         }
     }
 
-    fn is_over(&mut self, now: Instant, may_read: bool, settings: &Settings) -> bool {
+    fn is_over(&mut self, now: Instant, may_read: bool, shared: &Shared<'_>) -> bool {
         if !may_read {
             // We do not read, so this is no silence of the peer.
             self.read = now;
             self.suspect = false;
         }
-        let silent = now - self.read >= settings.silent_after;
+        let silent = now - self.read >= shared.settings.silent_after + shared.heard.slack();
         let over = self.write_failed || (silent && self.suspect);
         self.suspect = silent;
         over

@@ -13,6 +13,7 @@ use super::client::ClientSide;
 use super::connection::{Opened, Shared, drive};
 use super::event::DownReason;
 use super::handshake::{self, DialError, Wanted};
+use super::heard::Heard;
 use super::hello::Hello;
 use super::identity::PeerTls;
 use super::link::LinkCore;
@@ -30,17 +31,20 @@ pub(super) struct Dialer {
 
 impl Dialer {
     /// Tries all addresses behind `address` (`host:port`) once, in the resolver's order. If one of them
-    /// refuses us, that is the error that is returned, since it says most.
+    /// refuses us, that is the error that is returned, since it says most. Each step gets `slack` more time, and the
+    /// handshake is the first measurement of the round trip.
     pub(super) async fn dial(
         &self,
         address: &str,
         wanted: Option<&Wanted>,
+        slack: Duration,
+        heard: &Heard,
     ) -> Result<Opened, DialError> {
         let unresolved = |source| DialError::Resolve {
             address: address.into(),
             source,
         };
-        let limit = self.settings.connect_timeout;
+        let limit = self.settings.connect_timeout + slack;
         let found = timeout(self.settings.handshake_timeout, lookup_host(address)).await;
         let found = found
             .map_err(|_| DialError::Timeout)?
@@ -55,12 +59,17 @@ impl Dialer {
                 }),
                 Err(_) => Err(DialError::Timeout),
             };
+            let connected = Instant::now();
             let opened = match tcp {
-                Ok(tcp) => self.open(tcp, address, wanted).await,
+                Ok(tcp) => self.open(tcp, address, wanted, slack).await,
                 Err(error) => Err(error),
             };
             match opened {
-                Ok(opened) => return Ok(opened),
+                Ok(opened) => {
+                    // TLS 1.3 takes one round trip, and the hellos another.
+                    heard.probes().add(connected.elapsed() / 2);
+                    return Ok(opened);
+                }
                 Err(error) if failed.refusal().is_none() => failed = error,
                 Err(_) => {}
             }
@@ -73,6 +82,7 @@ impl Dialer {
         tcp: TcpStream,
         address: &str,
         wanted: Option<&Wanted>,
+        slack: Duration,
     ) -> Result<Opened, DialError> {
         let opening = handshake::dial(
             tcp,
@@ -81,7 +91,7 @@ impl Dialer {
             self.local.clone(),
             wanted,
         );
-        timeout(self.settings.handshake_timeout, opening)
+        timeout(self.settings.handshake_timeout + slack, opening)
             .await
             .map_err(|_| DialError::Timeout)?
     }
@@ -90,7 +100,7 @@ impl Dialer {
     pub(super) fn connect(&self, hello: &Arc<Hello>, core: &LinkCore) -> ClientSide {
         let (pipe, commands) = Pipe::new(self.settings.queue_bytes, hello.clone());
         core.connect(pipe);
-        ClientSide::new(commands)
+        ClientSide::new(commands, core.heard().clone())
     }
 
     /// Runs a dialled connection to its end, after which the link is no longer connected.
@@ -123,20 +133,30 @@ pub(super) async fn keep_connected(
 ) {
     let mut pause = Pause::new(&dialer.settings, dialer.local.borrow().node_id ^ wanted.id);
     let mut told = None;
+    let mut timeouts = 0;
     while !stop.is_cancelled() {
         let target = address.borrow().clone();
+        // The round trip may be unknown, or have grown while there was no connection to measure it.
+        let slack = match timeouts % PATIENT_ATTEMPT == PATIENT_ATTEMPT - 1 {
+            true => 3 * dialer.settings.connect_timeout,
+            false => Duration::ZERO,
+        } + core.heard().slack();
         // If the peer dials us while our own attempt hangs, we may be dialling its former address.
         let outdated = async {
             core.woken().await;
-            sleep(OUTDATED_AFTER).await;
+            sleep(OUTDATED_AFTER + 2 * slack).await;
         };
         let dialled = tokio::select! {
-            dialled = dialer.dial(&target, Some(&wanted)) => dialled,
+            dialled = dialer.dial(&target, Some(&wanted), slack, core.heard()) => dialled,
             () = outdated => {
                 pause.reset();
                 continue;
             }
             () = stop.cancelled() => return,
+        };
+        timeouts = match dialled {
+            Err(DialError::Timeout) => timeouts + 1,
+            _ => 0,
         };
         let error = match dialled {
             Ok(opened) => {
@@ -233,7 +253,10 @@ fn host_of(address: &str) -> &str {
 /// Addresses tried behind one name.
 const MAX_ADDRESSES: usize = 8;
 
-/// When the peer dials us, our own attempt has so much time left. After that it is given up, and the address is
+/// Of so many attempts in a row that time out, the last one waits longer.
+const PATIENT_ATTEMPT: u64 = 4;
+
+/// When the peer dials us, our own attempt has so much time left, and four round trips. After that it is given up, and the address is
 /// resolved anew.
 const OUTDATED_AFTER: Duration = Duration::from_millis(200);
 

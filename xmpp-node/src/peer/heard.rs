@@ -1,10 +1,13 @@
-//! The times at which a peer and this node last heard of each other. They are atomics, so that neither using a
-//! connection nor asking for a time needs a lock.
+//! The times at which a peer and this node last heard of each other, and the round trip between them. The times are
+//! atomics, so that neither using a connection nor asking for a time needs a lock.
 
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use tokio::time::Instant;
+
+use super::round_trip::{RoundTrip, Samples};
 
 /// When a peer was last heard, on any of its connections.
 #[derive(Debug)]
@@ -14,6 +17,7 @@ pub(super) struct Heard {
     micros: AtomicU64,
     /// The same for the last byte that was written to the peer.
     told: AtomicU64,
+    probes: Mutex<Samples>,
 }
 
 impl Heard {
@@ -23,7 +27,23 @@ impl Heard {
             start,
             micros: AtomicU64::new(0),
             told: AtomicU64::new(0),
+            probes: Mutex::default(),
         }
+    }
+
+    /// The times of the last probes.
+    pub(super) fn probes(&self) -> MutexGuard<'_, Samples> {
+        self.probes.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The round trip; `None` if the peer was never reached.
+    pub(super) fn round_trip(&self) -> Option<RoundTrip> {
+        self.probes().estimate()
+    }
+
+    /// What a timeout adds for the network: a round trip, and one more in which TCP repeats a lost packet.
+    pub(super) fn slack(&self) -> Duration {
+        2 * self.round_trip().unwrap_or_default().long
     }
 
     /// Bytes came at `now`.

@@ -17,6 +17,7 @@ use super::heard::Heard;
 use super::hello::Hello;
 use super::outbox::Parts;
 use super::pipe::{Command, LinkError, Pipe};
+use super::round_trip::RoundTrip;
 use super::stream::{self, FIRST_STREAM_KIND, StreamReceiver, StreamSender};
 
 /// Requests of one link that may wait for an answer; one more is [`LinkError::Full`].
@@ -62,7 +63,7 @@ impl LinkCore {
         }
     }
 
-    pub(super) fn heard(&self) -> &Heard {
+    pub(super) fn heard(&self) -> &Arc<Heard> {
         &self.heard
     }
 
@@ -80,7 +81,7 @@ impl Link {
         }
     }
 
-    /// Sends a request and waits at most `within` for its answer. Requests are answered in any
+    /// Sends a request and waits for its answer: at most `within`, and two round trips. Requests are answered in any
     /// order. A request that is dropped while it waits may still reach the peer. The answer is a
     /// slice of the read buffer (64 KiB and more): copy what is kept long.
     ///
@@ -112,7 +113,7 @@ impl Link {
             Some(share),
         )?;
         drop(pipe);
-        match timeout(within, answered).await {
+        match timeout(within + self.core.heard.slack(), answered).await {
             Ok(Ok(result)) => result,
             Ok(Err(_)) => Err(LinkError::Closed),
             Err(_) => Err(LinkError::Timeout),
@@ -194,6 +195,12 @@ impl Link {
     #[must_use]
     pub fn last_heard(&self) -> Option<Duration> {
         self.core.heard.age(Instant::now())
+    }
+
+    /// The round trip to this peer, as it was measured last; `None` if it was never reached.
+    #[must_use]
+    pub fn round_trip(&self) -> Option<RoundTrip> {
+        self.core.heard.round_trip()
     }
 
     fn pipe(&self) -> Result<Arc<Pipe>, LinkError> {

@@ -16,6 +16,7 @@ use super::connection::{Fault, Next, Side};
 use super::frame::{Failure, Frame, Header, MAX_BODY_BYTES, Tag};
 use super::hello::Hello;
 use super::outbox::{Outbox, Outgoing};
+use super::round_trip::PROBE;
 use super::stream::FIRST_STREAM_KIND;
 
 /// Requests of one connection that are being answered; above this the peer gets `Busy`.
@@ -39,7 +40,7 @@ pub trait Service: Send + Sync + 'static {
         Ok(())
     }
 
-    /// Answers a request. Runs in a task of its own, at most [`MAX_REQUESTS`] a connection, and is
+    /// Answers a request, whose kind is not 0. Runs in a task of its own, at most [`MAX_REQUESTS`] a connection, and is
     /// dropped when the connection ends.
     fn request(&self, from: &Hello, kind: u8, body: Bytes) -> BoxFuture<'static, Bytes>;
 
@@ -206,6 +207,10 @@ impl Side for ServiceSide {
         let Header { tag, kind, .. } = frame.header;
         let is_stream = kind >= FIRST_STREAM_KIND;
         match tag {
+            Tag::Request if kind == PROBE => {
+                let answer = Header::new(Tag::Answer, kind, frame.header.id);
+                outbox.push(Outgoing::empty(answer));
+            }
             Tag::Request if !is_stream => self.request(frame, outbox),
             Tag::Message if !is_stream => self.service.message(&self.from, kind, frame.body),
             Tag::Item if is_stream => self.item(frame, outbox),

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::pipe::QUEUE_BYTES;
 
-/// Times and sizes; the defaults suit one data centre.
+/// Times and sizes. A link adds two round trips to `silent_after` and to the timeouts of its attempts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Settings {
     /// A ping is sent when nothing was written to a peer for this long, or nothing on one of its connections for three
@@ -14,7 +14,7 @@ pub struct Settings {
     /// TCP's own retries become slower with each loss. Default 1 s, noticed up to one `ping_after`
     /// later.
     pub silent_after: Duration,
-    /// For one TCP connection attempt. Default 500 ms: less than TCP needs for its first repeat.
+    /// For one TCP connection attempt. Default 500 ms: less than TCP needs for its first repeat. Every fourth attempt gets four times as long.
     pub connect_timeout: Duration,
     /// For resolving a name, and for TLS and both hellos. Default 2 s.
     pub handshake_timeout: Duration,

@@ -1,0 +1,81 @@
+//! The round trip to a peer, estimated from the last probes.
+//!
+//! The side that dials sends a probe twice a second, which the other side answers at once. A probe takes the same way as
+//! all other frames, so it also measures proxies, queues and the load of both nodes, of which TCP's own estimate knows
+//! nothing. One slow probe changes nothing, since a peer may have paused once; two among the last [`SAMPLES`] do.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+/// The kind of request that is a probe. Releases up to 0.2.0 do not know it, and answer it at once for that reason.
+pub(super) const PROBE: u8 = 0;
+/// Time between two probes.
+pub(super) const PROBE_PERIOD: Duration = Duration::from_millis(500);
+/// So many probes count.
+const SAMPLES: usize = 8;
+/// A smaller growth of the round trip is within what all timeouts allow for anyway.
+const NEGLIGIBLE: Duration = Duration::from_millis(10);
+
+/// The round trip to a peer.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct RoundTrip {
+    /// The median, for people.
+    pub usual: Duration,
+    /// The second longest of the last probes, which includes the jitter. Timeouts follow this one.
+    pub long: Duration,
+}
+
+/// The times of the last probes.
+#[derive(Debug, Default)]
+pub(super) struct Samples(VecDeque<Duration>);
+
+impl Samples {
+    /// Adds the time of a probe. Returns whether it is far above the estimate, so that another probe should follow soon.
+    pub(super) fn add(&mut self, took: Duration) -> bool {
+        if self.0.len() == SAMPLES {
+            self.0.pop_front();
+        }
+        self.0.push_back(took);
+        self.estimate()
+            .is_some_and(|known| took > 2 * known.long + NEGLIGIBLE)
+    }
+
+    /// `None` before the first probe.
+    pub(super) fn estimate(&self) -> Option<RoundTrip> {
+        let last = self.0.len().checked_sub(1)?;
+        let mut sorted = [Duration::MAX; SAMPLES];
+        for (place, took) in sorted.iter_mut().zip(&self.0) {
+            *place = *took;
+        }
+        sorted.sort_unstable();
+        Some(RoundTrip {
+            usual: sorted[last / 2],
+            long: sorted[last.saturating_sub(1)],
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_estimate_follows_two_slow_probes_but_not_one() {
+        let ms = Duration::from_millis;
+        assert_eq!(Samples::default().estimate(), None);
+        for (probes, usual, long, hurries) in [
+            (&[300][..], 300, 300, false),
+            (&[1, 1, 1, 900], 1, 1, true),
+            (&[1, 1, 1, 300, 310], 1, 300, false),
+            (&[140, 180, 120, 150, 160], 150, 160, false),
+            (&[300, 300, 1, 1, 1, 1, 1, 1], 1, 300, false),
+            (&[300, 300, 1, 1, 1, 1, 1, 1, 1], 1, 1, false),
+        ] {
+            let mut samples = Samples::default();
+            let added: Vec<bool> = probes.iter().map(|took| samples.add(ms(*took))).collect();
+            let (usual, long) = (ms(usual), ms(long));
+            assert_eq!(samples.estimate(), Some(RoundTrip { usual, long }));
+            assert_eq!(added.last(), Some(&hurries), "{probes:?}");
+        }
+    }
+}
