@@ -494,7 +494,7 @@ impl Connection {
             return;
         }
         if self.machine.owes_answer()
-            && self.session.owed_since(now) + self.context.limits.answer <= now
+            && self.session.owed_since(now) + self.context.answer_patience() <= now
         {
             self.input(Input::AnswerNow);
         }

@@ -10,8 +10,10 @@
 //! - [`forward`] and [`batching`]: the way of a command into the log, at its node and at the leader.
 //! - [`pacing`], [`matched`]: which members get an entry at once, and which ones a little later.
 //! - [`read_index`]: how a node makes sure that its state is up to date.
-//! - [`heartbeat`]: the clock of Raft; [`timers`]: decisions that the leader makes by its clock.
+//! - [`times`]: the timeouts in force; [`heartbeat`] and [`election`]: the clocks of Raft.
 //! - [`failover`]: an election as soon as the leader's connections close.
+//! - [`progress`]: whether commands get applied; [`check_quorum`]: what a leader does if they cannot.
+//! - [`timers`], [`failure_detector`]: decisions that the leader makes by its clock and its links.
 //! - [`lagging`]: what the leader keeps of its log for a slow member.
 //! - [`members`], [`joining`], [`joint`]: changes of membership.
 //! - [`levels`]: the builds of the members, and which rules are in force.
@@ -27,9 +29,10 @@
 //! `raft` has had no release since 2023, and leaves storage, network and scheduling to its user.
 //!
 //! The stable 0.10.2 differs much from the alpha that we have tested, so `Cargo.toml` pins one exact version. What is
-//! on disk and between nodes does not depend on it, see [`forms`]. To update it:
-//! 1. Read the release notes of every version in between, and adapt [`raft`], [`network`], [`state_machine`] and
-//!    `log::storage`.
+//! on disk and between nodes does not depend on it, see [`forms`]. The alpha lets a new leader change the members
+//! too early, which [`members`] prevents. To update it:
+//! 1. Read the release notes of every version in between, and adapt [`raft`], [`network`], [`election`], [`forms`],
+//!    [`state_machine`] and `log::storage`.
 //! 2. Run the tests of [`log`], among which is openraft's own suite for storage, and those of the cluster.
 //! 3. Make sure that the new build opens a data directory of the old one, and that nodes of both form one cluster.
 //! 4. Run `make bench-failover` and compare the gaps.
@@ -48,10 +51,13 @@ pub mod types;
 mod advice;
 pub(crate) mod anew;
 mod batching;
+mod check_quorum;
 mod compaction;
 mod divergence;
+mod election;
 mod error;
 mod failover;
+mod failure_detector;
 mod forms;
 mod forward;
 mod gathering;
@@ -63,6 +69,7 @@ mod matched;
 mod moving;
 mod network;
 mod pacing;
+mod progress;
 mod raft;
 mod read_index;
 mod rpc;
@@ -74,6 +81,7 @@ mod snapshot_transfer;
 mod statements;
 mod survivors;
 mod timers;
+mod times;
 mod underway;
 
 use std::collections::BTreeSet;
@@ -103,11 +111,13 @@ use lagging::Lagging;
 use log::{LogOptions, LogReader, SegmentLog};
 use matched::Matched;
 use network::Network;
+pub(crate) use progress::Lasting;
 use runs::Runs;
 use snapshot::SnapshotStore;
 use standing::Part;
 pub use state_machine::StateMachine;
 use statements::Statements;
+pub use times::Times;
 use types::{Member, Raft};
 
 /// Identity and address of this node.
@@ -123,7 +133,7 @@ pub struct Local {
     pub served_port: u16,
 }
 
-/// Times and bounds of consensus.
+/// Times and bounds of consensus, as they are configured. [`Times`] are those in force.
 #[derive(Debug, Clone, Copy)]
 pub struct Timing {
     /// Between two heartbeats of the leader.
@@ -136,10 +146,30 @@ pub struct Timing {
     pub detach_timeout: Duration,
     /// A node that was silent for so long counts as gone.
     pub silence: Duration,
+    /// How long a node that is not ready keeps its streams.
+    pub quorum_grace: Duration,
     /// Bytes of log after which a snapshot is taken.
     pub snapshot_log_bytes: u64,
     /// How long all members must have supported a higher level before the level rises; 0: it does not rise by itself.
     pub raise_level_after: Duration,
+}
+
+#[cfg(test)]
+impl Timing {
+    /// The default configuration.
+    fn usual() -> Self {
+        let usual = xmpp_node_api::config::Timing::default();
+        Self {
+            heartbeat: usual.heartbeat,
+            election_min: usual.election_min,
+            election_max: usual.election_max,
+            detach_timeout: Duration::ZERO,
+            silence: usual.silence,
+            quorum_grace: usual.quorum_grace,
+            snapshot_log_bytes: 0,
+            raise_level_after: usual.raise_level_after,
+        }
+    }
 }
 
 /// The leader, as this node knows it.
@@ -184,6 +214,10 @@ pub struct Consensus {
     changing: Mutex<()>,
     /// See [`heartbeat`].
     rests: AtomicBool,
+    election: election::Election,
+    /// The last term in which this node stepped down.
+    resigned: watch::Sender<Option<u64>>,
+    progress: progress::Progress,
 }
 
 impl std::fmt::Debug for Consensus {
@@ -263,6 +297,7 @@ impl Consensus {
             lagging: lagging.clone(),
             matched: Arc::clone(&matched),
             applied: Arc::clone(&applied),
+            heartbeat: timing.heartbeat,
         };
         let raft = Raft::build(
             local.id,
@@ -307,6 +342,9 @@ impl Consensus {
             diverged: watch::Sender::new(None),
             changing: Mutex::new(()),
             rests: AtomicBool::new(false),
+            election: election::Election::default(),
+            resigned: watch::Sender::new(None),
+            progress: progress::Progress::default(),
         }))
     }
 
@@ -322,6 +360,8 @@ impl Consensus {
         let this = || Arc::clone(self);
         spawn(Box::pin(raft::follow(this())));
         spawn(Box::pin(heartbeat::run(this())));
+        spawn(Box::pin(election::run(this())));
+        spawn(Box::pin(check_quorum::run(this())));
         spawn(Box::pin(read_index::run(this())));
         spawn(Box::pin(forward::run(this())));
         spawn(Box::pin(timers::run(this())));
@@ -332,7 +372,8 @@ impl Consensus {
         spawn(Box::pin(moving::run(this())));
         let proposing = this();
         spawn(Box::pin(async move {
-            proposing.proposer.run(&proposing.raft).await
+            let pipeline = || proposing.times().pipeline();
+            proposing.proposer.run(&proposing.raft, pipeline).await
         }));
     }
 

@@ -22,10 +22,14 @@ use xmpp_node_api::time::Timestamp;
 /// See the module documentation.
 #[derive(Debug)]
 pub struct LeaderContact {
-    silence: Duration,
+    /// In microseconds; they follow the measurements.
+    silence: AtomicU64,
+    round_trip: AtomicU64,
     start: Instant,
     /// Milliseconds after `start`.
     last: AtomicU64,
+    /// When the contact was last taken up after a silence, likewise.
+    resumed: AtomicU64,
     confirmed: AtomicBool,
     gate: watch::Sender<bool>,
     /// Counts those who ever waited for a new state, and those of them who need not wait any more.
@@ -39,9 +43,11 @@ impl LeaderContact {
     #[must_use]
     pub fn new(silence: Duration) -> Self {
         Self {
-            silence,
+            silence: micros(silence).into(),
+            round_trip: AtomicU64::new(0),
             start: Instant::now(),
             last: AtomicU64::new(0),
+            resumed: AtomicU64::new(0),
             confirmed: AtomicBool::new(false),
             gate: watch::Sender::new(false),
             waiting: AtomicU64::new(0),
@@ -52,8 +58,32 @@ impl LeaderContact {
 
     /// This node heard from the leader, or from a quorum if it leads.
     pub fn heard(&self) {
+        let now = self.now();
+        if !self.judge() && self.age() > self.silence() {
+            self.resumed.store(now, Ordering::Release);
+        }
+        self.last.store(now, Ordering::Release);
+    }
+
+    /// Sets the longest round trip to a voter, and the silence that follows from it.
+    pub fn follow(&self, round_trip: Duration, silence: Duration) {
+        // A longer silence must not make an old contact look new.
         self.judge();
-        self.last.store(self.now(), Ordering::Release);
+        self.round_trip.store(micros(round_trip), Ordering::Relaxed);
+        self.silence.store(micros(silence), Ordering::Relaxed);
+    }
+
+    /// The longest round trip to a voter.
+    #[must_use]
+    pub fn round_trip(&self) -> Duration {
+        Duration::from_micros(self.round_trip.load(Ordering::Relaxed))
+    }
+
+    /// How long to wait for [`Self::caught_up`], if that takes so long at most where the network takes no time. The request
+    /// under way must end first, and each takes up to three round trips.
+    #[must_use]
+    pub fn patience(&self, nearby: Duration) -> Duration {
+        nearby + 6 * self.round_trip()
     }
 
     /// Whether this node may write to streams.
@@ -65,7 +95,7 @@ impl LeaderContact {
     /// The age of the last contact at which the gate closes.
     #[must_use]
     pub fn silence(&self) -> Duration {
-        self.silence
+        Duration::from_micros(self.silence.load(Ordering::Relaxed))
     }
 
     /// Time since the last contact.
@@ -76,6 +106,13 @@ impl LeaderContact {
 
     /// When the last contact was, if there was one since the start.
     #[must_use]
+    pub fn heard_at(&self) -> Option<Instant> {
+        let last = self.last.load(Ordering::Acquire);
+        (last > 0).then(|| self.start + Duration::from_millis(last))
+    }
+
+    /// The same by the system's clock.
+    #[must_use]
     pub fn last(&self) -> Option<Timestamp> {
         let ever = self.last.load(Ordering::Acquire) > 0;
         let age = u64::try_from(self.age().as_millis()).unwrap_or(u64::MAX);
@@ -84,9 +121,11 @@ impl LeaderContact {
     }
 
     /// Opens the gate: the state has reached a read index that the leader was asked for at `asked`, after the gate had
-    /// closed.
+    /// closed. That index says nothing if there may have been a silence since.
     pub fn confirm(&self, asked: Instant) {
-        if asked.elapsed() < self.silence {
+        let resumed = self.start + Duration::from_millis(self.resumed.load(Ordering::Acquire));
+        let unbroken = resumed <= asked && self.age() <= self.silence();
+        if unbroken || asked.elapsed() < self.silence() {
             self.last.store(self.now(), Ordering::Release);
             self.confirmed.store(true, Ordering::Release);
             self.gate.send_replace(true);
@@ -130,7 +169,7 @@ impl LeaderContact {
     }
 
     fn judge(&self) -> bool {
-        if self.age() > self.silence && self.confirmed.swap(false, Ordering::AcqRel) {
+        if self.age() > self.silence() && self.confirmed.swap(false, Ordering::AcqRel) {
             self.gate.send_replace(false);
         }
         self.confirmed.load(Ordering::Acquire)
@@ -138,5 +177,33 @@ impl LeaderContact {
 
     fn now(&self) -> u64 {
         u64::try_from(self.start.elapsed().as_millis()).unwrap_or(u64::MAX)
+    }
+}
+
+fn micros(time: Duration) -> u64 {
+    u64::try_from(time.as_micros()).unwrap_or(u64::MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::time::sleep;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_slow_read_index_opens_the_gate_only_if_the_contact_never_broke() {
+        let ms = Duration::from_millis;
+        for (gaps, opens) in [([200, 200, 200], true), ([200, 400, 200], false)] {
+            let contact = LeaderContact::new(ms(300));
+            sleep(ms(1000)).await;
+            contact.heard();
+            let asked = Instant::now();
+            for gap in gaps {
+                sleep(ms(gap)).await;
+                contact.heard();
+            }
+            contact.confirm(asked);
+            assert_eq!(contact.is_open(), opens, "{gaps:?}");
+        }
     }
 }

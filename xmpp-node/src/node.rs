@@ -41,7 +41,7 @@ use crate::admin::requests::forwarding::Answers;
 use crate::admission::Admission;
 use crate::applied_state::AppliedState;
 use crate::connection::{PASSWORDS_AT_ONCE, StreamContext, Welcome};
-use crate::consensus::{Consensus, Parts};
+use crate::consensus::{Consensus, Lasting, Parts};
 use crate::events::Event;
 use crate::identity::Identity;
 use crate::leader_contact::LeaderContact;
@@ -353,15 +353,18 @@ impl Node {
         });
     }
 
-    /// Closes streams while the node drains, and when it had no quorum for `timing.quorum_grace`.
+    /// Closes streams while the node drains, and when it could get nothing accepted for `timing.quorum_grace`.
     async fn welcome(self: Arc<Self>) {
         let mut draining = self.draining.subscribe();
+        let mut unserved = Lasting::default();
         loop {
             self.note_changes();
+            self.consensus.observe_progress();
+            let hindered = self.consensus.obstacle_to_commands().is_some();
+            let unserved = unserved.observe(hindered, tokio::time::Instant::now());
             let open = !*self.draining.borrow()
                 && !self.outdated.load(Ordering::Acquire)
-                && (self.streams.contact.is_open()
-                    || self.streams.contact.age() < self.settings.timing.quorum_grace);
+                && unserved < self.consensus.times().grace;
             let now = if open { Welcome::Open } else { Welcome::Shut };
             self.streams.welcome.send_if_modified(|known| {
                 let changed = *known != now;
@@ -419,10 +422,6 @@ impl Node {
         if self.outdated.load(Ordering::Acquire) {
             return Err(OUTDATED);
         }
-        // Until the others have confirmed it, it proposes nothing, and they may not know its address.
-        if !self.streams.contact.is_open() || !self.consensus.is_confirmed_member() {
-            return Err("no contact with a leader and its quorum");
-        }
-        Ok(())
+        self.consensus.obstacle_to_commands().map_or(Ok(()), Err)
     }
 }

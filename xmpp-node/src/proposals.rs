@@ -4,10 +4,13 @@
 //! consecutive numbers. After a change of leader, a lost link or a stall it sends everything again that is not applied,
 //! and `apply` skips commands that it has seen. So no command is lost, and none is applied twice.
 //!
+//! The exception is what a node decides as the leader ([`Proposals::bind_to_term`]). When its term ends, such a command
+//! becomes one without effect, so no later leader gets it.
+//!
 //! # When chunks are sent
 //! While [`CHUNKS_AT_ONCE`] chunks are on their way, further commands gather until they are worth another one
 //! ([`WORTH_BYTES`]), or until one of the chunks is applied. Under little traffic nothing waits; under much traffic
-//! chunks become large.
+//! chunks become large. On a long way to the leader, more of them are under way ([`Proposals::pipeline`]).
 //!
 //! Nobody waits for the decision on an acknowledgement ([`Proposals::propose_lazily`]). So it makes no chunk, and no log
 //! entry, by itself: it travels with the next command, or alone after a few milliseconds. Under load this saves a good
@@ -16,7 +19,7 @@
 //! # Bounds
 //! A stream stops reading when the window of its stanzas that are not applied is full. So the queue holds at most the
 //! sum of all windows, and a few small commands for each stream. At most [`CHUNKS_IN_FLIGHT`] chunks of [`CHUNK_BYTES`]
-//! are on their way.
+//! are on their way, and two more for each 10 ms of the round trip.
 
 use std::collections::VecDeque;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -61,6 +64,10 @@ struct Inner {
     urgent: u64,
     /// Last request number of each chunk on its way.
     in_flight: VecDeque<u64>,
+    /// So many of them only fill a long way, and do not count towards the limits.
+    pipelined: usize,
+    /// The numbers of the requests that end with this node's term as the leader.
+    of_term: VecDeque<u64>,
 }
 
 /// A chunk of commands to send.
@@ -85,6 +92,8 @@ impl Proposals {
             left: 0,
             urgent: 0,
             in_flight: VecDeque::new(),
+            pipelined: 0,
+            of_term: VecDeque::new(),
         };
         let proposals = Self {
             run,
@@ -152,13 +161,33 @@ impl Proposals {
         let Some(at) = at else {
             return false;
         };
-        let nothing = [Command::NodeUp.encode(), Bytes::new()];
-        let size = |[command, raw]: &[Bytes; 2]| command.len() + raw.len();
-        let less = size(&inner.queue[at]) - size(&nothing);
-        inner.queue[at] = nothing;
-        inner.bytes -= less;
-        inner.unsent_bytes -= less;
+        inner.void(at);
         true
+    }
+
+    /// Marks the latest request as a decision of this node as the leader, which [`Self::end_term`] takes back.
+    pub fn bind_to_term(&self, request: u64) {
+        self.lock().of_term.push_back(request);
+    }
+
+    /// This node no longer leads in the term in which it did. Its decisions keep their numbers and lose their effect.
+    /// One that is in the log already may still be committed; `apply` then skips its replacement, on all nodes alike.
+    pub fn end_term(&self) {
+        let mut inner = self.lock();
+        while let Some(request) = inner.of_term.pop_front() {
+            let at = request.checked_sub(inner.first);
+            if let Some(at) = at.and_then(|at| usize::try_from(at).ok()) {
+                inner.void(at);
+            }
+        }
+    }
+
+    /// Lets one more chunk go if commands wait for a place, until `most` chunks are under way beyond the limits.
+    pub fn pipeline(&self, most: usize) {
+        let mut inner = self.lock();
+        if inner.sent < inner.queue.len() && inner.counted() >= CHUNKS_AT_ONCE {
+            inner.pipelined = most.min(inner.pipelined + 1);
+        }
     }
 
     /// The next chunk, if there is something to send and not too much on its way; with `lazy` also if nobody waits
@@ -218,6 +247,7 @@ impl Proposals {
         inner.sent = 0;
         inner.unsent_bytes = inner.bytes;
         inner.in_flight.clear();
+        inner.pipelined = 0;
         drop(inner);
         self.wake.notify_one();
     }
@@ -243,6 +273,10 @@ impl Proposals {
         }
         while inner.in_flight.front().is_some_and(|last| *last <= seen) {
             inner.in_flight.pop_front();
+            inner.pipelined = inner.pipelined.saturating_sub(1);
+        }
+        while inner.of_term.front().is_some_and(|it| *it <= seen) {
+            inner.of_term.pop_front();
         }
         self.wake_if_ready(inner);
     }
@@ -277,11 +311,28 @@ impl Inner {
         self.first + self.queue.len() as u64
     }
 
+    /// The chunks on their way that count towards the limits.
+    fn counted(&self) -> usize {
+        self.in_flight.len() - self.pipelined
+    }
+
+    /// Replaces the command at this place of the queue by one without effect.
+    fn void(&mut self, at: usize) {
+        let nothing = [Command::NodeUp.encode(), Bytes::new()];
+        let size = |[command, raw]: &[Bytes; 2]| command.len() + raw.len();
+        let less = size(&self.queue[at]) - size(&nothing);
+        self.queue[at] = nothing;
+        self.bytes -= less;
+        if at >= self.sent {
+            self.unsent_bytes -= less;
+        }
+    }
+
     fn has_chunk(&self, lazy: bool) -> bool {
-        if self.sent == self.queue.len() || self.in_flight.len() >= CHUNKS_IN_FLIGHT {
+        if self.sent == self.queue.len() || self.counted() >= CHUNKS_IN_FLIGHT {
             return false;
         }
-        let at_once = self.in_flight.len() < CHUNKS_AT_ONCE && (lazy || self.is_urgent());
+        let at_once = self.counted() < CHUNKS_AT_ONCE && (lazy || self.is_urgent());
         at_once || self.unsent_bytes >= WORTH_BYTES
     }
 
@@ -334,6 +385,40 @@ mod tests {
         proposals.applied(unsent);
         assert_eq!(proposals.waiting(), (0, 0));
         assert!(!proposals.withdraw(unsent), "it is applied");
+    }
+
+    #[test]
+    fn no_later_leader_gets_the_decisions_of_a_term() {
+        let proposals = proposals();
+        let down = Command::NodeDown { node: 9, run: 1 };
+        let decide = || proposals.bind_to_term(proposals.propose(&down));
+        decide();
+        decide();
+        proposals.next_chunk(false).expect("three commands wait");
+        proposals.applied(2);
+        proposals.propose(&Command::TellDepartures);
+        decide();
+        proposals.end_term();
+        proposals.rewind();
+        let chunk = proposals.next_chunk(false).expect("three are not applied");
+        let expected = [Command::NodeUp, Command::TellDepartures, Command::NodeUp];
+        assert_eq!(chunk.pieces[1..], expected.map(|it| it.encode()));
+        proposals.applied(5);
+        assert_eq!(proposals.waiting(), (0, 0));
+    }
+
+    #[test]
+    fn a_long_way_takes_further_chunks_one_at_a_time() {
+        let proposals = proposals();
+        let sends = || {
+            proposals.propose(&Command::NodeUp);
+            proposals.next_chunk(false).is_some()
+        };
+        assert_eq!((0..99).take_while(|_| sends()).count(), CHUNKS_AT_ONCE);
+        for more in [true, true, false] {
+            proposals.pipeline(2);
+            assert_eq!([sends(), sends()], [more, false]);
+        }
     }
 
     #[test]

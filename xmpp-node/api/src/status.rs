@@ -8,6 +8,7 @@ mod health;
 mod level;
 mod peer;
 mod quorum;
+pub mod reason;
 mod timing;
 mod web_apps;
 

@@ -63,7 +63,7 @@ impl Node {
         let contact = &self.streams.contact;
         if reads_state(&request) && contact.is_open() {
             // Without a leader, the node answers with what it has.
-            let _ = timeout(contact.silence(), contact.caught_up()).await;
+            let _ = timeout(contact.patience(contact.silence()), contact.caught_up()).await;
         }
         match request {
             Request::Status {} => return Ok(Response::Status(Box::new(self.status()))),

@@ -91,7 +91,7 @@ impl Connection {
     pub(super) fn ask(&mut self, question: Question) {
         let contact = Arc::clone(&self.context.contact);
         self.pending = Pending::new(async move {
-            let _ = timeout(PATIENCE, contact.caught_up()).await;
+            let _ = timeout(contact.patience(PATIENCE), contact.caught_up()).await;
             Done::UpToDate(question)
         });
     }

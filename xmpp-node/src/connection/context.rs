@@ -142,3 +142,10 @@ pub struct StreamContext {
     /// Metrics.
     pub metrics: Arc<Metrics>,
 }
+
+impl StreamContext {
+    /// How long the answer to `<r/>` waits for acceptance, at the present round trip.
+    pub(super) fn answer_patience(&self) -> Duration {
+        self.contact.patience(self.limits.answer)
+    }
+}

@@ -498,7 +498,7 @@ impl ServedSession {
             .writes(context)
             .then(|| bound.confirmation.next_tick());
         let question = question.flatten().map(|tick| start + tick);
-        let owed = bound.owed.map(|owed| owed + context.limits.answer);
+        let owed = bound.owed.map(|owed| owed + context.answer_patience());
         [idle, question, owed, bound.waits_until]
             .into_iter()
             .flatten()

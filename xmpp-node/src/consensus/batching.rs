@@ -4,15 +4,16 @@
 //! Each entry needs syncs of the disks, however little it holds. So while one is in flight, further
 //! chunks gather until they are worth another entry ([`WORTH_BYTES`]), or until the first one is
 //! applied. Under little traffic nothing waits; under much traffic entries become large by
-//! themselves. In between, [`super::gathering`] makes short pauses.
+//! themselves. In between, [`super::gathering`] makes short pauses. Where a quorum is far away, the disks are idle while an
+//! entry is on its way, so a further one follows every [`PIPELINE_PERIOD`].
 //!
 //! openraft refuses writes for a moment when the leader is new or its lease has expired. The leader then proposes the
 //! refused entries again, in order. It may do so, since `apply` skips commands that it has seen and commands that come
 //! too early. A node that no longer leads forgets its chunks: the nodes that sent them keep them, and send them to the
 //! next leader.
 //!
-//! Bounds: [`ENTRIES_IN_FLIGHT`] entries of about [`ENTRY_BYTES`]. [`QUEUE_BYTES`] and one more chunk may wait. Further
-//! chunks are dropped, and the nodes that sent them send them again.
+//! Bounds: [`ENTRIES_IN_FLIGHT`] entries of about [`ENTRY_BYTES`], and those that fill a round trip. [`QUEUE_BYTES`] and
+//! one more chunk may wait. Further chunks are dropped, and the nodes that sent them send them again.
 
 use std::collections::VecDeque;
 use std::ops::Add;
@@ -32,6 +33,7 @@ use xmpp_node_api::time::Timestamp;
 
 use super::StateMachine;
 use super::gathering::{Amount, Gathering};
+use super::times::PIPELINE_PERIOD;
 use super::types::{Batch, Raft};
 use crate::trace::{self, Step};
 
@@ -84,19 +86,27 @@ impl Proposer {
         self.lock().clear();
     }
 
-    /// Proposes until the Raft core ends.
-    pub(super) async fn run(&self, raft: &Raft<StateMachine>) {
+    /// Proposes until the Raft core ends. `pipeline` says how many entries fill a round trip.
+    pub(super) async fn run(&self, raft: &Raft<StateMachine>, pipeline: impl Fn() -> usize) {
         let mut in_flight = FuturesOrdered::new();
         let mut batches: VecDeque<(Batch, Amount)> = VecDeque::new();
         let mut attempts = 0;
         let mut gathering = Gathering::new(Instant::now());
         let mut alarm = pin!(sleep_until(Instant::now()));
+        let mut proposed = Instant::now();
         loop {
             let (now, mut pause) = (Instant::now(), None);
-            while in_flight.len() < ENTRIES_IN_FLIGHT
+            let pipeline = pipeline();
+            while in_flight.len() < ENTRIES_IN_FLIGHT + pipeline
                 && let (gathered, Some(since)) = self.gathered()
-                && (in_flight.is_empty() || gathered.bytes >= WORTH_BYTES)
             {
+                if !in_flight.is_empty() && gathered.bytes < WORTH_BYTES {
+                    let next = (in_flight.len() <= pipeline).then(|| proposed + PIPELINE_PERIOD);
+                    if next.is_none_or(|next| now < next) {
+                        pause = next;
+                        break;
+                    }
+                }
                 if gathered.bytes < ENTRY_BYTES
                     && let Some(until) = gathering.pause(gathered, since, now)
                 {
@@ -105,6 +115,7 @@ impl Proposer {
                 }
                 let (batch, amount) = self.take();
                 gathering.proposed(amount, now);
+                proposed = now;
                 let (responder, answer) = ProgressResponder::complete_only();
                 batches.push_back((batch.clone(), amount));
                 if raft.write(batch).responder(responder).await.is_err() {
@@ -116,7 +127,7 @@ impl Proposer {
                 alarm.as_mut().reset(until);
             }
             let refused = tokio::select! {
-                () = self.wake.notified(), if in_flight.len() < ENTRIES_IN_FLIGHT => continue,
+                () = self.wake.notified(), if in_flight.len() < ENTRIES_IN_FLIGHT + pipeline => continue,
                 () = &mut alarm, if pause.is_some() => continue,
                 Some(answer) = in_flight.next() => !matches!(answer, Ok(Ok(_))),
             };

@@ -14,8 +14,6 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
-use openraft::async_runtime::WatchReceiver as _;
-use openraft::raft::TransferLeaderRequest;
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep, timeout};
 use tracing::info;
@@ -25,12 +23,12 @@ use super::statements::Place;
 use super::{Consensus, rpc};
 use crate::peer::{DownReason, LinkState};
 
-/// How long an asked follower waits for its own link to close.
+/// How long an asked follower waits for its own link to close. Its way to the leader may be longer by a round trip.
 const CONFIRM: Duration = Duration::from_millis(50);
-/// Attempts at an election, and the time between them.
+/// Attempts at an election, and the time between them besides two round trips.
 const ATTEMPTS: u32 = 4;
 const PAUSE: Duration = Duration::from_millis(10);
-/// A follower waits so long for each one whose log is longer than its own.
+/// A follower waits so long for each one whose log is longer than its own, and for the two round trips of its election.
 const TURN: Duration = Duration::from_millis(40);
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -74,7 +72,7 @@ fn is_lost(consensus: &Consensus, node: u64) -> bool {
 
 async fn elect(consensus: &Arc<Consensus>, leader: u64) {
     let start = Instant::now();
-    let term = consensus.term();
+    let (term, round_trip) = (consensus.term(), consensus.times().round_trip);
     let voters = consensus.voters();
     if !voters.contains(&consensus.local.id) || !consensus.is_confirmed_member() {
         return;
@@ -89,7 +87,7 @@ async fn elect(consensus: &Arc<Consensus>, leader: u64) {
             let question = question.clone();
             async move {
                 let answer = link
-                    .request(rpc::LOST, vec![question], CONFIRM * 2)
+                    .request(rpc::LOST, vec![question], CONFIRM * 2 + round_trip)
                     .await
                     .ok()?;
                 let agreed: Agreed = rpc::decode("agreement", &answer).ok()?;
@@ -97,7 +95,7 @@ async fn elect(consensus: &Arc<Consensus>, leader: u64) {
             }
         })
         .collect();
-    let own = last_log(consensus);
+    let own = consensus.last_log().map(Place::from);
     // Together with this node a majority must have lost the leader.
     let needed = voters.len() / 2;
     let mut agreed = Vec::new();
@@ -110,24 +108,25 @@ async fn elect(consensus: &Arc<Consensus>, leader: u64) {
     if agreed.len() < needed || consensus.leader() != Some(leader) || consensus.term() != term {
         return;
     }
-    drop_lease(consensus, leader).await;
+    consensus.election.release(term);
     // The follower with the longest log goes first; among equals, the one with the lowest id.
     let before = agreed
         .iter()
         .filter(|(last, id)| *last > own || (*last == own && *id < consensus.local.id))
         .count();
     if before > 0 {
-        sleep(TURN * u32::try_from(before).unwrap_or(u32::MAX)).await;
+        sleep((TURN + 2 * round_trip) * u32::try_from(before).unwrap_or(u32::MAX)).await;
     }
     for _ in 0..ATTEMPTS {
         if consensus.term() != term {
             break;
         }
-        if consensus.raft.trigger().elect(true).await.is_err() {
+        if consensus.campaign().await.is_none() {
             return;
         }
         let mut leadership = consensus.leadership.subscribe();
-        let _ = timeout(PAUSE, leadership.wait_for(|now| now.term != term)).await;
+        let next_term = leadership.wait_for(|now| now.term != term);
+        let _ = timeout(PAUSE + 2 * round_trip, next_term).await;
     }
     info!(leader = %NodeId(leader), term, before, elapsed = ?start.elapsed(), "the leader is gone");
 }
@@ -142,29 +141,16 @@ pub(super) async fn answer(consensus: &Arc<Consensus>, body: &[u8]) -> Option<By
             let _ = events.recv().await;
         }
     };
-    timeout(CONFIRM, lost).await.ok()?;
+    timeout(CONFIRM + consensus.times().round_trip, lost)
+        .await
+        .ok()?;
     if consensus.leader() != Some(question.leader) || consensus.term() != question.term {
         return None;
     }
-    drop_lease(consensus, question.leader).await;
+    consensus.election.release(question.term);
     Some(rpc::encode(&Agreed {
-        last: last_log(consensus),
+        last: consensus.last_log().map(Place::from),
     }))
-}
-
-/// Drops the leader's lease at this node. openraft has no call for that alone, so this transfers leadership to the dead
-/// leader: the transfer drops the lease, and starts no election, as this node is not its target.
-async fn drop_lease(consensus: &Consensus, leader: u64) {
-    let vote = consensus.raft.server_metrics().borrow_watched().vote;
-    let _ = consensus
-        .raft
-        .handle_transfer_leader(TransferLeaderRequest::new(vote, leader, None))
-        .await;
-}
-
-fn last_log(consensus: &Consensus) -> Option<Place> {
-    let last = consensus.raft.data_metrics().borrow_watched().last_log;
-    last.map(Place::from)
 }
 
 #[cfg(test)]

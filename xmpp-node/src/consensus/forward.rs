@@ -1,7 +1,7 @@
 //! Sends this node's commands to the leader, which may be this node itself.
 //!
 //! It sends them again whenever they may not have arrived: after a change of leader, on a new connection to the leader,
-//! and when nothing was applied for [`STALL`].
+//! and when nothing was applied for [`STALL`]. What this node decided as the leader, it takes back before.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,13 +9,15 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep_until};
 use tracing::debug;
 use xmpp_node_api::config::MOST_STANZA_BYTES;
+use xmpp_node_api::status::NodeRole;
 
+use super::times::PIPELINE_PERIOD;
 use super::{Consensus, rpc};
 use crate::peer::{Direction, LinkState, MAX_BODY_BYTES};
 use crate::proposals::CHUNK_BYTES;
 use crate::ticks;
 
-/// Commands on their way are sent again if none was applied for so long.
+/// Commands on their way are sent again if none was applied for so long, besides the way.
 const STALL: Duration = Duration::from_millis(250);
 const PERIOD: Duration = Duration::from_millis(50);
 /// A command that nobody waits for is held back for so long, to share a chunk with others: a chunk costs its syncs,
@@ -35,9 +37,20 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
     let mut events = consensus.peers.events();
     let mut tick = ticks::every(PERIOD);
     let (mut applied, mut moved) = (0, Instant::now());
+    let mut pipeline = ticks::every(PIPELINE_PERIOD);
     let mut linger = None;
+    let mut known = *leadership.borrow();
     loop {
-        let leader = leadership.borrow_and_update().leader;
+        let now = *leadership.borrow_and_update();
+        if now != known {
+            if known.role == NodeRole::Leader && !consensus.leads_in(known.term) {
+                consensus.proposals.end_term();
+                consensus.proposer.clear();
+            }
+            consensus.proposals.rewind();
+            known = now;
+        }
+        let leader = now.leader;
         if !consensus.proposals.is_in_flight() {
             moved = Instant::now();
         }
@@ -53,15 +66,17 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
             true => linger,
             false => None,
         };
+        let far = consensus.contact.round_trip() >= PIPELINE_PERIOD;
         tokio::select! {
             () = consensus.proposals.changed() => {}
-            () = sleep_until(linger.unwrap_or(moved)), if linger.is_some() => {}
-            changed = leadership.changed() => {
-                if changed.is_err() {
-                    return;
-                }
-                consensus.proposals.rewind();
+            // A chunk goes to the leader, and with its entry to a quorum.
+            _ = pipeline.tick(), if far && consensus.proposals.is_in_flight() => {
+                consensus.proposals.pipeline(2 * consensus.times().pipeline());
             }
+            () = sleep_until(linger.unwrap_or(moved)), if linger.is_some() => {}
+            changed = leadership.changed() => if changed.is_err() {
+                return;
+            },
             event = events.recv() => {
                 let reconnected = event.as_ref().is_ok_and(|event| {
                     Some(event.peer) == leader
@@ -76,7 +91,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
                 let now_applied = consensus.applied.last_request();
                 if now_applied != applied || !consensus.proposals.is_in_flight() {
                     (applied, moved) = (now_applied, Instant::now());
-                } else if moved.elapsed() >= STALL {
+                } else if moved.elapsed() >= consensus.times().patience(STALL) {
                     debug!("nothing was applied for a while: sending again");
                     consensus.proposals.rewind();
                     moved = Instant::now();

@@ -1,10 +1,5 @@
-//! Sends the leader's heartbeats, notes their answers as its contact, and runs openraft's clock only while this node has
-//! no recent contact with a leader.
-//!
-//! openraft's clock wakes a node five times for each heartbeat, which would be most of the work of
-//! a node at rest. A leader needs it only for heartbeats, and a follower only for its election
-//! timeout, which is at least two heartbeats long and begins only when the leader's lease has
-//! ended.
+//! Sends the leader's heartbeats, notes their answers as its contact, and lets the [times](super::times) follow the round
+//! trips.
 //!
 //! A node *rests* while it has a leader and its log does not grow. It then leaves out every second heartbeat, and with it
 //! its other frequent work. No timeout changes, so it does so only if [`BEATS_IN_TIMEOUT`] still fit into each. A leader ceases
@@ -31,31 +26,23 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
     let overdue = at_rest(&consensus.timing, period) + period;
     let mut last = None;
     loop {
-        let leads = raft.is_leader();
-        let answered = leads && quorum_is_fresh(&consensus);
+        consensus.follow_round_trips();
+        let leads = consensus.leads_in(consensus.term());
+        let answered = leads && consensus.quorum_is_fresh();
         if answered {
             contact.heard();
         }
-        let is_led = contact.is_open() && consensus.leader().is_some() && contact.age() < overdue;
+        let is_led = contact.is_open()
+            && consensus.leader().is_some()
+            && contact.age() < overdue + contact.round_trip();
         let before = std::mem::replace(&mut last, consensus.log.last_log_id());
         let rests = is_led && before == last && (answered || !leads);
         consensus.rests.store(rests, Ordering::Relaxed);
-        raft.runtime_config().tick(!is_led);
         if leads && raft.trigger().heartbeat().await.is_err() {
             return;
         }
         consensus.next_tick(period).await;
     }
-}
-
-/// Whether a quorum has acknowledged this leader lately. A single voter is a quorum by itself, and sends no heartbeats.
-fn quorum_is_fresh(consensus: &Consensus) -> bool {
-    if consensus.voters().len() == 1 {
-        return true;
-    }
-    let metrics = consensus.raft.data_metrics();
-    let acked = metrics.borrow_watched().last_quorum_acked;
-    acked.is_some_and(|acked| acked.elapsed() < consensus.contact.silence() / 2)
 }
 
 /// What becomes of a period at rest. It doubles, unless it would then be longer than that of the heartbeats.
@@ -68,6 +55,17 @@ fn at_rest(timing: &Timing, period: Duration) -> Duration {
 }
 
 impl Consensus {
+    /// Whether a quorum has acknowledged this leader lately. A single voter is a quorum by itself, and sends no heartbeats.
+    pub(super) fn quorum_is_fresh(&self) -> bool {
+        if self.voters().len() == 1 {
+            return true;
+        }
+        // This is when the heartbeat was sent. Its answer took a round trip, and that of the next one takes another.
+        let acked = self.raft.data_metrics().borrow_watched().last_quorum_acked;
+        let lately = self.timing.silence / 2 + 2 * self.contact.round_trip();
+        acked.is_some_and(|acked| acked.elapsed() < lately)
+    }
+
     /// Waits until work with this period is due, which is less often at rest.
     pub(crate) async fn next_tick(&self, period: Duration) {
         let period = match self.rests.load(Ordering::Relaxed) {
@@ -99,9 +97,7 @@ mod tests {
                 election_min: ms(2 * heartbeat),
                 election_max: ms(election_max),
                 silence: ms(silence),
-                detach_timeout: Duration::ZERO,
-                snapshot_log_bytes: 0,
-                raise_level_after: Duration::ZERO,
+                ..Timing::usual()
             };
             assert_eq!(at_rest(&timing, ms(period)), ms(expected), "{timing:?}");
         }

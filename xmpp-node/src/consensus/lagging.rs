@@ -61,9 +61,13 @@ impl Lagging {
 
     /// Whether a member is about to need the entries after the snapshot, which covers those up to `covered`.
     pub(super) fn needs_log(&self, covered: Option<u64>) -> bool {
+        self.is_sending() && self.log.bytes_since(covered) <= self.bound(self.snapshots.len())
+    }
+
+    /// Whether a snapshot is on its way to a member, or has just arrived.
+    pub(super) fn is_sending(&self) -> bool {
         let sending = *self.sending.lock().unwrap_or_else(PoisonError::into_inner);
         sending.is_some_and(|at| at.elapsed() < FOLLOWS)
-            && self.log.bytes_since(covered) <= self.bound(self.snapshots.len())
     }
 
     const fn bound(&self, snapshot_bytes: u64) -> u64 {

@@ -15,7 +15,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::join_all;
 use serde::{Deserialize, Serialize};
-use tokio::time::{Instant, timeout};
+use tokio::time::Instant;
 use tracing::{info, warn};
 use xmpp_core::router::{Command, Level};
 use xmpp_node_api::status::{BuildStatus, LevelStatus};
@@ -230,6 +230,7 @@ impl Consensus {
         // Nobody joins meanwhile.
         let _one = self.changing.lock().await;
         self.require_leader()?;
+        let term = self.term();
         let level = self.applied.router().level();
         if level >= to {
             return Ok(());
@@ -246,7 +247,9 @@ impl Consensus {
         if let Some(fault) = fault {
             return Err(ConsensusError::Level(fault));
         }
-        self.configure(&Command::Raise { to }).await?;
+        // A member may go back to an older build while the command waits for a later leader.
+        self.configure_in_term(&Command::Raise { to }, Some(term))
+            .await?;
         info!(level = to.0, "the level of the cluster has risen");
         Ok(())
     }
@@ -278,7 +281,7 @@ impl Consensus {
             let (_, link) = self.peers.dial_once(&member.peer).await.ok()?;
             Build::read(&ask_build(&link).await?)
         };
-        let build = timeout(PATIENCE, asked).await.ok().flatten();
+        let build = asked.await;
         self.take_learner(id, member, build.as_ref()).await
     }
 }

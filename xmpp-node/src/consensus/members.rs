@@ -15,7 +15,7 @@ use openraft::errors::{ClientWriteError, RaftError};
 use tokio::time::{sleep, timeout};
 use tracing::info;
 use xmpp_core::router::{Command, Limits};
-use xmpp_node_api::status::NodeId;
+use xmpp_node_api::status::{NodeId, NodeRole};
 
 use super::levels::Build;
 use super::types::{LogId, Member, TypeConfig};
@@ -82,10 +82,24 @@ impl Consensus {
     /// # Errors
     /// [`ConsensusError::Refused`], or [`ConsensusError::Timeout`], after which the change may still be made.
     pub async fn configure(&self, command: &Command<'_>) -> Result<(), ConsensusError> {
-        let decision = self
-            .proposals
-            .propose_with(command, |request| self.applied.expect_decision(request));
-        match timeout(PATIENCE, decision).await {
+        self.configure_in_term(command, None).await
+    }
+
+    /// As [`Self::configure`]. With a term, the change is a decision of this node as the leader of that term.
+    pub(super) async fn configure_in_term(
+        &self,
+        command: &Command<'_>,
+        term: Option<u64>,
+    ) -> Result<(), ConsensusError> {
+        if term.is_some_and(|term| !self.leads_in(term)) {
+            return Err(ConsensusError::NotLeader(self.leader_member()));
+        }
+        let expect = |request| (request, self.applied.expect_decision(request));
+        let (request, decision) = self.proposals.propose_with(command, expect);
+        if term.is_some() {
+            self.proposals.bind_to_term(request);
+        }
+        match timeout(self.times().patience(PATIENCE), decision).await {
             Ok(Ok(decided)) => decided.map_err(ConsensusError::Refused),
             Ok(Err(_)) | Err(_) => Err(ConsensusError::Timeout),
         }
@@ -207,22 +221,48 @@ impl Consensus {
 
     /// Lets openraft change the membership. A new leader, and one whose lease has expired, refuses changes for a
     /// moment. Nothing has happened then, so this tries again.
+    ///
+    /// A leader must have committed an entry of its own term first, which openraft does not demand before 0.10.2.
+    /// Otherwise it and an earlier leader could both commit a change of the same configuration, with disjoint quorums.
     pub(super) async fn change<T, A>(&self, ask: impl Fn() -> A) -> Result<(), ConsensusError>
     where
         A: Future<Output = Result<T, RaftError<TypeConfig, ClientWriteError<TypeConfig>>>>,
     {
         let asking = async {
             loop {
+                self.require_leader()?;
+                if !self.has_committed_in_term() {
+                    sleep(LOOK).await;
+                    continue;
+                }
                 match ask().await {
                     Ok(_) => return Ok(()),
-                    Err(error) if error.forward_to_leader().is_some() => self.require_leader()?,
+                    Err(error) if error.forward_to_leader().is_some() => {}
                     Err(error) => return Err(ConsensusError::raft(error)),
                 }
                 sleep(LOOK).await;
             }
         };
-        let asked = timeout(PATIENCE, asking).await;
+        let asked = timeout(self.times().patience(PATIENCE), asking).await;
         asked.unwrap_or(Err(ConsensusError::Timeout))
+    }
+
+    fn has_committed_in_term(&self) -> bool {
+        let term = self
+            .raft
+            .server_metrics()
+            .borrow_watched()
+            .vote
+            .leader_id()
+            .term;
+        let committed = self.raft.data_metrics().borrow_watched().cluster_committed;
+        committed.is_some_and(|entry| entry.leader_id.term == term)
+    }
+
+    /// Whether this node still is the leader of this term.
+    pub(super) fn leads_in(&self, term: u64) -> bool {
+        let now = *self.leadership.borrow();
+        now.role == NodeRole::Leader && now.term == term
     }
 
     pub(super) fn require_leader(&self) -> Result<(), ConsensusError> {
@@ -267,7 +307,7 @@ impl Consensus {
                 }
             };
             tokio::select! {
-                changed = timeout(TRANSFER, changed) => if changed.is_ok() {
+                changed = timeout(self.times().patience(TRANSFER), changed) => if changed.is_ok() {
                     return Ok(());
                 },
                 () = gone => {}
@@ -279,13 +319,17 @@ impl Consensus {
     /// Whether enough voters are connected for a decision.
     #[must_use]
     pub fn sees_quorum(&self) -> bool {
+        self.is_quorum(|id| id == self.local.id || self.peers.connected(id))
+    }
+
+    /// Whether the voters that count are a majority.
+    pub(super) fn is_quorum(&self, counts: impl Fn(u64) -> bool) -> bool {
         let voters = self.voters();
-        let here = |id: &&u64| **id == self.local.id || self.peers.connected(**id);
-        voters.iter().filter(here).count() > voters.len() / 2
+        voters.iter().filter(|id| counts(**id)).count() > voters.len() / 2
     }
 
     /// The reachable voter with the longest log.
-    fn successor(&self) -> Option<u64> {
+    pub(super) fn successor(&self) -> Option<u64> {
         let metrics = self.raft.data_metrics();
         let replication = metrics
             .borrow_watched()
@@ -308,7 +352,9 @@ impl Consensus {
         let replication = metrics.replication.as_ref()?;
         let last = metrics.last_log.map_or(0, |last| last.index);
         let matched = replication.get(&id).copied().flatten();
-        let near = |matched: LogId| matched.index + CAUGHT_UP >= last;
+        // A busy leader writes about one entry each millisecond, and those of a round trip are on their way.
+        let under_way = 2 * self.round_trip(id).unwrap_or_default().as_millis() as u64;
+        let near = |matched: LogId| matched.index + CAUGHT_UP + under_way >= last;
         Some(id == self.local.id || matched.is_some_and(near))
     }
 }

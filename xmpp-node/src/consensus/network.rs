@@ -52,6 +52,8 @@ pub(super) struct Network {
     pub(super) lagging: Lagging,
     pub(super) matched: Arc<Matched>,
     pub(super) applied: Arc<AppliedState>,
+    /// How long a member may take to answer a heartbeat, besides the way: the next one waits for it.
+    pub(super) heartbeat: Duration,
 }
 
 impl Network {
@@ -146,8 +148,8 @@ impl Client {
     async fn heartbeat(
         mut self,
         append: AppendEntriesRequest<TypeConfig>,
-        option: RPCOption,
     ) -> Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>> {
+        let option = RPCOption::new(self.network.heartbeat);
         let (term, last) = (append.vote.leader_id().term, append.prev_log_id);
         let answer = match self.append_entries(append, option).await? {
             AppendEntriesResponse::Conflict if last.is_none() => {
@@ -222,7 +224,7 @@ impl RaftNetworkV2<TypeConfig> for Client {
     fn stream_append<'s, S>(
         &'s mut self,
         input: S,
-        option: RPCOption,
+        _: RPCOption,
     ) -> BoxFuture<
         's,
         Result<
@@ -236,7 +238,7 @@ impl RaftNetworkV2<TypeConfig> for Client {
         Box::pin(async move {
             let this = &*self;
             if this.for_heartbeats {
-                let send = move |append| this.clone().heartbeat(append, option.clone());
+                let send = move |append| this.clone().heartbeat(append);
                 return Ok(input.then(send).boxed());
             }
             let opened = self

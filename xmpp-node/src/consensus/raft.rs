@@ -1,6 +1,6 @@
 //! The Raft core of openraft: its settings, and what it reports about leader and members.
 //!
-//! A node starts with elections switched off, and answers no request for a vote, until a quorum confirms that its id is
+//! A node that starts stands for no election, and answers no request for a vote, until a quorum confirms that its id is
 //! still a member's. It may have been removed while it was away, or have an old copy of its directory, and must not
 //! disturb the cluster then. See [`super::standing`].
 
@@ -21,8 +21,9 @@ pub(super) const KEPT_ENTRIES: u64 = 256;
 pub(super) async fn follow(consensus: Arc<Consensus>) {
     let mut metrics = consensus.raft.server_metrics();
     let mut moved = consensus.statements.moved();
+    let mut resigned = consensus.resigned.subscribe();
     loop {
-        let (now, members) = {
+        let (mut now, members) = {
             let metrics = metrics.borrow_watched();
             let now = Leadership {
                 leader: metrics.current_leader,
@@ -36,6 +37,9 @@ pub(super) async fn follow(consensus: Arc<Consensus>) {
             };
             (now, others.map(reached).collect())
         };
+        if now.role == NodeRole::Leader && *resigned.borrow_and_update() == Some(now.term) {
+            (now.leader, now.role) = (None, NodeRole::Follower);
+        }
         consensus.peers.set_members(members);
         consensus.matched.set_voters(consensus.voters());
         // This node may now be a follower, or a majority by itself.
@@ -51,8 +55,9 @@ pub(super) async fn follow(consensus: Arc<Consensus>) {
             changed = metrics.changed() => if changed.is_err() {
                 return;
             },
-            // The sender lives as long as this does.
+            // The senders live as long as this does.
             _ = moved.changed() => {}
+            _ = resigned.changed() => {}
         }
     }
 }
@@ -71,18 +76,19 @@ const fn role(state: ServerState) -> NodeRole {
 pub(super) fn config(timing: &Timing) -> anyhow::Result<Config> {
     let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
     let config = Config {
-        heartbeat_interval: millis(timing.heartbeat),
-        // `heartbeat` asks for them. A member that has just answered an append needs none.
+        // `heartbeat` and `election` keep the time. These only bound how long openraft waits for answers, and for how
+        // long a leader without answers takes entries.
+        enable_tick: false,
         enable_heartbeat: false,
+        enable_elect: false,
+        heartbeat_interval: millis(timing.ceiling() / 2),
+        election_timeout_min: millis(timing.ceiling() * 3 / 4),
+        election_timeout_max: millis(timing.ceiling()),
+        // A member that has just answered an append needs no heartbeat.
         heartbeat_min_interval: Some(millis(timing.heartbeat / 2)),
-        election_timeout_min: millis(timing.election_min),
-        election_timeout_max: millis(timing.election_max),
         // The state is in memory, and the index of the last committed entry may be missing on disk. A leader that went
         // on leading after a restart could do so with an old state.
         enable_leader_restore: Some(false),
-        enable_pre_vote: Some(true),
-        // Switched on at run time, see the module documentation.
-        enable_elect: false,
         // `compaction` takes snapshots by bytes of log.
         snapshot_policy: SnapshotPolicy::Never,
         max_in_snapshot_log_to_keep: KEPT_ENTRIES,

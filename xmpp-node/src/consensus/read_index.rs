@@ -17,7 +17,7 @@ use super::{Consensus, rpc};
 
 /// Pause after an attempt that failed, unless the leader changes.
 const RETRY: Duration = Duration::from_millis(20);
-/// How long a leader may take to answer, and this node to apply.
+/// How long a leader may take to answer, besides the way.
 const PATIENCE: Duration = Duration::from_millis(250);
 
 /// Asks for read indexes whenever the gate is closed or a stream waits, for ever.
@@ -39,7 +39,15 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
             continue;
         }
         let asked = Instant::now();
-        if let Ok(Some(())) = timeout(PATIENCE, read_index_applied(&consensus)).await {
+        let done = tokio::select! {
+            done = read_index_applied(&consensus) => done,
+            // The former leader may never answer.
+            _ = leadership.changed() => {
+                leadership.mark_changed();
+                None
+            }
+        };
+        if done.is_some() {
             if let Some(waiting) = waiting {
                 contact.catch_up(waiting);
             }
@@ -52,33 +60,29 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
 }
 
 async fn read_index_applied(consensus: &Consensus) -> Option<()> {
-    let leader = consensus.leader()?;
+    let (leader, times) = (consensus.leader()?, consensus.times());
     let index = if leader == consensus.local.id {
         read_index(consensus).await?
     } else {
         let answer = consensus
             .peers
             .link(leader)?
-            .request(rpc::READ_INDEX, Vec::new(), PATIENCE)
+            .request(rpc::READ_INDEX, Vec::new(), times.patience(PATIENCE))
             .await
             .ok()?;
         rpc::decode::<u64>("read index", &answer).ok()?
     };
-    consensus
-        .applied
-        .index()
-        .wait_for(|applied| *applied >= index)
-        .await
-        .ok()?;
+    let mut applied = consensus.applied.index();
+    let reached = applied.wait_for(|applied| *applied >= index);
+    timeout(times.stall, reached).await.ok()?.ok()?;
     Some(())
 }
 
-async fn read_index(consensus: &Consensus) -> Option<u64> {
-    let (read, _) = consensus
-        .raft
-        .get_read_log_id(ReadPolicy::ReadIndex)
-        .await
-        .ok()?;
+/// The read index of this node, once a quorum has confirmed that it still leads.
+pub(super) async fn read_index(consensus: &Consensus) -> Option<u64> {
+    let confirmed = consensus.raft.get_read_log_id(ReadPolicy::ReadIndex);
+    let patience = consensus.times().patience(PATIENCE);
+    let (read, _) = timeout(patience, confirmed).await.ok()?.ok()?;
     Some(read.index())
 }
 

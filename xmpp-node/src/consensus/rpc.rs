@@ -42,6 +42,8 @@ pub(super) const PROCESS: u8 = 13;
 pub(super) const END: u8 = 14;
 /// Message: a chunk of commands for the leader, see [`super::batching`].
 pub(super) const CHUNK: u8 = 16;
+/// Request: whether the other node hears a member, see [`super::failure_detector`].
+pub(super) const HEARS: u8 = 24;
 /// Stream: appends in order, answered in order.
 pub(super) const APPENDS: u8 = 0x80;
 /// Stream: a heartbeat, as builds up to 0.1 send it.

@@ -142,16 +142,18 @@ async fn answer(consensus: &Arc<Consensus>, from: &Hello, kind: u8, body: Bytes)
         rpc::VOTE | rpc::PRE_VOTE => {
             let request: VoteRequest<TypeConfig> = rpc::decode_raft("vote", &body).ok()?;
             let response = if kind == rpc::VOTE {
-                raft.vote(request).await
+                consensus.vote(request).await?
             } else {
-                raft.pre_vote(request).await
+                consensus.pre_vote(&request)
             };
-            response.ok().map(|response| rpc::encode_raft(&response))
+            Some(rpc::encode_raft(&response))
         }
         rpc::APPEND => {
             consensus.log.hurry();
             let append = rpc::decode_append(body).ok();
-            let appended = raft.append_entries(append.filter(|it| consensus.admits(it))?);
+            let append = append.filter(|it| consensus.admits(it))?;
+            consensus.renew_lease(&append.vote);
+            let appended = raft.append_entries(append);
             // While the disk stalls, heartbeats must not take the places of all other requests.
             let response = timeout(consensus.timing.election_max, appended)
                 .await
@@ -169,6 +171,8 @@ async fn answer(consensus: &Arc<Consensus>, from: &Hello, kind: u8, body: Bytes)
             let request: TransferLeaderRequest<TypeConfig> =
                 rpc::decode_raft("transfer of leadership", &body).ok()?;
             consensus.log.hurry();
+            let term = request.from_leader().leader_id().term;
+            consensus.election.release(term);
             raft.handle_transfer_leader(request)
                 .await
                 .ok()
@@ -177,6 +181,7 @@ async fn answer(consensus: &Arc<Consensus>, from: &Hello, kind: u8, body: Bytes)
         rpc::SNAPSHOT => Some(consensus.receiver.take(from.node_id, body, raft).await),
         rpc::READ_INDEX => super::read_index::answer(consensus, from.node_id).await,
         rpc::LOST => super::failover::answer(consensus, &body).await,
+        rpc::HEARS => super::failure_detector::answer(consensus, &body),
         rpc::MEMBER => super::members::answer_member(consensus, &body),
         rpc::STANDING => super::standing::answer(consensus, from, &body).await,
         rpc::END => Some(super::survivors::answer(consensus)),

@@ -36,7 +36,6 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::{join, join_all};
 use openraft::async_runtime::WatchReceiver as _;
-use tokio::time::timeout;
 
 use self::memory::{Answer, LEFT_BEHIND, Memory, Question};
 pub(super) use self::witnesses::Witnesses;
@@ -92,9 +91,7 @@ enum Reply {
 impl Consensus {
     /// A quorum has confirmed that this node's id is a member, and nobody knows more of it than itself. So it takes part.
     pub fn confirm_member(&self) {
-        if self.take_part(Part::Votes) {
-            self.raft.runtime_config().elect(true);
-        }
+        self.take_part(Part::Votes);
     }
 
     /// This node is empty and has nothing to forget, so it takes entries from the cluster that makes it a member.
@@ -104,17 +101,16 @@ impl Consensus {
 
     /// This node takes no part until it is confirmed again.
     pub fn suspend(&self) {
-        self.raft.runtime_config().elect(false);
         self.part.send_replace(Part::Nothing);
     }
 
-    /// Takes part at least so far. Returns whether that is news.
-    fn take_part(&self, part: Part) -> bool {
+    /// Takes part at least so far.
+    fn take_part(&self, part: Part) {
         self.part.send_if_modified(|now| {
             let before = *now;
             *now = before.max(part);
             *now != before
-        })
+        });
     }
 
     /// Whether this node votes, leads and proposes.
@@ -197,7 +193,9 @@ impl Consensus {
         let needed = voters.len() / 2 + 1;
         let complete = match members.len() {
             1 => self.started.elapsed() >= ALONE,
-            all => replies.len() + 1 >= all || self.started.elapsed() >= GRACE,
+            all => {
+                replies.len() + 1 >= all || self.started.elapsed() >= self.times().patience(GRACE)
+            }
         };
         let why = self.runs.outdated();
         if why.is_none() && complete {
@@ -228,8 +226,8 @@ impl Consensus {
     pub(super) async fn reach_witnesses(&self) -> Vec<(Arc<Hello>, Link, String)> {
         let recent = self.witnesses.recent().into_iter();
         let reached = recent.map(async |(id, address)| {
-            let dialled = timeout(PATIENCE, self.peers.dial_once(&address)).await;
-            let (hello, link) = dialled.ok()?.ok().filter(|(it, _)| it.node_id == id)?;
+            let dialled = self.peers.dial_once(&address).await;
+            let (hello, link) = dialled.ok().filter(|(it, _)| it.node_id == id)?;
             Some((hello, link, address))
         });
         join_all(reached).await.into_iter().flatten().collect()

@@ -3,6 +3,9 @@
 //!
 //! `apply` has no clock, so time enters the replicated state only by these commands. A new leader starts all timers
 //! anew, so no session expires because of an outage. There are as many timers as sessions and members.
+//!
+//! A leader that is cut off takes everybody else for gone. So it proposes a decision only after a quorum has confirmed
+//! that it still leads, and hands none to a later leader ([`Proposals::bind_to_term`](crate::proposals::Proposals::bind_to_term)).
 
 use std::collections::HashMap;
 use std::hash::Hash;
@@ -11,10 +14,12 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 use tracing::info;
-use xmpp_core::router::{Command, SessionId};
+use xmpp_core::router::{Command, NodeRun, SessionId};
 use xmpp_node_api::status::{NodeId, NodeRole};
 
 use super::Consensus;
+use super::failure_detector::{CLOSED, FailureDetector};
+use super::read_index::read_index;
 use crate::proposals::FAN_OUT;
 use crate::ticks;
 
@@ -22,10 +27,8 @@ use crate::ticks;
 const PERIOD: Duration = Duration::from_millis(50);
 /// How often it looks at sessions that wait for a stream. There may be many, and they wait for long.
 const DETACHED_PERIOD: Duration = Duration::from_millis(100);
-/// How long the holder of a name may take to answer when another stream wants the name.
+/// How long the holder of a name may take to answer when another stream wants the name, besides the way.
 const PROBE: Duration = Duration::from_secs(1);
-/// A node is gone if its link was closed and not opened again for so long, or if it was silent for `timing.silence`.
-const CLOSED: Duration = Duration::from_millis(20);
 /// The state forgets a node that was no member for so long. A node that is just becoming one takes less.
 const STRAY: Duration = Duration::from_secs(5);
 /// A proposal without effect is repeated after this time.
@@ -44,21 +47,21 @@ struct Timers {
     held: HashMap<(SessionId, u32, SessionId), Instant>,
     /// When a node that is no member is forgotten.
     strays: HashMap<u64, Instant>,
-    /// When a node was first found gone, and when that was last proposed.
-    gone: HashMap<u64, (Instant, Option<Instant>)>,
+    detector: FailureDetector,
+    /// When a node was last found gone.
+    gone: HashMap<u64, Instant>,
+    /// Decisions that a quorum has yet to confirm.
+    decided: Vec<Command<'static>>,
 }
 
 /// Runs the timers while this node leads, for ever.
 pub(super) async fn run(consensus: Arc<Consensus>) {
     let mut timers = Timers::default();
-    let mut last = Instant::now();
+    let (mut last, mut last_term) = (Instant::now(), 0);
     let (mut links, mut leadership) = (consensus.peers.events(), consensus.leadership());
     loop {
         let leads = leadership.borrow().role == NodeRole::Leader;
-        let closing = timers
-            .gone
-            .values()
-            .any(|(since, _)| *since + CLOSED > last);
+        let closing = timers.detector.is_undecided();
         // The senders live as long as this does.
         tokio::select! {
             () = consensus.next_tick(PERIOD), if leads => {}
@@ -66,17 +69,27 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
             _ = links.recv() => {}
             _ = leadership.changed() => {}
         }
-        let paused = leads && last.elapsed() > consensus.timing.silence;
+        let paused = leads && last.elapsed() > consensus.times().silence;
         last = Instant::now();
         // If this process was stopped for a while, it has heard nobody, and cannot tell who is gone.
-        if !consensus.raft.is_leader() || paused || !consensus.contact.is_open() {
+        let term = consensus.term();
+        if std::mem::replace(&mut last_term, term) != term {
+            timers = Timers::default();
+        }
+        if !consensus.leads_in(term) || paused || !consensus.contact.is_open() {
             timers = Timers::default();
             continue;
         }
         timers.sessions(&consensus);
         timers.departures(&consensus);
-        timers.nodes(&consensus);
         timers.strays(&consensus);
+        timers.nodes(&consensus).await;
+        // The timers that were due come again after a second.
+        if timers.propose(&consensus, term).await.is_none() {
+            timers.decided.clear();
+            timers.gone.clear();
+        }
+        last = Instant::now();
     }
 }
 
@@ -88,9 +101,10 @@ impl Timers {
             self.expire(consensus, now);
         }
         let held: Vec<_> = consensus.applied.router().contested().collect();
-        for (session, epoch, newcomer) in due(&mut self.held, &held, now, |_| PROBE) {
+        let probe = consensus.times().patience(PROBE);
+        for (session, epoch, newcomer) in due(&mut self.held, &held, now, |_| probe) {
             info!(?session, "did not answer: its name goes to the newcomer");
-            consensus.proposals.propose(&Command::Evict {
+            self.decided.push(Command::Evict {
                 session,
                 epoch,
                 newcomer,
@@ -129,9 +143,7 @@ impl Timers {
             left = left.saturating_sub(found.map_or(0, |it| router.fan_out_of_leaving(&it.name)));
             drop(router);
             info!(?session, "expires");
-            self.expiring = consensus
-                .proposals
-                .propose(&Command::Expire { session, epoch });
+            self.decided.push(Command::Expire { session, epoch });
         }
     }
 
@@ -155,53 +167,46 @@ impl Timers {
             .collect();
         for node in due(&mut self.strays, &strays, now, |_| STRAY) {
             info!(node = %NodeId(node), "is no member: it is forgotten");
-            consensus.proposals.propose(&Command::ForgetNode { node });
+            self.decided.push(Command::ForgetNode { node });
         }
     }
 
-    fn nodes(&mut self, consensus: &Consensus) {
+    /// Gives up the sessions of nodes that are gone.
+    async fn nodes(&mut self, consensus: &Consensus) {
         let now = Instant::now();
-        for (id, _) in consensus.members() {
-            if id == consensus.local.id {
-                continue;
-            }
-            let silent = consensus
-                .peers
-                .last_heard(id)
-                .is_none_or(|age| age > consensus.timing.silence);
-            if consensus.peers.connected(id) && !silent {
-                self.gone.remove(&id);
-                continue;
-            }
-            let (since, proposed) = self.gone.entry(id).or_insert((now, None));
-            let over = silent || now - *since >= CLOSED;
-            if !over || proposed.is_some_and(|proposed| now - proposed < AGAIN) {
-                continue;
-            }
-            let router = consensus.applied.router();
-            let Some(node) = router.node(id) else {
-                continue;
-            };
-            let at = xmpp_core::router::NodeRun {
-                node: id,
-                run: node.run,
-            };
-            if router
-                .sessions()
-                .any(|(_, session)| session.attached == Some(at))
-            {
-                *proposed = Some(now);
-                drop(router);
-                info!(
-                    node = %NodeId(id),
-                    "is gone: its sessions wait for their next stream"
-                );
-                consensus.proposals.propose(&Command::NodeDown {
-                    node: id,
-                    run: at.run,
-                });
+        self.gone.retain(|_, proposed| now - *proposed < AGAIN);
+        for NodeRun { node, run } in self.detector.suspects(consensus, now) {
+            if !self.gone.contains_key(&node) && self.detector.confirms(consensus, node).await {
+                self.gone.insert(node, now);
+                self.decided.push(Command::NodeDown { node, run });
             }
         }
+    }
+
+    /// Proposes what was decided, if a quorum confirms that this node still leads in `term`. `None` if it does not.
+    async fn propose(&mut self, consensus: &Consensus, term: u64) -> Option<()> {
+        if self.decided.is_empty() {
+            return Some(());
+        }
+        read_index(consensus).await?;
+        consensus.leads_in(term).then_some(())?;
+        for command in self.decided.drain(..) {
+            match command {
+                // It has come back meanwhile.
+                Command::NodeDown { node, .. } if consensus.hears(node) => continue,
+                Command::NodeDown { node, .. } => info!(
+                    node = %NodeId(node),
+                    "is gone: its sessions wait for their next stream"
+                ),
+                _ => {}
+            }
+            let request = consensus.proposals.propose(&command);
+            consensus.proposals.bind_to_term(request);
+            if matches!(command, Command::Expire { .. }) {
+                self.expiring = request;
+            }
+        }
+        Some(())
     }
 }
 

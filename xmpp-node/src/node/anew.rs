@@ -102,7 +102,8 @@ impl Node {
                 "this node belongs to no cluster yet, so there is nothing to keep",
             ));
         }
-        let caught_up = timeout(PATIENCE, self.streams.contact.caught_up()).await;
+        let contact = &self.streams.contact;
+        let caught_up = timeout(contact.patience(PATIENCE), contact.caught_up()).await;
         caught_up.map_err(|_| {
             unavailable("this node has no contact with a leader and its quorum")
                 .with_fix("`xmpp cluster status` says who is missing; if a majority is lost for good: xmpp cluster recover")

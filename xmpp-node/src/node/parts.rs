@@ -119,8 +119,12 @@ pub(super) fn raise_file_limit(connections: usize) {
 /// Times of the transport between nodes. A member counts as silent after three missing pings.
 pub(super) fn peer_settings(settings: &Settings) -> peer::Settings {
     let usual = peer::Settings::default();
+    // The first connection to a member must succeed before anything is known of the way there.
+    let longest = timing(settings).longest_round_trip();
     peer::Settings {
         ping_after: usual.ping_after.min(settings.timing.silence / 3),
+        connect_timeout: usual.connect_timeout.max(longest),
+        handshake_timeout: usual.handshake_timeout.max(4 * longest),
         ..usual
     }
 }
@@ -144,6 +148,7 @@ pub(super) fn timing(settings: &Settings) -> Timing {
         election_max: settings.timing.election_max,
         detach_timeout: settings.timing.detach_timeout,
         silence: settings.timing.silence,
+        quorum_grace: settings.timing.quorum_grace,
         snapshot_log_bytes: settings.limits.snapshot_log_bytes as u64,
         raise_level_after: settings.timing.raise_level_after,
     }

@@ -39,7 +39,7 @@ impl Node {
                 // Without a quorum, or with an old copy, nothing is applied any more. No peer has been told that
                 // these commands were accepted.
                 let decided = self.streams.proposals.waiting().0 == 0
-                    || quorum_seen.elapsed() > self.settings.timing.silence;
+                    || quorum_seen.elapsed() > self.consensus.times().silence;
                 if decided && self.streams.applied.streams() == 0 {
                     return;
                 }

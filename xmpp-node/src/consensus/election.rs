@@ -1,0 +1,222 @@
+//! The election timer and the leader's lease, with the [times in force](super::times).
+//!
+//! A member that has heard its leader within `election_max` holds a *lease* for it, and refuses votes and pre-votes
+//! (Raft dissertation, 4.2.3 and 9.6). A member whose lease has ended waits for a random election timeout, and then asks
+//! for pre-votes. openraft does the rest, and alone grants real votes. Nothing here bears on safety: reads use a read
+//! index, never the lease.
+//!
+//! On a long way, two members often ask for pre-votes before either hears of the other, and would split the real votes.
+//! So a member that waits for its own answers refuses a rival with the same log and a higher id.
+
+use std::cmp::Reverse;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use openraft::async_runtime::WatchReceiver as _;
+use openraft::raft::{TransferLeaderRequest, VoteRequest, VoteResponse};
+use tokio::time::{Instant, sleep_until};
+use xmpp_node_api::status::NodeRole;
+
+use super::types::{LogId, TypeConfig, Vote};
+use super::{Consensus, Leadership};
+
+/// Each term without a leader adds an election timeout to the wait, up to so many: votes need syncs, which may be slow.
+const MOST_TIMEOUTS: u64 = 4;
+
+/// What this node remembers for elections, besides its vote.
+#[derive(Debug, Default)]
+pub(super) struct Election(Mutex<Remembered>);
+
+#[derive(Debug, Default)]
+struct Remembered {
+    /// When the last heartbeat arrived. A slow disk delays its answer, but must not end the lease.
+    heartbeat: Option<Instant>,
+    /// The term whose leader is known to be gone, or hands over.
+    released: Option<u64>,
+    /// When this node last asked for pre-votes.
+    campaign: Option<Instant>,
+}
+
+impl Election {
+    /// The leader of this term needs its lease no more.
+    pub(super) fn release(&self, term: u64) {
+        self.lock().released = Some(term);
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Remembered> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Starts an election whenever the election timeout has passed, until the Raft core ends.
+pub(super) async fn run(consensus: Arc<Consensus>) {
+    let (mut leadership, mut part) = (consensus.leadership(), consensus.part.subscribe());
+    let mut random = fastrand::Rng::with_seed(consensus.process);
+    let (mut since, mut chance) = (Instant::now(), random.f64());
+    let mut led = consensus.own_vote().leader_id().term;
+    loop {
+        let Leadership { leader, term, role } = *leadership.borrow_and_update();
+        if leader.is_some() {
+            led = term;
+        }
+        let alone = consensus.raft.voter_ids().eq([consensus.local.id]);
+        // The only voter wins as soon as its vote is on disk.
+        let stands = consensus.is_confirmed_member()
+            && role != NodeRole::Leader
+            && !(alone && role == NodeRole::Candidate);
+        let times = consensus.times();
+        let timeout =
+            times.election_min + (times.election_max - times.election_min).mul_f64(chance);
+        let failed = term.saturating_sub(led).clamp(1, MOST_TIMEOUTS);
+        let timeout = timeout * u32::try_from(failed).unwrap_or(1);
+        let first = alone && consensus.election.lock().campaign.is_none();
+        let due = match first {
+            true => since,
+            false => since.max(consensus.lease_end().unwrap_or(since)) + timeout,
+        };
+        if stands && due <= Instant::now() {
+            if consensus.campaign().await.is_none() {
+                return;
+            }
+        } else {
+            // The senders live as long as this does.
+            tokio::select! {
+                () = sleep_until(due), if stands => continue,
+                _ = leadership.changed() => {}
+                _ = part.changed() => {}
+            }
+        }
+        (since, chance) = (Instant::now(), random.f64());
+    }
+}
+
+impl Consensus {
+    /// A heartbeat with this vote has arrived.
+    pub(super) fn renew_lease(&self, vote: &Vote) {
+        if self.log.vote().is_none_or(|own| *vote >= own) {
+            let mut remembered = self.election.lock();
+            (remembered.heartbeat, remembered.released) = (Some(Instant::now()), None);
+        }
+    }
+
+    /// When the lease of the present leader ends, which may be this node; `None` if there is no lease.
+    fn lease_end(&self) -> Option<Instant> {
+        self.leader()?;
+        let remembered = self.election.lock();
+        let heard = remembered.heartbeat.max(self.contact.heard_at())?;
+        (remembered.released != Some(self.term())).then(|| heard + self.times().election_max)
+    }
+
+    /// Asks for pre-votes, and then for votes if a quorum would grant them. `None` if the Raft core has ended.
+    pub(super) async fn campaign(&self) -> Option<()> {
+        self.election.lock().campaign = Some(Instant::now());
+        // openraft's own lease lasts until the ceiling, and it has no call that only ends it. A transfer to the present
+        // leader does, and starts no election, as this node is not its target.
+        let vote = self.raft.server_metrics().borrow_watched().vote;
+        let leader = vote.leader_id().voted_for;
+        if vote.committed && leader != self.local.id {
+            let transfer = TransferLeaderRequest::new(vote, leader, None);
+            self.raft.handle_transfer_leader(transfer).await.ok()?.ok();
+        }
+        self.raft.trigger().elect(true).await.ok()
+    }
+
+    /// Answers a request for a vote.
+    pub(super) async fn vote(
+        &self,
+        request: VoteRequest<TypeConfig>,
+    ) -> Option<VoteResponse<TypeConfig>> {
+        if self.holds_lease() && !request.leadership_transfer {
+            return Some(VoteResponse::new(self.own_vote(), self.last_log(), false));
+        }
+        self.vote_despite_lease(request).await
+    }
+
+    /// Lets openraft decide on a vote. It disregards its lease for an election that the leader wants.
+    pub(super) async fn vote_despite_lease(
+        &self,
+        request: VoteRequest<TypeConfig>,
+    ) -> Option<VoteResponse<TypeConfig>> {
+        let request = VoteRequest {
+            leadership_transfer: true,
+            ..request
+        };
+        self.raft.vote(request).await.ok()
+    }
+
+    /// Answers whether this node would grant a vote.
+    pub(super) fn pre_vote(&self, request: &VoteRequest<TypeConfig>) -> VoteResponse<TypeConfig> {
+        let campaign = self.election.lock().campaign;
+        let voter = Voter {
+            id: self.local.id,
+            vote: self.own_vote(),
+            last: self.last_log(),
+            leased: self.holds_lease(),
+            campaigns: campaign.is_some_and(|at| at.elapsed() < self.times().round_trip),
+        };
+        VoteResponse::new(voter.vote, voter.last, voter.would_grant(request))
+    }
+
+    fn holds_lease(&self) -> bool {
+        self.lease_end().is_some_and(|end| Instant::now() < end)
+    }
+
+    fn own_vote(&self) -> Vote {
+        self.raft.server_metrics().borrow_watched().vote
+    }
+
+    /// The last entry of this node's log, or of its snapshot.
+    pub(super) fn last_log(&self) -> Option<LogId> {
+        self.raft.data_metrics().borrow_watched().last_log
+    }
+}
+
+/// A member that is asked for a pre-vote.
+#[derive(Debug, Clone, Copy)]
+struct Voter {
+    id: u64,
+    vote: Vote,
+    last: Option<LogId>,
+    leased: bool,
+    /// Its own requests for pre-votes are under way.
+    campaigns: bool,
+}
+
+impl Voter {
+    fn would_grant(&self, request: &VoteRequest<TypeConfig>) -> bool {
+        let rival = (
+            request.last_log_id,
+            Reverse(request.vote.leader_id().voted_for),
+        );
+        let goes_first = self.campaigns && (self.last, Reverse(self.id)) > rival;
+        !self.leased && !goes_first && request.last_log_id >= self.last && request.vote >= self.vote
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_pre_vote_needs_no_lease_a_long_log_a_new_term_and_the_lower_id_among_rivals() {
+        let last = |index| Some(LogId::new_term_index(3, index));
+        for (leased, campaigns, (term, candidate, index), expected) in [
+            (false, false, (4, 9, 50), true),
+            (true, false, (4, 9, 50), false),
+            (false, false, (4, 9, 49), false),
+            (false, false, (3, 9, 50), false),
+            (false, true, (4, 9, 50), false),
+            (false, true, (4, 9, 51), true),
+            (false, true, (4, 2, 50), true),
+        ] {
+            let voter = Voter {
+                id: 5,
+                vote: Vote::new_committed(3, 1),
+                last: last(50),
+                leased,
+                campaigns,
+            };
+            let request = VoteRequest::new(Vote::new(term, candidate), last(index));
+            assert_eq!(voter.would_grant(&request), expected, "{voter:?} {request}");
+        }
+    }
+}

@@ -1,0 +1,93 @@
+//! Which members the leader takes for gone, so that their sessions wait for other streams.
+//!
+//! That ends all streams of the member, so the leader's own view is not enough: the fault may be the leader's, or that of
+//! one link. It asks the other members, and waits as long as one of them still hears the member. After the grace it waits
+//! no longer, since a member that was without its leader for so long closes its streams by itself.
+//!
+//! Bounds: one entry for each member.
+
+use std::collections::HashMap;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::future::join_all;
+use tokio::time::Instant;
+use xmpp_core::router::NodeRun;
+
+use super::{Consensus, rpc};
+
+/// A member is lost if its link was closed and not opened again for so long, or if it was silent for `silence`.
+pub(super) const CLOSED: Duration = Duration::from_millis(20);
+/// How long another member may take to say whether it hears the lost one.
+const PATIENCE: Duration = Duration::from_millis(100);
+
+/// See the module documentation.
+#[derive(Debug, Default)]
+pub(super) struct FailureDetector {
+    /// Since when each member is lost to this leader.
+    lost: HashMap<u64, Instant>,
+    undecided: bool,
+}
+
+impl FailureDetector {
+    /// Whether a link had closed so lately at the last look that it could still be opened again.
+    pub(super) fn is_undecided(&self) -> bool {
+        self.undecided
+    }
+
+    /// The runs that are lost to this leader, and still have sessions.
+    pub(super) fn suspects(&mut self, consensus: &Consensus, now: Instant) -> Vec<NodeRun> {
+        let members = consensus.members().into_iter().map(|(id, _)| id);
+        let lost = members.filter(|id| *id != consensus.local.id && !consensus.hears(*id));
+        let since = |id| (id, self.lost.get(&id).copied().unwrap_or(now));
+        self.lost = lost.map(since).collect();
+        self.undecided = self.lost.values().any(|since| now - *since < CLOSED);
+        let suspect = |(node, since): (&u64, &Instant)| {
+            let over = consensus.is_silent(*node) || now - *since >= CLOSED;
+            let router = over.then(|| consensus.applied.router())?;
+            let run = router.node(*node)?.run;
+            let at = NodeRun { node: *node, run };
+            let mut sessions = router.sessions();
+            sessions
+                .any(|(_, it)| it.attached == Some(at))
+                .then_some(at)
+        };
+        self.lost.iter().filter_map(suspect).collect()
+    }
+
+    /// Whether a suspect is gone.
+    pub(super) async fn confirms(&self, consensus: &Consensus, node: u64) -> bool {
+        let grace = consensus.times().grace;
+        if self.lost.get(&node).is_some_and(|it| it.elapsed() >= grace) {
+            return true;
+        }
+        let members = consensus.members().into_iter();
+        let others = members.filter(|(id, _)| *id != node && consensus.hears(*id));
+        let answers = join_all(others.map(async |(id, _)| {
+            let link = consensus.peers.link(id)?;
+            let question = vec![rpc::encode(&node)];
+            // Releases up to 0.2.0 do not know the question, and give no answer.
+            let answer = link.request(rpc::HEARS, question, PATIENCE).await.ok()?;
+            rpc::decode::<bool>("whether it hears", &answer).ok()
+        }));
+        !answers.await.contains(&Some(true))
+    }
+}
+
+/// Answers whether this node hears a member.
+pub(super) fn answer(consensus: &Consensus, body: &[u8]) -> Option<Bytes> {
+    let node: u64 = rpc::decode("id", body).ok()?;
+    Some(rpc::encode(&consensus.hears(node)))
+}
+
+impl Consensus {
+    /// Whether this node has a link to a member, and has heard it lately.
+    pub(super) fn hears(&self, id: u64) -> bool {
+        self.peers.connected(id) && !self.is_silent(id)
+    }
+
+    fn is_silent(&self, id: u64) -> bool {
+        let last = self.peers.last_heard(id);
+        last.is_none_or(|age| age > self.contact.silence())
+    }
+}
