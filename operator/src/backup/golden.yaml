@@ -65,6 +65,8 @@ spec:
             env:
             - name: TMPDIR
               value: /tmp
+            - name: XMPP_BACKUP_REPORT
+              value: /dev/termination-log
             - name: AWS_ACCESS_KEY_ID
               valueFrom:
                 secretKeyRef:
@@ -154,7 +156,7 @@ metadata:
     app.kubernetes.io/managed-by: xmpp-operator
     app.kubernetes.io/name: xmpp-backup
     app.kubernetes.io/part-of: xmpp-cluster
-  name: xmpp-restore-6add0075
+  name: xmpp-restore-d08263ba
   namespace: calls
   ownerReferences:
   - apiVersion: xmppcluster.dev/v1alpha1
@@ -196,6 +198,8 @@ spec:
         env:
         - name: TMPDIR
           value: /tmp
+        - name: XMPP_BACKUP_REPORT
+          value: /dev/termination-log
         image: registry.example.test/xmpp-node:0.2.0
         imagePullPolicy: Always
         name: xmpp
@@ -324,6 +328,8 @@ spec:
             env:
             - name: TMPDIR
               value: /tmp
+            - name: XMPP_BACKUP_REPORT
+              value: /dev/termination-log
             image: xmpp-node:0.2.0
             imagePullPolicy: IfNotPresent
             name: xmpp
@@ -413,7 +419,7 @@ metadata:
     app.kubernetes.io/managed-by: xmpp-operator
     app.kubernetes.io/name: xmpp-backup
     app.kubernetes.io/part-of: xmpp-cluster
-  name: xmpp-restore-9062e525
+  name: xmpp-restore-c2beec04
   namespace: calls
   ownerReferences:
   - apiVersion: xmppcluster.dev/v1alpha1
@@ -455,6 +461,8 @@ spec:
         env:
         - name: TMPDIR
           value: /tmp
+        - name: XMPP_BACKUP_REPORT
+          value: /dev/termination-log
         image: xmpp-node:0.2.0
         imagePullPolicy: IfNotPresent
         name: xmpp

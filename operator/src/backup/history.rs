@@ -14,8 +14,8 @@ use crate::crd::status::BackupStatus;
 use crate::keyring::Secrets;
 use crate::trouble;
 
-/// Longest output of a failed command that is passed on, in characters.
-const LONGEST: usize = 500;
+/// Longest output of a command that is passed on, in characters.
+const LONGEST: usize = 800;
 
 /// A condition.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -87,7 +87,13 @@ pub fn conclude(
             let message = format!("Job {} failed: {why}; {since}", job.name());
             told(Some(false), "BackupFailed", message)
         }
-        (None, Some(_)) => told(Some(true), "BackedUp", since),
+        (None, Some((job, _))) => {
+            let message = match said(job, &found.pods) {
+                Some(report) => format!("{since}: {report}"),
+                None => since,
+            };
+            told(Some(true), "BackedUp", message)
+        }
         (None, None) if success.is_some() => told(Some(true), "BackedUp", since),
         (None, None) => {
             let message = format!("{since}; the schedule is {:?}", backup.schedule);
@@ -122,29 +128,8 @@ pub(super) fn end(job: &Object) -> Option<End> {
 
 /// Why a Job failed, or does not get on: the last words of its newest pod, or the trouble of that pod, or what Kubernetes says.
 pub(super) fn words(job: &Object, pods: &[Pod], now: Timestamp) -> String {
-    let of_job = |pod: &&Pod| {
-        let label = |labels: &BTreeMap<String, String>| {
-            let named = labels.get("batch.kubernetes.io/job-name");
-            named.is_some_and(|name| name == job.name())
-        };
-        pod.metadata.labels.as_ref().is_some_and(label)
-    };
-    let newest = pods
-        .iter()
-        .filter(of_job)
-        .max_by_key(|pod| pod.metadata.creation_timestamp.as_ref().map(|time| time.0));
-    let said = newest.and_then(|pod| {
-        let status = pod.status.as_ref()?;
-        let container = status.container_statuses.as_ref()?.first()?;
-        let ended = container.state.as_ref()?.terminated.as_ref()?;
-        let said = ended.message.as_deref()?;
-        // `Error: ..`, and in the next line `Fix: ..`.
-        let lines: Vec<&str> = said.lines().map(str::trim).collect();
-        let text = lines.join(" ").trim().chars().take(LONGEST).collect();
-        Some(text).filter(|text: &String| !text.is_empty())
-    });
     let trouble = || {
-        let trouble = trouble::of_pod(newest?, None, &[], true, now)?;
+        let trouble = trouble::of_pod(newest(job, pods)?, None, &[], true, now)?;
         Some(format!("{}: {}", trouble.reason, trouble.message))
     };
     let kubernetes = || {
@@ -152,7 +137,32 @@ pub(super) fn words(job: &Object, pods: &[Pod], now: Timestamp) -> String {
         let failed = conditions.iter().find(|one| one["type"] == "Failed")?;
         Some(failed["message"].as_str()?.to_owned())
     };
-    said.or_else(trouble)
+    said(job, pods)
+        .or_else(trouble)
         .or_else(kubernetes)
         .unwrap_or_else(|| "its pod has said nothing yet".to_owned())
+}
+
+/// The termination message of the newest pod of a Job, in one line: the error of its command, or its report about the backup.
+pub(super) fn said(job: &Object, pods: &[Pod]) -> Option<String> {
+    let status = newest(job, pods)?.status.as_ref()?;
+    let container = status.container_statuses.as_ref()?.first()?;
+    let ended = container.state.as_ref()?.terminated.as_ref()?;
+    // `Error: ..`, and in the next line `Fix: ..`.
+    let lines: Vec<&str> = ended.message.as_deref()?.lines().map(str::trim).collect();
+    let text = lines.join(" ").trim().chars().take(LONGEST).collect();
+    Some(text).filter(|text: &String| !text.is_empty())
+}
+
+fn newest<'a>(job: &Object, pods: &'a [Pod]) -> Option<&'a Pod> {
+    let of_job = |pod: &&Pod| {
+        let label = |labels: &BTreeMap<String, String>| {
+            let named = labels.get("batch.kubernetes.io/job-name");
+            named.is_some_and(|name| name == job.name())
+        };
+        pod.metadata.labels.as_ref().is_some_and(label)
+    };
+    pods.iter()
+        .filter(of_job)
+        .max_by_key(|pod| pod.metadata.creation_timestamp.as_ref().map(|time| time.0))
 }

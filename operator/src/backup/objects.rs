@@ -164,8 +164,12 @@ impl<'a> Pod<'a> {
         let mut pod = Self {
             cluster,
             arguments: Vec::new(),
-            // A backup passes through it on its way to or from a bucket.
-            env: vec![json!({ "name": "TMPDIR", "value": "/tmp" })],
+            env: vec![
+                // A backup passes through it on its way to or from a bucket.
+                json!({ "name": "TMPDIR", "value": "/tmp" }),
+                // The conditions show which backup the command wrote or read, and its warnings.
+                json!({ "name": "XMPP_BACKUP_REPORT", "value": "/dev/termination-log" }),
+            ],
             volumes: vec![json!({ "name": "tmp", "emptyDir": {} })],
             mounts: vec![json!({ "name": "tmp", "mountPath": "/tmp" })],
         };

@@ -6,7 +6,7 @@
 
 use jiff::Timestamp;
 
-use super::history::{end, is, words};
+use super::history::{end, is, said, words};
 use super::objects::{self, RESTORE};
 use super::{Copying, Told, missing};
 use crate::cluster::Cluster;
@@ -16,6 +16,10 @@ use crate::view::Record;
 
 /// Key of the cluster's record: `true` if the cluster began with a backup.
 pub const RESTORED: &str = "restored";
+
+/// The message of the condition `Restored` has the report of the Job between these two.
+const BEGAN: &str = "the cluster began with a backup";
+const NO_EFFECT: &str = "; spec.restoreFrom has no further effect";
 
 /// How far the restoration is.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -82,10 +86,16 @@ pub fn progress(
         Some(end) if end.succeeded => {
             Restoring::Running(format!("Job {name} has restored the backup"))
         }
-        Some(_) => Restoring::Failed(format!(
-            "spec.restoreFrom: Job {name} failed: {}; it is tried again after five minutes, or at once when the spec changes",
-            words(job, &found.pods, now)
-        )),
+        Some(_) => {
+            let why = words(job, &found.pods, now);
+            let field = match why.contains("Fix: name one backup") {
+                true => "; spec.restoreFrom.name is the field for that",
+                false => "",
+            };
+            Restoring::Failed(format!(
+                "spec.restoreFrom: Job {name} failed: {why}{field}; it is tried again after five minutes, or at once when the spec changes"
+            ))
+        }
     })
 }
 
@@ -104,16 +114,38 @@ pub fn outdated<'a>(
         .collect()
 }
 
-/// *Pure.* The condition `Restored`, if the spec names a backup. `restored` tells whether the cluster's record says that it began with
-/// one.
+/// *Pure.* Which backup was restored, and what is in it. The Job is removed after some minutes; from then on, this is taken from
+/// the message that the condition `Restored` had `before`.
 #[must_use]
-pub fn told(cluster: &Cluster, record: &Record, restored: bool, why: &str) -> Option<Told> {
+pub fn report(found: &Copying, before: Option<&str>) -> Option<String> {
+    let succeeded = |job: &&crate::api::Object| end(job).is_some_and(|end| end.succeeded);
+    let mut jobs = found.jobs.iter().filter(|job| is(job, RESTORE));
+    let fresh = jobs.find(succeeded).and_then(|job| said(job, &found.pods));
+    fresh.or_else(|| {
+        let report = before?.strip_prefix(BEGAN)?.strip_suffix(NO_EFFECT)?;
+        report.strip_prefix(": ").map(str::to_owned)
+    })
+}
+
+/// *Pure.* The condition `Restored`, if the spec names a backup. `restored` tells whether the cluster's record says that it began with
+/// one, and `report` with which.
+#[must_use]
+pub fn told(
+    cluster: &Cluster,
+    record: &Record,
+    restored: bool,
+    report: Option<&str>,
+    why: &str,
+) -> Option<Told> {
     cluster.spec.restore_from.as_ref()?;
     let (holds, reason, message) = match (record, restored) {
         (Record::Started(_), true) => (
             Some(true),
             "Restored",
-            "the cluster began with a backup; spec.restoreFrom has no further effect".to_owned(),
+            match report {
+                Some(report) => format!("{BEGAN}: {report}{NO_EFFECT}"),
+                None => format!("{BEGAN}{NO_EFFECT}"),
+            },
         ),
         (Record::Started(id), false) => (
             Some(false),

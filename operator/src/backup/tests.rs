@@ -132,7 +132,12 @@ fn the_last_backup_is_reported_with_the_words_of_its_failure() {
     let said = "Error: https://s3.example.test: there is no bucket b\nFix: create it\n";
     let table: [(&[&Object], Option<bool>, &str, &str); 4] = [
         (&[&other], None, "NotYet", "no backup yet"),
-        (&[&good], Some(true), "BackedUp", "of 2026-12-20T03:00:09Z"),
+        (
+            &[&good],
+            Some(true),
+            "BackedUp",
+            "of 2026-12-20T03:00:09Z: /b/x; warning: w",
+        ),
         (
             &[&bad, &good],
             Some(false),
@@ -149,7 +154,7 @@ fn the_last_backup_is_reported_with_the_words_of_its_failure() {
     for (jobs, holds, reason, message) in table {
         let found = Copying {
             jobs: jobs.iter().map(|job| (*job).clone()).collect(),
-            pods: vec![ended("b", said)],
+            pods: vec![ended("a", "/b/x; warning: w\n"), ended("b", said)],
             ..Copying::default()
         };
         let (status, told) =
@@ -240,8 +245,9 @@ fn a_cluster_with_data_is_never_restored_and_says_so() {
         restoring::progress(&cluster, &none, &passphrase(), &started, now()),
         None::<Restoring>
     );
-    let told =
-        |restored| restoring::told(&cluster, &started, restored, "").expect("it is asked for");
+    let told = |restored| {
+        restoring::told(&cluster, &started, restored, None, "").expect("it is asked for")
+    };
     assert_eq!(
         (told(false).holds, &*told(false).reason),
         (Some(false), "HasData")
@@ -260,6 +266,33 @@ fn a_cluster_with_data_is_never_restored_and_says_so() {
         outdated.iter().map(|job| job.name()).collect::<Vec<_>>(),
         ["xmpp-restore-0"]
     );
+}
+
+#[test]
+fn the_restored_backup_is_still_named_when_its_job_is_gone() {
+    let (cluster, started) = (restored(), Record::Started("c1".to_owned()));
+    let message = |found: &Copying, before: Option<&str>| {
+        let report = restoring::report(found, before);
+        let told = restoring::told(&cluster, &started, true, report.as_deref(), "");
+        told.expect("it is asked for").message
+    };
+    let of = |end| Copying {
+        jobs: vec![job("r", RESTORE, end)],
+        pods: vec![ended("r", "/backups/a.backup has 3 user(s)\n")],
+        ..Copying::default()
+    };
+    // The member reports its cluster before the Job has ended.
+    let early = message(&of(None), None);
+    assert!(!early.contains("a.backup"), "{early}");
+    let named = message(
+        &of(Some(("Complete", "2026-12-21T11:00:00Z"))),
+        Some(&early),
+    );
+    assert!(
+        named.contains(": /backups/a.backup has 3 user(s);"),
+        "{named}"
+    );
+    assert_eq!(message(&Copying::default(), Some(&named)), named);
 }
 
 /// Members of which `replaced` have lost their volumes, and `silent` do not answer. None of them leads.

@@ -72,7 +72,16 @@ pub(super) fn copies(pass: &Pass<'_>, plan: &Plan, refused: Option<&Refusal>) ->
         pass.now,
     );
     let (last, told) = backup.unzip();
-    let restored = restoring::told(cluster, &pass.view.record, is_restored(pass), &plan.why);
+    let mut before = pass.resource.status.iter().flat_map(|it| &it.conditions);
+    let before = before.find(|condition| condition.type_ == "Restored");
+    let report = restoring::report(&pass.copying, before.map(|it| &*it.message));
+    let restored = restoring::told(
+        cluster,
+        &pass.view.record,
+        is_restored(pass),
+        report.as_deref(),
+        &plan.why,
+    );
     Copies {
         last: last.filter(|last| *last != BackupStatus::default()),
         told: told.into_iter().chain(restored).collect(),

@@ -5,7 +5,9 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::{Context as _, Result, ensure};
+use tokio::process::Command;
 use tokio::time::timeout;
+use xmpp_demo::files::find_binary;
 use xmpp_node_api::admin::{Request, Response, Secret};
 use xmpp_tests::lab::{Lab, PATIENCE, progress, until};
 
@@ -84,6 +86,44 @@ fn key(dir: &Path) -> Result<(PathBuf, String)> {
     Ok((file, identity.recipient().to_string()))
 }
 
+/// Restores the file `backup` of cluster `former` at the first node, as cluster `another`, from a folder that has more.
+async fn restore_from_a_shared_folder(lab: &Lab, folder: &Path, former: &str) -> Result<()> {
+    let name = |day: &str, cluster: &str| format!("xmpp-{day}T000000Z-{cluster}.backup");
+    let (right, empty) = (name("20200101", former), name("20200102", "empty"));
+    let future = name("29990101", former);
+    for name in [&right, &empty, &future] {
+        fs::copy(folder.join("backup"), folder.join(name))?;
+    }
+    let restore = async |options: &[&str]| -> Result<(bool, String)> {
+        let mut command = Command::new(find_binary(None)?.with_file_name("xmpp"));
+        command.arg("--socket").arg(&lab.cluster.sites()[0].socket);
+        command.args(["restore", ".", "--identity", "key", "--id", "another"]);
+        command.args(options).env("XMPP_BACKUP_REPORT", "report");
+        let done = command.current_dir(folder).output().await?;
+        let said = String::from_utf8([done.stdout, done.stderr].concat())?;
+        Ok((done.status.success(), said))
+    };
+    let (done, said) = restore(&[]).await?;
+    ensure!(
+        !done && said.contains(&format!("{empty}, {right}")),
+        "{said}"
+    );
+    let (done, said) = restore(&["--cluster", former]).await?;
+    ensure!(!done && said.contains(&future), "{said}");
+    fs::remove_file(folder.join(future))?;
+    let (done, said) = restore(&["--cluster", former]).await?;
+    ensure!(
+        done && said.contains(&right) && said.contains("Users  : 1\n"),
+        "{said}"
+    );
+    let report = fs::read_to_string(folder.join("report"))?;
+    ensure!(
+        report.contains(&right) && report.contains(" 1 user(s)"),
+        "{report}"
+    );
+    Ok(())
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_backup_brings_everything_back_after_all_disks_were_lost() -> Result<()> {
     let lab = Lab::start().await?;
@@ -132,14 +172,7 @@ async fn a_backup_brings_everything_back_after_all_disks_were_lost() -> Result<(
         .await?,
         "nobody may take it for the former cluster"
     );
-    ensure!(
-        xmpp(
-            &lab,
-            0,
-            &["restore", &file, "--identity", &key, "--id", "another"]
-        )
-        .await?
-    );
+    restore_from_a_shared_folder(&lab, dir.path(), former).await?;
     ensure!(lab.status(0).await?.cluster_id.as_deref() == Some("another"));
 
     // A member of the former cluster that still lives has nothing to do with the restored one.

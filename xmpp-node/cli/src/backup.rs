@@ -3,10 +3,12 @@
 //! The file is sealed here, not by the node: see the crate `xmpp-backup` for its format.
 
 mod bucket;
+mod choice;
 mod dated;
 mod place;
 pub(super) mod restore;
 mod secrets;
+mod shown;
 mod writing;
 
 use std::fs::File;
@@ -18,11 +20,12 @@ use clap::{Args, Subcommand};
 use serde::Serialize;
 use xmpp_backup::age::{self, Header, Identity};
 use xmpp_backup::{Fault, read_label};
-use xmpp_node_api::backup::{Contents, Label, MAX_LINE_BYTES};
+use xmpp_node_api::backup::{Contents, MAX_LINE_BYTES};
 
 use self::bucket::StoreOptions;
-use self::place::{Found, Place};
+use self::place::{Found, Place, Source};
 use self::secrets::{OpenWith, SealWith};
+use self::shown::{Shown, Warning};
 use super::target::Target;
 use super::{Answer, Failure, Output};
 
@@ -38,7 +41,7 @@ pub(super) struct BackupCommand {
     /// it gets a name with the time; `-` for standard output.
     #[arg(required = true)]
     place: Option<Place>,
-    /// Keep so many backups of this cluster in the folder or bucket, and remove older ones.
+    /// Keep so many backups of this cluster in the folder or bucket, and remove older ones. The new one always stays.
     #[arg(long, value_name = "NUMBER")]
     keep: Option<NonZeroU16>,
     #[command(flatten)]
@@ -51,12 +54,10 @@ pub(super) struct BackupCommand {
 enum Other {
     /// Show what a backup is. With its passphrase or key, also what it contains.
     Show {
-        /// The backup; for a folder or s3://BUCKET/FOLDER the newest one there; `-` for standard input.
-        place: Place,
+        #[command(flatten)]
+        source: Source,
         #[command(flatten)]
         open: OpenWith,
-        #[command(flatten)]
-        store: StoreOptions,
     },
     /// Make a key that opens backups, and print the public key for `--recipient`.
     Key {
@@ -65,72 +66,10 @@ enum Other {
     },
 }
 
-/// A backup, for people and programs.
-#[derive(Debug, Serialize)]
-struct Shown {
-    #[serde(flatten)]
-    label: Label,
-    #[serde(flatten)]
-    inside: Option<Inside>,
-    /// Where a new backup is.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    place: Option<String>,
-    /// Older backups that were removed.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    removed: Vec<String>,
-}
-
-#[derive(Debug, Serialize)]
-struct Inside {
-    cluster: String,
-    bridges: u64,
-    users: u64,
-    waiting: u64,
-}
-
-impl Shown {
-    fn of(contents: Contents) -> Self {
-        let inside = Inside {
-            cluster: contents.cluster,
-            bridges: contents.bridges,
-            users: contents.users,
-            waiting: contents.waiting,
-        };
-        Self {
-            label: contents.label,
-            inside: Some(inside),
-            place: None,
-            removed: Vec::new(),
-        }
-    }
-
-    fn text(&self) -> String {
-        let Label {
-            made,
-            domain,
-            level,
-            release,
-        } = &self.label;
-        let label = format!(
-            "Made   : {} UTC\nDomain : {domain}\nLevel  : {level}\nRelease: {release}\n",
-            made.shown()
-        );
-        let inside = self.inside.as_ref().map(|inside| {
-            format!(
-                "Cluster: {}\nBridges: {}\nUsers  : {}\nWaiting: {} stanza(s)\n",
-                inside.cluster, inside.bridges, inside.users, inside.waiting
-            )
-        });
-        label + &inside.unwrap_or_default()
-    }
-}
-
 impl BackupCommand {
     pub(super) async fn execute(self, target: &Target, output: Output) -> Result<Answer, Failure> {
         match (self.command, self.place) {
-            (Some(Other::Show { place, open, store }), _) => {
-                show(place.find(&store).await?, &open, output)
-            }
+            (Some(Other::Show { source, open }), _) => show(&source, &open, output).await,
             (Some(Other::Key { file }), _) => new_key(&file, output),
             (None, Some(place)) => {
                 let keep = self.keep.map(|keep| usize::from(keep.get()));
@@ -146,7 +85,6 @@ impl BackupCommand {
 struct Open {
     /// Its name for messages.
     name: PathBuf,
-    label: Label,
     content: BufReader<age::Opener<Box<dyn BufRead + Send>>>,
     contents: Contents,
     /// The first line of the content.
@@ -173,21 +111,20 @@ fn open(found: Found, with: &OpenWith) -> Result<Open, Failure> {
     }
     Ok(Open {
         name,
-        label,
         content,
         contents,
         line,
     })
 }
 
-fn show(mut found: Found, with: &OpenWith, output: Output) -> Result<Answer, Failure> {
-    let shown = match with.is_given() {
-        false => Shown {
-            label: read_label(&mut found.input).map_err(|fault| unusable(&found.name, &fault))?,
-            inside: None,
-            place: None,
-            removed: Vec::new(),
-        },
+async fn show(source: &Source, with: &OpenWith, output: Output) -> Result<Answer, Failure> {
+    let chosen = source.choose().await?;
+    let mut found = chosen.fetch().await?;
+    let mut shown = match with.is_given() {
+        false => {
+            let label = read_label(&mut found.input);
+            Shown::closed(label.map_err(|fault| unusable(&found.name, &fault))?)
+        }
         true => {
             let mut open = open(found, with)?;
             // Only its end shows that a backup is complete.
@@ -196,7 +133,11 @@ fn show(mut found: Found, with: &OpenWith, output: Output) -> Result<Answer, Fai
             Shown::of(open.contents)
         }
     };
-    Answer::of(output, &shown, || shown.text())
+    if chosen.place != source.place {
+        shown.place = Some(chosen.place.to_string());
+    }
+    shown.warnings = chosen.doubts;
+    Answer::of(output, &shown, || shown.place_line() + &shown.text())
 }
 
 fn new_key(path: &Path, output: Output) -> Result<Answer, Failure> {

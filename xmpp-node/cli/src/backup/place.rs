@@ -2,12 +2,16 @@
 
 use std::fmt;
 use std::fs::{self, File};
-use std::io::{self, BufRead, BufReader, Seek as _};
+use std::io::{self, BufRead, BufReader, Read, Seek as _};
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
+use clap::Args;
+use xmpp_node_api::time::Timestamp;
+
 use super::bucket::{Bucket, StoreOptions};
-use super::{PIECE_BYTES, dated, local};
+use super::choice::choose;
+use super::{PIECE_BYTES, Warning, dated, local};
 use crate::Failure;
 
 /// A place as the command line names it.
@@ -71,54 +75,91 @@ pub(super) struct Found {
     pub(super) input: Box<dyn BufRead + Send>,
 }
 
-impl Place {
-    /// Opens the backup there: in a folder, the newest one.
-    pub(super) async fn find(&self, store: &StoreOptions) -> Result<Found, Failure> {
-        let (name, file) = match self {
-            Self::Stream => {
-                return Ok(Found {
-                    name: "-".into(),
-                    input: Box::new(BufReader::new(io::stdin())),
-                });
+/// The backup that a command reads.
+#[derive(Debug, Args)]
+pub(super) struct Source {
+    /// The backup; for a folder or s3://BUCKET/FOLDER the newest one there; `-` for standard input.
+    pub(super) place: Place,
+    /// In a folder or bucket with backups of several clusters, take the newest one of the cluster with this id.
+    #[arg(long, value_name = "ID")]
+    cluster: Option<String>,
+    #[command(flatten)]
+    store: StoreOptions,
+}
+
+/// One backup, which has not been read yet.
+pub(super) struct Chosen<'a> {
+    pub(super) place: Place,
+    /// Why another backup of its folder may be the right one.
+    pub(super) doubts: Vec<Warning>,
+    store: &'a StoreOptions,
+}
+
+impl Source {
+    /// Says which backup is meant.
+    pub(super) async fn choose(&self) -> Result<Chosen<'_>, Failure> {
+        let (place, doubts) = match &self.place {
+            Place::Path(folder) if folder.is_dir() => {
+                let names = names(folder).map_err(|error| local(folder, &error))?;
+                let (newest, doubts) = self.newest(&names)?;
+                (Place::Path(folder.join(newest)), doubts)
             }
-            Self::Path(path) => {
-                let path = match path.is_dir() {
-                    true => {
-                        let names = names(path).map_err(|error| local(path, &error))?;
-                        path.join(self.newest(&names)?)
-                    }
-                    false => path.clone(),
-                };
-                let file = File::open(&path).map_err(|error| local(&path, &error))?;
-                (path, file)
+            Place::Bucket { name, key } if !key.ends_with(dated::AFTER) => {
+                let names = Bucket::open(name, &self.store)?.names(key).await?;
+                let (newest, doubts) = self.newest(&names)?;
+                let (name, key) = (name.clone(), in_folder(key, newest));
+                (Place::Bucket { name, key }, doubts)
             }
-            Self::Bucket { name, key } => {
-                let bucket = Bucket::open(name, store)?;
-                let key = match key.ends_with(dated::AFTER) {
-                    true => key.clone(),
-                    false => in_folder(key, self.newest(&bucket.names(key).await?)?),
-                };
-                let shown = format!("s3://{name}/{key}").into();
-                // A store gives up on a reader that waits until somebody has typed the passphrase.
-                let mut file = tempfile::tempfile().map_err(|error| scratch(&error))?;
-                bucket.get(&key, &mut file).await?;
-                file.rewind().map_err(|error| scratch(&error))?;
-                (shown, file)
+            place if self.cluster.is_some() => {
+                return Err(Failure::Usage(format!(
+                    "--cluster is for a folder or s3://BUCKET/FOLDER, and {place} is neither"
+                )));
             }
+            place => (place.clone(), Vec::new()),
         };
-        let input = Box::new(BufReader::with_capacity(PIECE_BYTES, file));
-        Ok(Found { name, input })
+        Ok(Chosen {
+            place,
+            doubts,
+            store: &self.store,
+        })
     }
 
-    fn newest<'a>(&self, names: &'a [String]) -> Result<&'a str, Failure> {
-        dated::newest(names).ok_or_else(|| {
-            Failure::refused(
-                format!("{self}: no backup is there"),
+    fn newest<'a>(&self, names: &'a [String]) -> Result<(&'a str, Vec<Warning>), Failure> {
+        let (place, cluster) = (&self.place, self.cluster.as_deref());
+        match (choose(names, cluster, Timestamp::now()), cluster) {
+            (Some(choice), _) => Ok((choice.name, choice.doubts)),
+            (None, Some(id)) => Err(Failure::refused(
+                format!("{place}: no backup of cluster {id} is there"),
+                "without --cluster, `xmpp backup show` names the clusters that have backups there",
+            )),
+            (None, None) => Err(Failure::refused(
+                format!("{place}: no backup is there"),
                 format!(
                     "name the folder that `xmpp backup` wrote to, or one backup, whose name ends with {}",
                     dated::AFTER
                 ),
-            )
+            )),
+        }
+    }
+}
+
+impl Chosen<'_> {
+    /// Opens the file, or fetches the object.
+    pub(super) async fn fetch(&self) -> Result<Found, Failure> {
+        let file: Box<dyn Read + Send> = match &self.place {
+            Place::Stream => Box::new(io::stdin()),
+            Place::Path(path) => Box::new(File::open(path).map_err(|error| local(path, &error))?),
+            Place::Bucket { name, key } => {
+                // A store gives up on a reader that waits until somebody has typed the passphrase.
+                let mut file = tempfile::tempfile().map_err(|error| scratch(&error))?;
+                Bucket::open(name, self.store)?.get(key, &mut file).await?;
+                file.rewind().map_err(|error| scratch(&error))?;
+                Box::new(file)
+            }
+        };
+        Ok(Found {
+            name: self.place.to_string().into(),
+            input: Box::new(BufReader::with_capacity(PIECE_BYTES, file)),
         })
     }
 }

@@ -12,8 +12,9 @@ use xmpp_node_api::status::NodeRole;
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::progress::{step, told};
 
+use super::place::Source;
 use super::secrets::OpenWith;
-use super::{Open, PIECE_BYTES, Place, Shown, StoreOptions, local, open};
+use super::{Open, PIECE_BYTES, Shown, local, open};
 use crate::home::cluster_file::ClusterFile;
 use crate::target::Target;
 use crate::{Answer, Failure, Output};
@@ -24,15 +25,13 @@ const LOOK: Duration = Duration::from_millis(100);
 
 #[derive(Debug, Args)]
 pub(crate) struct RestoreCommand {
-    /// The backup; for a folder or s3://BUCKET/FOLDER the newest one there; `-` for standard input.
-    place: Place,
+    #[command(flatten)]
+    source: Source,
     /// Id of the new cluster [default: a random id].
     #[arg(long, value_parser = cluster_id)]
     id: Option<String>,
     #[command(flatten)]
     open: OpenWith,
-    #[command(flatten)]
-    store: StoreOptions,
 }
 
 fn cluster_id(text: &str) -> Result<String, &'static str> {
@@ -52,17 +51,22 @@ impl RestoreCommand {
                 "restore on an empty node; xmpp reset empties this one",
             ));
         }
+        let chosen = self.source.choose().await?;
+        // A restored cluster takes traffic at once, so a wrong backup cannot simply be exchanged.
+        if let Some(doubt) = chosen.doubts.first() {
+            let problem = format!("{}: {}", self.source.place, doubt.problem);
+            return Err(Failure::refused(problem, &doubt.fix));
+        }
         let Open {
             name,
-            label,
             mut content,
             contents,
             line,
-        } = open(self.place.find(&self.store).await?, &self.open)?;
+        } = open(chosen.fetch().await?, &self.open)?;
         step(format_args!(
             "the backup of {} was made at {} UTC",
-            label.domain,
-            label.made.shown()
+            contents.label.domain,
+            contents.label.made.shown()
         ));
         let (sender, pieces) = mpsc::channel(4);
         let reading = tokio::task::spawn_blocking(move || -> io::Result<()> {
@@ -91,9 +95,13 @@ impl RestoreCommand {
         read.map_err(|error| local(&name, &error))?;
         restored?;
         let id = begun(&client).await?;
-        let shown = Shown::of(contents);
+        let mut shown = Shown::of(contents);
+        shown.place = Some(chosen.place.to_string());
+        shown.report();
         let text = format!(
-            "Success: this node is the first member of cluster {id}, with everything in the backup; next, on the others: xmpp cluster join <address>\n"
+            "{}{}Success: this node is the first member of cluster {id}, with everything in the backup; next, on the others: xmpp cluster join <address>\n",
+            shown.place_line(),
+            shown.text()
         );
         Answer::of(output, &shown, || text)
     }

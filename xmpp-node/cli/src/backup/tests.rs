@@ -1,7 +1,10 @@
 //! Backups of a node that answers in a known way. Real clusters are in `tests/tests/cluster/backups.rs`.
 
 use std::fs;
-use std::os::unix::fs::PermissionsExt as _;
+use std::os::unix::fs::{FileTypeExt as _, PermissionsExt as _, symlink};
+use std::os::unix::net::UnixListener;
+use std::path::Path;
+use std::process::Command;
 
 use crate::tests::{node, text, xmpp};
 
@@ -152,4 +155,109 @@ async fn a_folder_keeps_the_newest_backups_and_all_other_files() {
         let refused = refused.expect_err(line).print(crate::Output::Text);
         assert!(refused.contains(&named(why)), "{refused}");
     }
+}
+
+/// The name that the backup of the node gets in a folder.
+const NEW: &str = "xmpp-20261221T100000Z-c1.backup";
+
+/// The command for a backup at `place`, with a key that nobody keeps.
+fn backup(options: &str, place: &Path) -> String {
+    let key = xmpp_backup::age::Identity::generate().expect("random numbers");
+    let recipient = key.recipient();
+    format!(
+        "backup --recipient {recipient}{options} {}",
+        place.display()
+    )
+}
+
+#[tokio::test]
+async fn backups_from_the_future_displace_nothing_and_are_named() {
+    let (dir, _) = node().await;
+    let at = |name: &str| dir.path().join(name);
+    let [old, future, further] =
+        ["2025", "2998", "2999"].map(|year| format!("xmpp-{year}0101T000000Z-c1.backup"));
+    for name in [&old, &future, &further] {
+        fs::write(at(name), "another one").expect("written");
+    }
+    // Neither of these is a backup, so they do not take the place of the old one.
+    fs::create_dir(at("xmpp-20260101T000000Z-c1.backup")).expect("created");
+    symlink("gone", at("xmpp-20260102T000000Z-c1.backup")).expect("linked");
+    let made = text(&dir, &backup(" --keep 2", dir.path())).await;
+    assert!(made.contains(&format!(": {further}, {future}\n")), "{made}");
+    for name in [NEW, &old, &future, &further] {
+        assert!(at(name).exists(), "{name}: {made}");
+    }
+}
+
+#[tokio::test]
+async fn show_says_which_backup_it_took_and_which_other_cluster_is_there() {
+    let (dir, _) = node().await;
+    let at = |name: &str| dir.path().join(name);
+    text(&dir, &backup("", dir.path())).await;
+    let lost = "xmpp-20200101T000000Z-lost.backup";
+    fs::rename(at(NEW), at(lost)).expect("renamed");
+    let empty = "xmpp-20200102T000000Z-empty.backup";
+    fs::copy(at(lost), at(empty)).expect("copied");
+    let show = format!("backup show {}", dir.path().display());
+    let took = |name| format!("Backup : {}\n", at(name).display());
+    let shown = text(&dir, &show).await;
+    assert!(shown.starts_with(&took(empty)), "{shown}");
+    assert!(
+        shown.contains("Warning: ") && shown.contains(lost),
+        "{shown}"
+    );
+    let shown = text(&dir, &format!("{show} --cluster lost")).await;
+    assert!(shown.starts_with(&took(lost)), "{shown}");
+    assert!(!shown.contains("Warning: "), "{shown}");
+    for (line, why) in [
+        (format!("{show} --cluster x"), "no backup of cluster x"),
+        (format!("{show}/{lost} --cluster x"), "is for a folder"),
+    ] {
+        let refused = xmpp(&dir, &line).await;
+        let refused = refused.expect_err(why).print(crate::Output::Text);
+        assert!(refused.contains(why), "{refused}");
+    }
+}
+
+#[tokio::test]
+async fn a_link_is_written_through_and_nothing_but_a_regular_file_is_replaced() {
+    let (dir, _) = node().await;
+    let at = |name: &str| dir.path().join(name);
+    fs::create_dir(at("nas")).expect("created");
+    fs::write(at("nas/b"), "old").expect("written");
+    for (target, link) in [
+        ("nas/b", "link"),
+        ("link", "chain"),
+        ("nas/gone", "dangling"),
+        ("pipe", "to-pipe"),
+        ("b", &format!("nas/{NEW}")),
+    ] {
+        symlink(target, at(link)).expect("linked");
+    }
+    for pipe in ["pipe", ".xmpp-backup-pipe", "nas/.xmpp-backup-pipe"] {
+        let made = Command::new("mkfifo").arg(at(pipe)).status();
+        assert!(made.expect("mkfifo runs").success());
+    }
+    let _socket = UnixListener::bind(at("socket")).expect("bound");
+
+    text(&dir, &backup("", &at("chain"))).await;
+    assert!(at("chain").is_symlink() && at("link").is_symlink());
+    let written = fs::read(at("nas/b")).expect("there");
+    assert!(written.starts_with(b"xmpp-backup 1\n"));
+
+    for (place, why) in [
+        ("dangling", "does not exist"),
+        ("pipe", "no regular file"),
+        ("to-pipe", "no regular file"),
+        ("socket", "no regular file"),
+        ("nas", "no regular file"),
+    ] {
+        let refused = xmpp(&dir, &backup("", &at(place))).await;
+        let refused = refused.expect_err(place).print(crate::Output::Text);
+        assert!(refused.contains(why), "{refused}");
+    }
+    let kind = |name| fs::symlink_metadata(at(name)).expect("there").file_type();
+    assert!(kind("pipe").is_fifo() && kind("socket").is_socket());
+    assert!(kind("dangling").is_symlink() && kind("to-pipe").is_symlink());
+    assert!(at("nas").join(NEW).is_symlink());
 }

@@ -3,6 +3,9 @@
 //! A backup gets its name only when it is complete and on the disk, or in the bucket. So a backup
 //! that fails never replaces a good one, and never counts as one of those that are kept. If the
 //! command is killed, its next run removes the incomplete file.
+//!
+//! Once the backup is stored, the command has succeeded. What fails after that is a warning, since a job that fails is run
+//! again, and would store the same backup several times.
 
 use std::fs::{self, File};
 use std::io::{self, BufWriter, IsTerminal as _, Write};
@@ -12,13 +15,14 @@ use std::path::{Path, PathBuf};
 use tempfile::NamedTempFile;
 use xmpp_backup::{age, write_label};
 use xmpp_node_api::backup::{Contents, MAX_LINE_BYTES};
+use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::progress::told;
 
 use super::bucket::{Bucket, StoreOptions};
 use super::place::{Place, in_folder, names, scratch};
 use super::secrets::SealWith;
-use super::{Shown, dated, local};
+use super::{Shown, Warning, dated, local};
 use crate::{Answer, Failure, Output};
 
 /// How the names of incomplete backups begin.
@@ -30,6 +34,63 @@ struct Written {
     contents: Contents,
     /// Older backups that were removed.
     removed: Vec<String>,
+    warnings: Vec<Warning>,
+}
+
+impl Written {
+    fn new(place: String, contents: Contents) -> Self {
+        let (made, now) = (contents.label.made, Timestamp::now());
+        let ahead = (made > dated::horizon(now)).then(|| Warning {
+            problem: format!(
+                "the node has dated this backup {} UTC, which is in the future: here it is {} UTC",
+                made.shown(),
+                now.shown()
+            ),
+            fix: "set the clock that is wrong; a time service such as chrony keeps it right"
+                .to_owned(),
+        });
+        Self {
+            place,
+            contents,
+            removed: Vec::new(),
+            warnings: ahead.into_iter().collect(),
+        }
+    }
+
+    /// Removes the surplus among the backups with those names.
+    async fn prune(
+        &mut self,
+        names: &[String],
+        keep: Option<usize>,
+        remove: impl AsyncFn(&str) -> Result<(), Failure>,
+    ) {
+        let others = dated::others(names, &self.contents, keep);
+        if !others.later.is_empty() {
+            self.warnings.push(Warning {
+                problem: format!(
+                    "backups of this cluster have a later date than the new one, so --keep neither counts nor removes them: {}",
+                    dated::listed(&others.later)
+                ),
+                fix: "if the node's clock is wrong now, set it; if it was wrong then, remove those backups"
+                    .to_owned(),
+            });
+        }
+        for name in others.surplus {
+            match remove(name).await {
+                Ok(()) => self.removed.push(name.to_owned()),
+                // The oldest comes first, so what protects it most likely protects the rest too.
+                Err(failure) => return self.not_pruned(&failure),
+            }
+        }
+    }
+
+    fn not_pruned(&mut self, failure: &Failure) {
+        let error = failure.as_error();
+        self.warnings.push(Warning {
+            problem: format!("older backups were not removed: {}", error.message),
+            fix: error.fix.unwrap_or_default(),
+        });
+    }
 }
 
 /// Makes a backup, and keeps so many in a folder or bucket.
@@ -72,20 +133,12 @@ pub(super) async fn write(
             return Ok(Answer::new(String::new()));
         }
     };
-    let shown = Shown {
-        place: Some(written.place),
-        removed: written.removed,
-        ..Shown::of(written.contents)
-    };
+    let mut shown = Shown::of(written.contents);
+    shown.place = Some(written.place.clone());
+    (shown.removed, shown.warnings) = (written.removed, written.warnings);
+    shown.report();
     Answer::of(output, &shown, || {
-        let place = shown.place.as_deref().unwrap_or_default();
-        let removed = shown.removed.iter();
-        let removed = removed.map(|name| format!("Removed: {name}\n"));
-        format!(
-            "Success: {place} is complete\n{}{}",
-            shown.text(),
-            removed.collect::<String>()
-        )
+        format!("Success: {} is complete\n{}", written.place, shown.text())
     })
 }
 
@@ -93,16 +146,39 @@ async fn into_file(client: &AdminClient, path: &Path, seal: SealWith) -> Result<
     if path.as_os_str().as_bytes().ends_with(b"/") {
         return Err(local(path, &io::ErrorKind::NotFound.into()));
     }
-    let folder = match path.parent() {
+    let file = followed(path)?;
+    let folder = match file.parent() {
         Some(folder) if !folder.as_os_str().is_empty() => folder,
         _ => Path::new("."),
     };
-    let (contents, path) = on_disk(client, folder, |_| path.to_owned(), seal).await?;
-    Ok(Written {
-        place: path.display().to_string(),
-        contents,
-        removed: Vec::new(),
-    })
+    let (contents, _) = on_disk(client, folder, |_| file.clone(), seal).await?;
+    Ok(Written::new(path.display().to_string(), contents))
+}
+
+/// The file that a backup at `path` replaces or creates: for a symbolic link, the one that it leads to.
+fn followed(path: &Path) -> Result<PathBuf, Failure> {
+    match fs::metadata(path) {
+        Ok(found) if !found.is_file() => Err(no_regular_file(path)),
+        Ok(_) if path.is_symlink() => fs::canonicalize(path).map_err(|error| local(path, &error)),
+        Ok(_) => Ok(path.to_owned()),
+        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(local(path, &error)),
+        // Its target may be a disk that is not mounted, and a backup in the mount point would be on the wrong disk.
+        Err(_) if path.is_symlink() => Err(Failure::refused(
+            format!("{}: the target of this link does not exist", path.display()),
+            "mount the disk that it leads to, or name the target itself",
+        )),
+        Err(_) => Ok(path.to_owned()),
+    }
+}
+
+fn no_regular_file(path: &Path) -> Failure {
+    Failure::refused(
+        format!(
+            "{}: this is no regular file, and a backup never replaces it",
+            path.display()
+        ),
+        "name a file or a folder; for a pipe or a device, name `-` and redirect the output",
+    )
 }
 
 async fn into_folder(
@@ -113,20 +189,20 @@ async fn into_folder(
 ) -> Result<Written, Failure> {
     let name = |contents: &Contents| folder.join(dated::name(contents));
     let (contents, path) = on_disk(client, folder, name, seal).await?;
-    let mut removed = Vec::new();
-    if let Some(keep) = keep {
-        let names = names(folder).map_err(|error| local(folder, &error))?;
-        for name in dated::surplus(&names, &contents.cluster, keep) {
-            let old = folder.join(name);
-            fs::remove_file(&old).map_err(|error| local(&old, &error))?;
-            removed.push(name.to_owned());
+    let mut written = Written::new(path.display().to_string(), contents);
+    let remove = async |name: &str| {
+        let old = folder.join(name);
+        fs::remove_file(&old).map_err(|error| local(&old, &error))
+    };
+    match names(folder) {
+        Ok(mut names) => {
+            // Anything else with such a name is no backup, and must not count as one of those that are kept.
+            names.retain(|name| folder.join(name).is_file());
+            written.prune(&names, keep, remove).await;
         }
+        Err(error) => written.not_pruned(&local(folder, &error)),
     }
-    Ok(Written {
-        place: path.display().to_string(),
-        contents,
-        removed,
-    })
+    Ok(written)
 }
 
 async fn into_bucket(
@@ -138,7 +214,7 @@ async fn into_bucket(
     seal: SealWith,
 ) -> Result<Written, Failure> {
     // A store that refuses this names the cause before anybody types a passphrase, and before a node does any work.
-    let mut names = bucket.names(folder).await?;
+    let names = bucket.names(folder).await?;
     let lock = seal.lock()?;
     // A node must not wait for a slow store.
     let part = tempfile::tempfile().map_err(|error| scratch(&error))?;
@@ -146,21 +222,10 @@ async fn into_bucket(
     let part = part.into_inner().map_err(|error| scratch(error.error()))?;
     let name = dated::name(&contents);
     bucket.put(&in_folder(folder, &name), part).await?;
-    let place = format!("{place}/{name}");
-    names.push(name);
-    let mut removed = Vec::new();
-    for name in keep
-        .iter()
-        .flat_map(|keep| dated::surplus(&names, &contents.cluster, *keep))
-    {
-        bucket.delete(&in_folder(folder, name)).await?;
-        removed.push(name.to_owned());
-    }
-    Ok(Written {
-        place,
-        contents,
-        removed,
-    })
+    let mut written = Written::new(format!("{place}/{name}"), contents);
+    let remove = async |name: &str| bucket.delete(&in_folder(folder, name)).await;
+    written.prune(&names, keep, remove).await;
+    Ok(written)
 }
 
 /// Writes a backup beside its place in `folder`, and gives it its name when it is complete.
@@ -176,6 +241,9 @@ async fn on_disk(
     let part = new_part(folder).map_err(|error| local(folder, &error))?;
     let (contents, part) = sealed(client, BufWriter::new(part), &lock).await?;
     let path = name(&contents);
+    if fs::symlink_metadata(&path).is_ok_and(|found| !found.is_file()) {
+        return Err(no_regular_file(&path));
+    }
     let keep = || -> io::Result<()> {
         let part = part.into_inner().map_err(io::IntoInnerError::into_error)?;
         part.as_file().sync_all()?;
@@ -191,7 +259,8 @@ fn new_part(folder: &Path) -> io::Result<NamedTempFile> {
     for entry in fs::read_dir(folder)?.flatten() {
         let is_part = entry.file_name().as_bytes().starts_with(PART.as_bytes());
         let is_left = || File::open(entry.path()).is_ok_and(|file| file.try_lock().is_ok());
-        if is_part && is_left() {
+        // Opening a named pipe would wait for a writer.
+        if is_part && entry.file_type().is_ok_and(|kind| kind.is_file()) && is_left() {
             // Whoever may not remove it can write a backup all the same.
             let _ = fs::remove_file(entry.path());
         }

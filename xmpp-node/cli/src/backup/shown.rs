@@ -1,0 +1,134 @@
+//! What the commands say about a backup: to people, to programs, and in one line to whoever runs a job.
+
+use serde::Serialize;
+use xmpp_node_api::backup::{Contents, Label};
+
+/// Names a file for the line of [`Shown::report`]. It is no option, since the operator sets it for images of all releases.
+const REPORT: &str = "XMPP_BACKUP_REPORT";
+
+/// A backup, for people and programs.
+#[derive(Debug, Serialize)]
+pub(super) struct Shown {
+    #[serde(flatten)]
+    label: Label,
+    #[serde(flatten)]
+    inside: Option<Inside>,
+    /// Where the backup is.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) place: Option<String>,
+    /// Older backups that were removed.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) removed: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) warnings: Vec<Warning>,
+}
+
+#[derive(Debug, Serialize)]
+struct Inside {
+    cluster: String,
+    bridges: u64,
+    users: u64,
+    waiting: u64,
+}
+
+/// Something that an administrator must know, although the command has done its work.
+#[derive(Debug, Serialize)]
+pub(super) struct Warning {
+    pub(super) problem: String,
+    pub(super) fix: String,
+}
+
+impl Shown {
+    /// A backup that was not opened.
+    pub(super) const fn closed(label: Label) -> Self {
+        Self {
+            label,
+            inside: None,
+            place: None,
+            removed: Vec::new(),
+            warnings: Vec::new(),
+        }
+    }
+
+    pub(super) fn of(contents: Contents) -> Self {
+        let inside = Inside {
+            cluster: contents.cluster,
+            bridges: contents.bridges,
+            users: contents.users,
+            waiting: contents.waiting,
+        };
+        Self {
+            inside: Some(inside),
+            ..Self::closed(contents.label)
+        }
+    }
+
+    /// The line with the place, if that is known.
+    pub(super) fn place_line(&self) -> String {
+        let line = self.place.iter().map(|place| format!("Backup : {place}\n"));
+        line.collect()
+    }
+
+    /// Everything but the place.
+    pub(super) fn text(&self) -> String {
+        let Label {
+            made,
+            domain,
+            level,
+            release,
+        } = &self.label;
+        // Anybody who can write the file can put anything into the label.
+        let mut text = format!(
+            "Made   : {} UTC\nDomain : {}\nLevel  : {level}\nRelease: {}\n",
+            made.shown(),
+            printable(domain),
+            printable(release)
+        );
+        if let Some(inside) = &self.inside {
+            text += &format!(
+                "Cluster: {}\nBridges: {}\nUsers  : {}\nWaiting: {} stanza(s)\n",
+                inside.cluster, inside.bridges, inside.users, inside.waiting
+            );
+        }
+        for name in &self.removed {
+            text += &format!("Removed: {name}\n");
+        }
+        for Warning { problem, fix } in &self.warnings {
+            text += &format!("Warning: {problem}\nFix: {fix}\n");
+        }
+        text
+    }
+
+    /// Writes one line about the backup into the file that [`REPORT`] names, if it names one.
+    pub(super) fn report(&mut self) {
+        let Some(file) = std::env::var_os(REPORT).filter(|file| !file.is_empty()) else {
+            return;
+        };
+        if let Err(error) = std::fs::write(&file, self.line()) {
+            self.warnings.push(Warning {
+                problem: format!("{REPORT}: {}: {error}", file.display()),
+                fix: "name a file that this user may write".to_owned(),
+            });
+        }
+    }
+
+    fn line(&self) -> String {
+        let place = self.place.as_deref().unwrap_or_default();
+        let mut line = format!("{place}, made at {} UTC", self.label.made.shown());
+        if let Some(inside) = &self.inside {
+            line += &format!(
+                " by cluster {}, has {} bridge(s), {} user(s) and {} waiting stanza(s)",
+                inside.cluster, inside.bridges, inside.users, inside.waiting
+            );
+        }
+        for warning in &self.warnings {
+            line += &format!("; warning: {}", warning.problem);
+        }
+        line + "\n"
+    }
+}
+
+/// A foreign text without the characters that steer a terminal.
+pub(super) fn printable(text: &str) -> String {
+    text.replace(char::is_control, " ")
+}
