@@ -32,6 +32,7 @@ pub mod throttle;
 mod websocket;
 
 pub mod connection;
+pub mod detach_times;
 
 pub mod relays;
 mod reread;

@@ -42,6 +42,7 @@ use crate::admission::Admission;
 use crate::applied_state::AppliedState;
 use crate::connection::{PASSWORDS_AT_ONCE, StreamContext, Welcome};
 use crate::consensus::{Consensus, Lasting, Parts};
+use crate::detach_times::DetachTimes;
 use crate::events::Event;
 use crate::identity::Identity;
 use crate::leader_contact::LeaderContact;
@@ -219,7 +220,7 @@ impl Node {
             resources: resources(&settings),
             client_rates: client_rates(&settings),
             client_timing: settings.clients.timing(&settings.timing),
-            detach_min: settings.timing.quorum_grace,
+            detach_times: DetachTimes::new(&settings.clients, &settings.timing),
             certified_bridges: settings.certified_bridges,
             origins: settings.clients.websocket_origins.clone(),
             tokens: settings.tokens.clone(),

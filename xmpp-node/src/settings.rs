@@ -100,9 +100,16 @@ impl Settings {
             file: path.to_owned(),
             faults,
         };
-        let config = read(path)?;
+        let text = file::read_text(path).map_err(|fault| failed(vec![fault]))?;
+        let config = file::parse(&text).map_err(|fault| failed(vec![fault]))?;
         let base = path.parent().unwrap_or_else(|| Path::new(""));
-        Self::check(config, base).map_err(failed)
+        let mut settings = Self::check(config, base).map_err(failed)?;
+        // A time that the file sets also holds after a node has failed, even if it equals the default.
+        if file::sets(&text, "timing", "detach_timeout") {
+            let time = settings.timing.detach_timeout;
+            settings.clients.detach_timeout.get_or_insert(time);
+        }
+        Ok(settings)
     }
 
     fn check(config: Config, base: &Path) -> Result<Self, Vec<Fault>> {

@@ -177,14 +177,15 @@ pub struct Clients {
     )]
     pub keepalive: Option<Duration>,
     /// How long the session of a client waits to be resumed (XEP-0198), if the client asks for no time. Default
-    /// `timing.detach_timeout`; 1s to 24h, and at least `timing.quorum_grace`.
+    /// `timing.detach_timeout`; 1s to 24h, and at least `timing.quorum_grace`. If neither key is set, the session waits
+    /// 10m after its node has failed.
     #[serde(
         with = "duration_text::optional",
         skip_serializing_if = "Option::is_none"
     )]
     pub detach_timeout: Option<Duration>,
     /// The longest time that a client gets if it asks for one (`max` of XEP-0198). Default `clients.detach_timeout`; 1s to
-    /// 24h, and at least `clients.detach_timeout`.
+    /// 24h, and at least `clients.detach_timeout`. With less than 10m, no session waits longer after its node has failed.
     #[serde(
         with = "duration_text::optional",
         skip_serializing_if = "Option::is_none"

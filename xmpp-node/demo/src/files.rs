@@ -140,9 +140,15 @@ pub(super) fn config(site: &Site, seeds: &[&Site], pki: &Pki) -> Result<Config, 
 }
 
 pub(super) fn write_config(config: &Config, path: &Path) -> Result<(), DemoError> {
-    let text = toml::to_string(config)
-        .map_err(|error| DemoError::System(format!("{}: {error}", path.display())))?;
-    write_private(path, &text)
+    let failed = |error| DemoError::System(format!("{}: {error}", path.display()));
+    let mut all = toml::Table::try_from(config).map_err(failed)?;
+    // A node would take the key for a time that somebody has set, which also holds after a node has failed.
+    if config.timing.detach_timeout == Timing::default().detach_timeout
+        && let Some(toml::Value::Table(timing)) = all.get_mut("timing")
+    {
+        timing.remove("detach_timeout");
+    }
+    write_private(path, &toml::to_string(&all).map_err(failed)?)
 }
 
 #[cfg(test)]
@@ -167,6 +173,7 @@ mod tests {
             assert_eq!(settings.listen.socket, site.socket);
             assert_eq!(settings.listen.component, site.addresses.component);
             assert_eq!(settings.seeds.len(), seeds.len());
+            assert_eq!(settings.clients.detach_timeout, None);
         }
     }
 

@@ -64,6 +64,8 @@ pub(super) struct Bound {
     pub(super) condensing: u64,
     /// The peer has an id by which it can resume the session (XEP-0198).
     pub(super) resumable: bool,
+    /// The time that this stream has proposed for the session to wait, in seconds.
+    pub(super) detach_seconds: Option<u32>,
     /// The user ends with its session.
     pub(super) temporary: bool,
 }
@@ -109,7 +111,7 @@ impl Bound {
         let enabled = self.enabling && session.managed;
         let resume_seconds = match session.options.detach_seconds {
             0 => u32::try_from(context.server.resume_seconds).unwrap_or(u32::MAX),
-            seconds => seconds,
+            seconds => context.detach_times.detached(seconds),
         };
         drop(router);
         self.rate_limit.set(rates);

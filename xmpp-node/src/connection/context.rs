@@ -12,6 +12,7 @@ use xmpp_node_api::config::ClientTiming;
 
 use super::rate_limit::Rates;
 use crate::applied_state::AppliedState;
+use crate::detach_times::DetachTimes;
 use crate::leader_contact::LeaderContact;
 use crate::metrics::Metrics;
 use crate::proposals::Proposals;
@@ -87,17 +88,6 @@ pub(super) fn rates(context: &StreamContext, session: &Session) -> Rates {
     }
 }
 
-/// How long the session of a client waits to be resumed, in seconds. `asked` is what the client asks for.
-pub(super) fn detach_seconds(context: &StreamContext, asked: Option<u32>) -> u32 {
-    let timing = context.client_timing;
-    let asked = asked.map_or(timing.detach, |asked| {
-        Duration::from_secs(u64::from(asked)).min(timing.detach_max)
-    });
-    // Within a shorter time, no other node might take over.
-    let granted = asked.max(context.detach_min);
-    u32::try_from(granted.as_millis().div_ceil(1000)).unwrap_or(u32::MAX)
-}
-
 /// The parts of the node that all streams share.
 #[derive(Debug)]
 pub struct StreamContext {
@@ -119,8 +109,8 @@ pub struct StreamContext {
     pub client_rates: Rates,
     /// The timeouts of clients.
     pub client_timing: ClientTiming,
-    /// The shortest time that a session waits to be resumed.
-    pub detach_min: Duration,
+    /// How long the sessions of clients wait to be resumed.
+    pub detach_times: DetachTimes,
     /// Whether a bridge must show a certificate that is valid for its name.
     pub certified_bridges: bool,
     /// The origins of web pages that may connect; if there is none, all may.

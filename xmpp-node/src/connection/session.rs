@@ -15,13 +15,13 @@ use xmpp_core::stream::client_state::ClientState;
 use xmpp_core::stream::confirmation::{Confirmation, Mode, Verdict};
 use xmpp_core::text::escape;
 
-use super::StreamContext;
 use super::bound::{Bound, why_ended};
-use super::context::{detach_seconds, rates};
+use super::context::rates;
 use super::fan_out::Turn;
 use super::outgoing::Outgoing;
 use super::rate_limit::RateLimit;
 use super::window::{Window, shown};
+use super::{StreamContext, Welcome};
 use crate::applied_state::Signal;
 use crate::metrics::Paced;
 use crate::proposals::{CHUNK_BYTES, Proposals};
@@ -52,6 +52,8 @@ pub(super) struct Asked {
     signal: Arc<Signal>,
     /// Number of the request that proposed it.
     request: u64,
+    /// The time that this stream has proposed for the session to wait, in seconds.
+    detach_seconds: Option<u32>,
 }
 
 impl ServedSession {
@@ -69,13 +71,8 @@ impl ServedSession {
             generation,
             managed,
         };
-        Ok(Self::ask(
-            context,
-            session,
-            domain.to_owned(),
-            managed,
-            &bind,
-        ))
+        let asked = Self::ask(context, session, domain.to_owned(), managed, &bind);
+        Ok(Self::Asked(asked))
     }
 
     /// Proposes a new session for a client.
@@ -116,7 +113,8 @@ impl ServedSession {
         bind: impl FnOnce(SessionId) -> Command<'a>,
     ) -> Result<Self, SealingError> {
         let (session, name) = (new_id()?, format!("{user}@{}", context.server.domain));
-        Ok(Self::ask(context, session, name, false, &bind(session)))
+        let asked = Self::ask(context, session, name, false, &bind(session));
+        Ok(Self::Asked(asked))
     }
 
     /// Proposes a command that gives the session to this stream.
@@ -126,14 +124,15 @@ impl ServedSession {
         name: String,
         managed: bool,
         command: &Command<'_>,
-    ) -> Self {
-        Self::Asked(Asked {
+    ) -> Asked {
+        Asked {
             session,
             name,
             managed,
             signal: context.applied.watch_session(session),
             request: context.proposals.propose(command),
-        })
+            detach_seconds: None,
+        }
     }
 
     /// Proposes stream management for the session (XEP-0198). Nothing is written until that is decided.
@@ -143,11 +142,10 @@ impl ServedSession {
         };
         bound.resumable = resumable;
         if resumable && context.applied.router().level() >= Level::DEVICES {
-            context.proposals.propose(&Command::DetachTimeout {
-                session: bound.session,
-                stream: bound.stream,
-                seconds: detach_seconds(context, max),
-            });
+            let times = &context.detach_times;
+            let seconds = times.attached(times.granted(max));
+            propose_detach_time(context, bound.session, bound.stream, seconds);
+            bound.detach_seconds = Some(seconds);
         }
         bound.enable(&context.proposals);
     }
@@ -175,7 +173,14 @@ impl ServedSession {
             generation,
             h,
         };
-        Self::ask(context, session, name.to_owned(), true, &resume)
+        let seconds = detach_time_when_resumed(context, session);
+        let mut asked = Self::ask(context, session, name.to_owned(), true, &resume);
+        // The time follows the request at once, since this node may fail as soon as the client has resumed.
+        if let Some(seconds) = seconds {
+            propose_detach_time(context, session, asked.request, seconds);
+        }
+        asked.detach_seconds = seconds;
+        Self::Asked(asked)
     }
 
     /// Waits for a change of the session, or for its turn. Cancel-safe.
@@ -268,6 +273,7 @@ impl ServedSession {
                     client_state: ClientState::default(),
                     condensing: 0,
                     resumable: true,
+                    detach_seconds: asked.detach_seconds,
                     temporary,
                 };
                 debug!(
@@ -508,10 +514,20 @@ impl ServedSession {
     /// Gives the session up, and returns the number of that request.
     pub(super) fn detach(mut self, context: &StreamContext, closed_by_peer: bool) -> Option<u64> {
         self.submit(&context.proposals);
-        let (session, signal, stream) = match &self {
+        let (session, signal, stream, attached) = match &self {
             Self::Nothing => return None,
-            Self::Asked(asked) => (asked.session, &asked.signal, asked.request),
-            Self::Bound(bound) => (bound.session, &bound.signal, bound.stream),
+            Self::Asked(asked) => (
+                asked.session,
+                &asked.signal,
+                asked.request,
+                asked.detach_seconds,
+            ),
+            Self::Bound(bound) => (
+                bound.session,
+                &bound.signal,
+                bound.stream,
+                bound.detach_seconds,
+            ),
         };
         context.applied.unwatch_session(session, signal);
         // Without a quorum, a request may not have left this node. It must not be decided when its stream is gone.
@@ -522,13 +538,45 @@ impl ServedSession {
         };
         // Without an id, the peer cannot resume the session.
         let lasts = !matches!(&self, Self::Bound(bound) if !bound.resumable);
-        let detach = Command::Detach {
+        let closed = closed_by_peer || !lasts;
+        if over {
+            return None;
+        }
+        // A node that has lost its quorum may have lost its whole network, so its clients may not learn that it closes.
+        let failed = *context.welcome.borrow() == Welcome::Shut && !context.contact.is_open();
+        if let Some(attached) = attached.filter(|_| !closed && !failed) {
+            let seconds = context.detach_times.detached(attached);
+            if seconds != attached {
+                propose_detach_time(context, session, stream, seconds);
+            }
+        }
+        Some(context.proposals.propose(&Command::Detach {
             session,
             stream,
-            closed: closed_by_peer || !lasts,
-        };
-        (!over).then(|| context.proposals.propose(&detach))
+            closed,
+        }))
     }
+}
+
+/// The time that the session of a client gets when this node resumes it, if it gets one.
+fn detach_time_when_resumed(context: &StreamContext, session: SessionId) -> Option<u32> {
+    let router = context.applied.router();
+    let session = router.session(session)?;
+    let has_time = session.is_client() && router.level() >= Level::DEVICES;
+    has_time.then(|| {
+        context
+            .detach_times
+            .attached(session.options.detach_seconds)
+    })
+}
+
+/// Proposes how long a session waits to be resumed. The command has an effect only while this stream serves the session.
+fn propose_detach_time(context: &StreamContext, session: SessionId, stream: u64, seconds: u32) {
+    context.proposals.propose(&Command::DetachTimeout {
+        session,
+        stream,
+        seconds,
+    });
 }
 
 fn new_id() -> Result<SessionId, SealingError> {

@@ -20,6 +20,7 @@ use xmpp_node_api::status::{NodeId, NodeRole};
 use super::Consensus;
 use super::failure_detector::{CLOSED, FailureDetector};
 use super::read_index::read_index;
+use crate::detach_times;
 use crate::proposals::FAN_OUT;
 use crate::ticks;
 
@@ -121,8 +122,12 @@ impl Timers {
                     .session(id)
                     .map_or(0, |session| session.options.detach_seconds)
             };
-            let detached = router.detached();
-            detached.map(|(id, epoch)| (id, epoch, asked(id))).collect()
+            let detached = router.detached().map(|(id, epoch)| (id, epoch, asked(id)));
+            // These get a second timer, with the usual time.
+            let large = detach_times::too_large_to_wait(&router).into_iter();
+            detached
+                .chain(large.map(|(id, epoch)| (id, epoch, 0)))
+                .collect()
         };
         let wait = |(_, _, asked): &(SessionId, u32, u32)| match *asked {
             0 => consensus.timing.detach_timeout,

@@ -40,6 +40,12 @@ pub(super) fn parse(text: &str) -> Result<Config, Fault> {
     })
 }
 
+/// Whether the file has this key, which [`Config`] cannot tell from its default.
+pub(super) fn sets(text: &str, section: &str, key: &str) -> bool {
+    let table: toml::Table = toml::from_str(text).unwrap_or_default();
+    table.get(section).and_then(|keys| keys.get(key)).is_some()
+}
+
 /// The key in a line of TOML, with its section.
 fn key_at(text: &str, line: usize) -> String {
     let upto = || text.lines().take(line);

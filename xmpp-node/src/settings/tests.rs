@@ -65,6 +65,20 @@ fn a_good_file_gives_settings_with_paths_beside_it() {
 }
 
 #[test]
+fn a_detach_timeout_that_the_file_sets_is_told_from_the_default() {
+    let pki = pki();
+    let of_clients = |text: &str| {
+        let settings = load(&pki, text).expect("the file is good");
+        settings.clients.detach_timeout.map(|time| time.as_secs())
+    };
+    assert_eq!(of_clients(&with("timing", "heartbeat = '50ms'")), None);
+    let set = with("timing", "detach_timeout = '30s'");
+    assert_eq!(of_clients(&set), Some(30));
+    let both = format!("{set}[clients]\ndetach_timeout = '1m'");
+    assert_eq!(of_clients(&both), Some(60));
+}
+
+#[test]
 fn the_sealing_key_is_read_raw_or_in_hexadecimal_and_never_printed() {
     let pki = pki();
     pki.write("raw", &"k".repeat(32));

@@ -13,6 +13,8 @@
 //!
 //! Acknowledgements (`<a/>`) depend on timing. So they are not in the files, and the test answers each `<r/>`.
 
+mod node_failure;
+
 use std::collections::VecDeque;
 use std::fs;
 use std::net::{IpAddr, Ipv4Addr};
@@ -289,10 +291,7 @@ impl Client {
         match element.name() {
             "success" => self.framer.reset(),
             "enabled" => {
-                self.id = element
-                    .attribute("id")
-                    .expect("it can be resumed")
-                    .into_owned();
+                self.id = element.attribute("id").unwrap_or_default().into_owned();
                 self.handled = Some(0);
             }
             "r" => {

@@ -13,7 +13,8 @@ use crate::time::duration_text;
 #[serde(default, deny_unknown_fields)]
 pub struct Timing {
     /// How long a session without a stream keeps its queue before its stanzas become errors. Default 30s; 1s to 1h,
-    /// and at least `quorum_grace`. XEP-0198 announces it as `max`. `[clients]` can say otherwise for clients.
+    /// and at least `quorum_grace`. XEP-0198 announces it as `max`. `[clients]` can say otherwise for clients. If neither
+    /// section has this key, the session of a client waits 10m after its node has failed.
     #[serde(with = "duration_text")]
     pub detach_timeout: Duration,
     /// How long a node without a quorum keeps its streams before it closes them. Default 5s;

@@ -1,0 +1,155 @@
+//! How long the session of a client waits to be resumed (XEP-0198).
+//!
+//! A client cannot know that its node has lost power until its own ping fails, which takes some clients five minutes. So
+//! with the default settings, a session waits for [`AFTER_NODE_FAILURE`] if its node fails, and for the usual time if its
+//! stream ends on a healthy node.
+//!
+//! A node that fails can propose nothing. So a session has the long time for as long as it has a stream, and a healthy
+//! node sets the usual time just before it detaches the session. The time is in the replicated state: it holds under
+//! every leader, also one of an older release, and whichever command reports the failure.
+//!
+//! Times that an administrator has set, or that a client was granted at its request, hold in both cases. So does the
+//! time of bridges: `callbridge` notices within seconds, and those who send to a bridge need their errors soon.
+
+use std::time::Duration;
+
+use xmpp_core::router::{Router, SessionId};
+use xmpp_node_api::config::{Clients, Timing};
+
+/// The seconds that a session waits after its node has failed. No session is granted exactly this time, so each node can
+/// tell it from ten minutes that an administrator or a client has asked for.
+const AFTER_NODE_FAILURE: u32 = 601;
+
+/// The times that this node gives to the sessions of clients, in seconds.
+#[derive(Debug, Clone, Copy)]
+pub struct DetachTimes {
+    usual: Duration,
+    /// Within a shorter time, no other node might take over.
+    least: Duration,
+    most: Duration,
+    /// Whether the settings allow [`AFTER_NODE_FAILURE`].
+    extends: bool,
+}
+
+impl DetachTimes {
+    /// The times that these settings give.
+    #[must_use]
+    pub fn new(clients: &Clients, timing: &Timing) -> Self {
+        let times = clients.timing(timing);
+        let is_default =
+            clients.detach_timeout.is_none() && times.detach == Timing::default().detach_timeout;
+        let long = Duration::from_secs((AFTER_NODE_FAILURE - 1).into());
+        Self {
+            usual: times.detach,
+            least: timing.quorum_grace,
+            most: times.detach_max,
+            extends: is_default && clients.detach_timeout_max.is_none_or(|most| most >= long),
+        }
+    }
+
+    /// The time of a client that asks for `asked`, if its stream ends on a healthy node.
+    pub(crate) fn granted(&self, asked: Option<u32>) -> u32 {
+        let asked = asked.map_or(self.usual, |asked| {
+            Duration::from_secs(asked.into()).min(self.most)
+        });
+        let seconds = asked.max(self.least).as_millis().div_ceil(1000);
+        match u32::try_from(seconds).unwrap_or(u32::MAX) {
+            AFTER_NODE_FAILURE => AFTER_NODE_FAILURE - 1,
+            seconds => seconds,
+        }
+    }
+
+    /// The time of a session while it has a stream on this node. `had` is the time that it was granted, or that another
+    /// node left it with; 0 if it began at a level without such times.
+    pub(crate) fn attached(&self, had: u32) -> u32 {
+        let had = self.detached(had);
+        match self.extends && (had == 0 || had == self.granted(None)) {
+            true => AFTER_NODE_FAILURE,
+            false => had,
+        }
+    }
+
+    /// The time of a session whose stream ends while this node is healthy. A client can rely on it, so `<enabled/>`
+    /// announces it.
+    pub(crate) fn detached(&self, attached: u32) -> u32 {
+        match attached {
+            AFTER_NODE_FAILURE => self.granted(None),
+            seconds => seconds,
+        }
+    }
+}
+
+/// Sessions of failed nodes that may wait only for the usual time from now on, with their epochs.
+///
+/// Their clients may never return, and their queues must not take the space that connected peers need. So once half of
+/// `limits.state_bytes` is used, and these queues hold more than is left, the larger ones of them lose the long time.
+pub(crate) fn too_large_to_wait(router: &Router) -> Vec<(SessionId, u32)> {
+    let used = router.queued_bytes();
+    let free = router.limits().state_bytes.saturating_sub(used);
+    if used <= free {
+        return Vec::new();
+    }
+    let waiting = router.detached().filter_map(|key @ (id, _)| {
+        let session = router.session(id)?;
+        (session.options.detach_seconds == AFTER_NODE_FAILURE).then(|| (key, session.queue.cost()))
+    });
+    let waiting: Vec<_> = waiting.collect();
+    let held: u64 = waiting.iter().map(|(_, bytes)| bytes).sum();
+    if held <= free {
+        return Vec::new();
+    }
+    let mean = held / waiting.len() as u64;
+    let larger = waiting.into_iter().filter(|(_, bytes)| *bytes >= mean);
+    larger.map(|(key, _)| key).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const LONG: u32 = AFTER_NODE_FAILURE;
+
+    /// The times of a node with `timing.detach_timeout`, `clients.detach_timeout` and `clients.detach_timeout_max`.
+    fn times(set: [Option<u64>; 3]) -> DetachTimes {
+        let [all, detach_timeout, detach_timeout_max] = set.map(|it| it.map(Duration::from_secs));
+        let mut timing = Timing::default();
+        timing.detach_timeout = all.unwrap_or(timing.detach_timeout);
+        let clients = Clients {
+            detach_timeout,
+            detach_timeout_max,
+            ..Clients::default()
+        };
+        DetachTimes::new(&clients, &timing)
+    }
+
+    #[test]
+    fn only_the_default_time_is_longer_after_a_node_has_failed() {
+        for (set, asked, healthy, failed) in [
+            ([None, None, None], None, 30, LONG),
+            ([None, None, None], Some(300), 30, LONG),
+            ([None, None, None], Some(10), 10, 10),
+            ([None, None, None], Some(0), 5, 5),
+            ([Some(20), None, None], None, 20, 20),
+            ([None, Some(30), None], None, 30, 30),
+            ([None, Some(600), None], None, 600, 600),
+            ([None, None, Some(45)], None, 30, 30),
+            ([None, None, Some(45)], Some(300), 45, 45),
+            ([None, None, Some(3600)], None, 30, LONG),
+            ([None, None, Some(3600)], Some(1200), 1200, 1200),
+            ([None, None, Some(3600)], Some(LONG), 600, 600),
+        ] {
+            let times = times(set);
+            let attached = times.attached(times.granted(asked));
+            let found = (times.detached(attached), attached);
+            assert_eq!(found, (healthy, failed), "{set:?}, asked for {asked:?}");
+        }
+    }
+
+    #[test]
+    fn a_resumed_session_gets_the_long_time_only_if_its_new_node_gives_it() {
+        let had = [0, 10, 30, 600, LONG];
+        let on = |set| had.map(|had| times(set).attached(had));
+        assert_eq!(on([None, None, None]), [LONG, 10, LONG, 600, LONG]);
+        assert_eq!(on([None, Some(60), None]), [0, 10, 30, 600, 60]);
+    }
+}
