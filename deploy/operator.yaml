@@ -451,7 +451,7 @@ spec:
                   detachTimeoutSeconds:
                     description: |-
                       Seconds for which the session of a disconnected client waits to be resumed; a client can ask for less. Default:
-                      `limits.detachTimeoutSeconds`.
+                      `limits.detachTimeoutSeconds`. If neither is set, the session waits 600 seconds after its member has failed.
                     format: int64
                     maximum: 86400
                     minimum: 5

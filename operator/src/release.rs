@@ -17,6 +17,8 @@ pub struct Release {
 impl Release {
     /// The first release that serves browsers and rooms, and that has timeouts of its own for clients.
     pub const BROWSERS: Self = Self::new(0, 2, 0);
+    /// The first release that lets the sessions of a failed node wait longer, unless its configuration sets a time.
+    pub const LONGER_WAIT: Self = Self::new(0, 3, 0);
 
     const fn new(major: u32, minor: u32, patch: u32) -> Self {
         Self {

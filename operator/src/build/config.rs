@@ -19,6 +19,7 @@ use crate::api::hash;
 use crate::cluster::Cluster;
 use crate::keyring::Cas;
 use crate::names::{ADMIN_PORT, COMPONENT_PORT, METRICS_PORT, MOST_MEMBERS, PEER_PORT};
+use crate::release::Release;
 
 /// Key of the CAs of bridges' certificates.
 pub const BRIDGES_CA: &str = "bridges-ca.crt";
@@ -30,7 +31,10 @@ pub(super) fn config_map(cluster: &Cluster, cas: &Cas) -> anyhow::Result<(Value,
     let mut files = Map::new();
     for ordinal in 0..MOST_MEMBERS {
         let pod = cluster.names.pod(ordinal);
-        let text = browsers::written(cluster, &node(cluster, &pod)?)?;
+        let mut text = browsers::written(cluster, &node(cluster, &pod)?)?;
+        if leaves_detach_timeout_unset(cluster) {
+            text = without_detach_timeout(&text)?;
+        }
         files.insert(format!("{pod}.toml"), text.into());
     }
     let read_once = hash(&Value::Object(files.clone()));
@@ -46,6 +50,31 @@ pub(super) fn config_map(cluster: &Cluster, cas: &Cas) -> anyhow::Result<(Value,
         "data": files,
     });
     Ok((map, read_once))
+}
+
+/// Whether `timing.detach_timeout` must be left out. A node takes that key for a time that the owner has set, and then lets no session
+/// wait longer after a node has failed. Where that makes no difference, the files keep the key, so that no pod is replaced for it.
+fn leaves_detach_timeout_unset(cluster: &Cluster) -> bool {
+    let spec = &cluster.spec;
+    let for_all = spec
+        .limits
+        .as_ref()
+        .and_then(|it| it.detach_timeout_seconds);
+    let for_clients = spec
+        .clients
+        .as_ref()
+        .and_then(|it| it.detach_timeout_seconds);
+    // Only the tag counts: what members say of their release would change the files after they have started.
+    let is_older = Release::of_image(cluster.image()).is_some_and(|it| it < Release::LONGER_WAIT);
+    spec.serves_clients() && for_all.is_none() && for_clients.is_none() && !is_older
+}
+
+fn without_detach_timeout(text: &str) -> anyhow::Result<String> {
+    let mut all: toml::Table = toml::from_str(text)?;
+    if let Some(toml::Value::Table(timing)) = all.get_mut("timing") {
+        timing.remove("detach_timeout");
+    }
+    Ok(toml::to_string(&all)?)
 }
 
 /// A member's configuration.

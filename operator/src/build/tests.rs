@@ -206,6 +206,33 @@ fn members_of_an_older_release_get_no_keys_that_they_do_not_know() {
 }
 
 #[test]
+fn a_detach_timeout_that_nobody_has_set_is_left_out_only_where_that_matters() {
+    let (clients, set) = (
+        json!({ "enabled": true }),
+        json!({ "detachTimeoutSeconds": 30 }),
+    );
+    let own = json!({ "enabled": true, "detachTimeoutSeconds": 30 });
+    for (tag, clients, limits, written) in [
+        ("0.3.0", &clients, &Value::Null, false),
+        ("mine", &clients, &Value::Null, false),
+        ("0.3.0", &clients, &set, true),
+        ("0.3.0", &own, &Value::Null, true),
+        ("0.3.0", &Value::Null, &Value::Null, true),
+        ("0.2.0", &clients, &Value::Null, true),
+    ] {
+        let mut cluster = cluster("small");
+        cluster.spec.image = Some(format!("xmpp-node:{tag}"));
+        cluster.spec.clients = serde_json::from_value(clients.clone()).expect("of the CRD");
+        cluster.spec.limits = serde_json::from_value(limits.clone()).expect("of the CRD");
+        let (map, _) = config::config_map(&cluster, &Cas::default()).expect("written");
+        let text = map["data"]["xmpp-0.toml"].as_str().expect("text");
+        let file: toml::Table = toml::from_str(text).expect("its own format");
+        let found = file["timing"].get("detach_timeout").is_some();
+        assert_eq!(found, written, "{tag}, {clients}, {limits}");
+    }
+}
+
+#[test]
 fn a_cluster_without_pods_keeps_its_addresses() {
     let mut cluster = cluster("exposed");
     cluster.spec.hibernated = true;

@@ -23,7 +23,7 @@ pub struct ClientsSpec {
     #[schemars(range(min = 5, max = 86_400))]
     pub idle_timeout_seconds: Option<i64>,
     /// Seconds for which the session of a disconnected client waits to be resumed; a client can ask for less. Default:
-    /// `limits.detachTimeoutSeconds`.
+    /// `limits.detachTimeoutSeconds`. If neither is set, the session waits 600 seconds after its member has failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 5, max = 86_400))]
     pub detach_timeout_seconds: Option<i64>,
