@@ -64,6 +64,7 @@ JUDGES = {
     "strophe.js": (lambda: npm("strophe.js", "strophejs"), "JavaScript", "an occupant by WebSocket whose node is killed under it"),
     "inspect-jitsi": (lambda: python("inspect-jitsi"), "Python", "joins a conference as a guest, and counts its people"),
     "websockets": (lambda: python("websockets"), "Python", "fragments, bad frames, floods of pings, silence"),
+    "HAProxy": (lambda: debian("haproxy"), "C", "moves clients that never ping away from a node that is silent"),
     "Chromium": (lambda: debian("chromium"), "C++", "the web pages: log-in, live status, form, log; also at the width of a phone"),
     "axe-core": (lambda: "", "JavaScript", "whether everybody can use the web pages (WCAG 2.2 AA)"),
     "streams by hand": (lambda: "", "", "what a well-behaved library does not send: bad XML, bad handshakes, floods, silence"),
