@@ -50,6 +50,7 @@ mod socket;
 mod stream;
 
 use std::collections::{BTreeMap, HashMap};
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -219,6 +220,18 @@ impl Peers {
     #[must_use]
     pub fn connected(&self, id: u64) -> bool {
         self.inner.registry.connected(id)
+    }
+
+    /// Whether a peer has a connection to this node's peer port.
+    #[must_use]
+    pub fn dials(&self, id: u64) -> bool {
+        self.inner.registry.dials(id)
+    }
+
+    /// Whether anybody has connected to the peer port yet, even if its handshake is still under way.
+    #[must_use]
+    pub fn was_dialled(&self) -> bool {
+        self.inner.registry.dialled.load(Ordering::Relaxed)
     }
 
     /// The state of a peer in both directions; `None` for a peer without link and connection.

@@ -30,8 +30,8 @@ pub(super) struct Election(Mutex<Remembered>);
 struct Remembered {
     /// When the last heartbeat arrived. A slow disk delays its answer, but must not end the lease.
     heartbeat: Option<Instant>,
-    /// The term whose leader is known to be gone, or hands over.
-    released: Option<u64>,
+    /// The term whose leader is known to be gone, or hands over, and since when.
+    released: Option<(u64, Instant)>,
     /// When this node last asked for pre-votes.
     campaign: Option<Instant>,
 }
@@ -39,7 +39,7 @@ struct Remembered {
 impl Election {
     /// The leader of this term needs its lease no more.
     pub(super) fn release(&self, term: u64) {
-        self.lock().released = Some(term);
+        self.lock().released = Some((term, Instant::now()));
     }
 
     fn lock(&self) -> MutexGuard<'_, Remembered> {
@@ -103,7 +103,10 @@ impl Consensus {
         self.leader()?;
         let remembered = self.election.lock();
         let heard = remembered.heartbeat.max(self.contact.heard_at())?;
-        (remembered.released != Some(self.term())).then(|| heard + self.times().election_max)
+        match remembered.released {
+            Some((term, at)) if term == self.term() => Some(at),
+            _ => Some(heard + self.times().election_max),
+        }
     }
 
     /// Asks for pre-votes, and then for votes if a quorum would grant them. `None` if the Raft core has ended.

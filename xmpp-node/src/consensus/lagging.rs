@@ -11,7 +11,7 @@
 //! openraft keeps no entries for a member that is receiving a snapshot, although it needs them next. So within the same bound
 //! the leader takes no new snapshot while it sends one, which would purge them.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
@@ -32,8 +32,14 @@ pub(super) struct Lagging {
     log: LogReader,
     snapshots: Arc<SnapshotStore>,
     snapshot_log_bytes: u64,
-    /// When a snapshot was last seen on its way to a member.
-    sending: Arc<Mutex<Option<Instant>>>,
+    sending: Arc<Mutex<Sending>>,
+}
+
+/// When a snapshot was last seen on its way.
+#[derive(Debug, Clone, Copy, Default)]
+struct Sending {
+    to_member: Option<Instant>,
+    to_voter: Option<Instant>,
 }
 
 impl Lagging {
@@ -51,23 +57,31 @@ impl Lagging {
     }
 
     /// Runs beside the transfer of a snapshot, and never returns.
-    pub(super) async fn sending<T>(&self) -> T {
+    pub(super) async fn sending<T>(&self, to_voter: bool) -> T {
         loop {
             // An attempt to reach a member that is away is over before this.
             sleep(FOLLOWS / 2).await;
-            *self.sending.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
+            let mut sending = self.lock();
+            sending.to_member = Some(Instant::now());
+            if to_voter {
+                sending.to_voter = sending.to_member;
+            }
         }
     }
 
     /// Whether a member is about to need the entries after the snapshot, which covers those up to `covered`.
     pub(super) fn needs_log(&self, covered: Option<u64>) -> bool {
-        self.is_sending() && self.log.bytes_since(covered) <= self.bound(self.snapshots.len())
+        is_recent(self.lock().to_member)
+            && self.log.bytes_since(covered) <= self.bound(self.snapshots.len())
     }
 
-    /// Whether a snapshot is on its way to a member, or has just arrived.
-    pub(super) fn is_sending(&self) -> bool {
-        let sending = *self.sending.lock().unwrap_or_else(PoisonError::into_inner);
-        sending.is_some_and(|at| at.elapsed() < FOLLOWS)
+    /// Whether a snapshot is on its way to a voter, or has just arrived.
+    pub(super) fn is_sending_to_voter(&self) -> bool {
+        is_recent(self.lock().to_voter)
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Sending> {
+        self.sending.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     const fn bound(&self, snapshot_bytes: u64) -> u64 {
@@ -84,4 +98,8 @@ impl Lagging {
         let has_more = covered > held.unwrap_or(0) + 2 * KEPT_ENTRIES;
         has_more && self.log.bytes_since(held) > self.bound(data.len())
     }
+}
+
+fn is_recent(sent: Option<Instant>) -> bool {
+    sent.is_some_and(|at| at.elapsed() < FOLLOWS)
 }

@@ -326,8 +326,9 @@ impl RaftNetworkV2<TypeConfig> for Client {
             .link()
             .map_err(|_| StreamingError::Unreachable(Unreachable::new(&LinkError::Down)))?;
         let last = snapshot.meta.last_log_id;
+        let votes = self.network.matched.votes(self.target);
         tokio::select! {
-            never = self.network.lagging.sending() => never,
+            never = self.network.lagging.sending(votes) => never,
             closed = cancel => Err(StreamingError::Closed(closed)),
             sent = snapshot_transfer::send(&link, vote, snapshot) => {
                 let answer = sent.map_err(|error| StreamingError::Unreachable(Unreachable::new(&error)))?;

@@ -44,6 +44,7 @@ pub(super) struct Progress(Mutex<Watched>);
 struct Watched {
     last: Look,
     unlinked: Lasting,
+    unreached: Lasting,
     commands: Lasting,
     entries: Lasting,
 }
@@ -53,6 +54,8 @@ struct Watched {
 struct Look {
     /// It follows a leader to which it has no link.
     unlinked: bool,
+    /// It follows a leader that has no link to it. At rest, read indexes alone would keep up its contact.
+    unreached: bool,
     /// Its last request that was applied, if further ones wait.
     request: Option<u64>,
     /// The last entry that was applied, if its log has further ones.
@@ -64,6 +67,7 @@ impl Watched {
         let last = std::mem::replace(&mut self.last, look);
         let stands = |before, after: Option<u64>| after.is_some() && before == after;
         self.unlinked.observe(look.unlinked, now);
+        self.unreached.observe(look.unreached, now);
         self.commands
             .observe(stands(last.request, look.request), now);
         self.entries.observe(stands(last.index, look.index), now);
@@ -72,6 +76,8 @@ impl Watched {
     fn obstacle(&self, times: &Times) -> Option<&'static str> {
         if self.unlinked.held() >= times.silence {
             Some(reason::NO_LINK)
+        } else if self.unreached.held() >= times.silence {
+            Some(reason::NOT_REACHED)
         } else if self.entries.held() >= times.stall {
             Some(reason::NO_COMMIT)
         } else if self.commands.held() >= times.stall {
@@ -86,10 +92,11 @@ impl Consensus {
     /// Looks at the progress of this node, as it must do several times a second.
     pub(crate) fn observe_progress(&self) {
         let applied = *self.applied.index().borrow();
-        let unlinked = |leader| leader != self.local.id && !self.peers.connected(leader);
+        let leader = self.leader().filter(|leader| *leader != self.local.id);
         let behind = self.log.last_log_id().is_some_and(|it| it.index > applied);
         let look = Look {
-            unlinked: self.leader().is_some_and(unlinked),
+            unlinked: leader.is_some_and(|leader| !self.peers.connected(leader)),
+            unreached: leader.is_some_and(|leader| !self.peers.dials(leader)),
             request: (self.proposals.waiting().0 > 0).then(|| self.applied.last_request()),
             index: behind.then_some(applied),
         };
@@ -139,6 +146,7 @@ mod tests {
     fn only_what_waits_without_any_progress_is_an_obstacle() {
         let look = |unlinked, request, index| Look {
             unlinked,
+            unreached: false,
             request,
             index,
         };
@@ -149,6 +157,11 @@ mod tests {
             after(300, |_| look(true, None, None)),
             Some(reason::NO_LINK)
         );
+        let unreached = |_| Look {
+            unreached: true,
+            ..Look::default()
+        };
+        assert_eq!(after(300, unreached), Some(reason::NOT_REACHED));
         let ignored = |at| look(false, Some(7), Some(at));
         assert_eq!(after(1000, ignored), None);
         assert_eq!(after(1300, ignored), Some(reason::NO_PROGRESS));

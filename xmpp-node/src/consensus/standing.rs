@@ -192,6 +192,10 @@ impl Consensus {
         }
         let needed = voters.len() / 2 + 1;
         let complete = match members.len() {
+            // Whoever has dialled may be far away, and needs further round trips to ask.
+            1 if self.peers.was_dialled() => {
+                self.started.elapsed() >= ALONE + 4 * self.longest_round_trip()
+            }
             1 => self.started.elapsed() >= ALONE,
             all => {
                 replies.len() + 1 >= all || self.started.elapsed() >= self.times().patience(GRACE)

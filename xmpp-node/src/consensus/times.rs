@@ -98,9 +98,14 @@ impl Consensus {
         self.timing.longest_round_trip()
     }
 
-    /// Lets the times follow the latest measurements. A voter that is away counts with what was measured last.
+    /// Lets the times follow the latest measurements. A voter that is away counts with what was measured last, but not
+    /// for long: it may have been slow because it was about to fail.
     pub(super) fn follow_round_trips(&self) {
-        let to = |id| Some(self.peers.link(id)?.round_trip()?.long);
+        let to = |id| {
+            let link = self.peers.link(id)?;
+            let counts = link.last_heard()? < self.timing.ceiling();
+            counts.then_some(link.round_trip()?.long)
+        };
         let longest = self.raft.voter_ids().filter_map(to).max();
         let times = self.timing.at(longest.unwrap_or_default());
         self.contact.follow(times.round_trip, times.silence);

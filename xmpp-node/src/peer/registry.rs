@@ -6,7 +6,7 @@
 //! they come in the order of the changes.
 
 use std::collections::HashMap;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -36,6 +36,8 @@ pub(super) struct Registry {
     peers: Mutex<HashMap<u64, Peer>>,
     events: broadcast::Sender<LinkEvent>,
     serials: AtomicU64,
+    /// The peer port has accepted a connection.
+    pub(super) dialled: AtomicBool,
 }
 
 #[derive(Debug)]
@@ -80,6 +82,7 @@ impl Registry {
             peers: Mutex::default(),
             events,
             serials: AtomicU64::new(1),
+            dialled: AtomicBool::new(false),
         }
     }
 
@@ -251,6 +254,12 @@ impl Registry {
         self.lock()
             .get(&id)
             .is_some_and(|peer| peer.outgoing.is_some())
+    }
+
+    pub(super) fn dials(&self, id: u64) -> bool {
+        self.lock()
+            .get(&id)
+            .is_some_and(|peer| !peer.incoming.is_empty())
     }
 
     pub(super) fn status(&self, id: u64) -> Option<PeerStatus> {

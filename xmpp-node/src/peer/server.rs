@@ -6,6 +6,7 @@
 
 use std::collections::HashMap;
 use std::net::IpAddr;
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -57,6 +58,7 @@ impl Server {
             match accepted {
                 Ok((tcp, from)) => {
                     pause = ACCEPT_PAUSE_FIRST;
+                    self.registry.dialled.store(true, Ordering::Relaxed);
                     self.tasks
                         .spawn(self.clone().serve(tcp, from.ip().to_canonical(), place));
                 }
