@@ -16,11 +16,11 @@ metadata:
   labels:
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: xmpp-cluster
     app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.2.0"
+    helm.sh/chart: "xmpp-operator-0.3.0"
 ---
 # Source: xmpp-operator/templates/crd.yaml
 apiVersion: apiextensions.k8s.io/v1
@@ -1675,11 +1675,11 @@ metadata:
   labels:
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: xmpp-cluster
     app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.2.0"
+    helm.sh/chart: "xmpp-operator-0.3.0"
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: ["xmppcluster.dev"]
@@ -1694,11 +1694,11 @@ metadata:
   labels:
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: xmpp-cluster
     app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.2.0"
+    helm.sh/chart: "xmpp-operator-0.3.0"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
@@ -1716,11 +1716,11 @@ metadata:
   labels:
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: xmpp-cluster
     app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.2.0"
+    helm.sh/chart: "xmpp-operator-0.3.0"
 rules:
   - apiGroups: ["xmppcluster.dev"]
     resources: ["xmppclusters"]
@@ -1782,11 +1782,11 @@ metadata:
   labels:
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: xmpp-cluster
     app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.2.0"
+    helm.sh/chart: "xmpp-operator-0.3.0"
 rules:
   - apiGroups: ["coordination.k8s.io"]
     resources: ["leases"]
@@ -1805,11 +1805,11 @@ metadata:
   labels:
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: xmpp-cluster
     app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.2.0"
+    helm.sh/chart: "xmpp-operator-0.3.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -1828,11 +1828,11 @@ metadata:
   labels:
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: xmpp-cluster
     app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.2.0"
+    helm.sh/chart: "xmpp-operator-0.3.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -1851,11 +1851,11 @@ metadata:
   labels:
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: xmpp-cluster
     app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.2.0"
+    helm.sh/chart: "xmpp-operator-0.3.0"
 spec:
   replicas: 2
   selector:
@@ -1867,11 +1867,11 @@ spec:
       labels:
         app.kubernetes.io/name: xmpp-operator
         app.kubernetes.io/instance: "xmpp-operator"
-        app.kubernetes.io/version: "0.2.0"
+        app.kubernetes.io/version: "0.3.0"
         app.kubernetes.io/component: operator
         app.kubernetes.io/part-of: xmpp-cluster
         app.kubernetes.io/managed-by: "Helm"
-        helm.sh/chart: "xmpp-operator-0.2.0"
+        helm.sh/chart: "xmpp-operator-0.3.0"
     spec:
       serviceAccountName: xmpp-operator
       enableServiceLinks: false
@@ -1883,7 +1883,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: xmpp-operator
-          image: "localhost/xmpp-operator:0.2.0"
+          image: "localhost/xmpp-operator:0.3.0"
           imagePullPolicy: IfNotPresent
           env:
             - name: POD_NAME
@@ -1899,7 +1899,7 @@ spec:
             - name: XMPP_OPERATOR_LEASE
               value: "xmpp-operator"
             - name: XMPP_NODE_IMAGE
-              value: "localhost/xmpp-node:0.2.0"
+              value: "localhost/xmpp-node:0.3.0"
             - name: XMPP_CLUSTER_DOMAIN
               value: "cluster.local"
             - name: XMPP_LOG

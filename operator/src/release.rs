@@ -50,7 +50,7 @@ impl Release {
     pub const fn most_level(self) -> Option<i32> {
         match (self.major, self.minor) {
             (0, 1) => Some(0),
-            (0, 2) => Some(4),
+            (0, 2 | 3) => Some(4),
             _ => None,
         }
     }
