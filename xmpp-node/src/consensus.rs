@@ -20,6 +20,7 @@
 //! - [`statements`], [`standing`], [`moving`]: what members tell each other, so that an old copy of a directory is
 //!   noticed and a member is found at its new address.
 //! - [`runs`]: what a node keeps of its own starts; [`divergence`]: what it does if an old copy went unnoticed.
+//! - [`disk`], [`underway`]: how a disk that hangs is noticed; [`health`]: members tell each other whether they can serve.
 //! - [`survivors`], [`anew`]: a cluster that goes on with one member, or begins from a backup.
 //!
 //! # Why openraft, and why exactly one pre-release
@@ -40,6 +41,7 @@
 //! Length: the guide to this folder.
 
 pub mod encoding;
+pub mod health;
 pub mod joining;
 pub mod log;
 pub mod members;
@@ -53,6 +55,7 @@ pub(crate) mod anew;
 mod batching;
 mod check_quorum;
 mod compaction;
+mod disk;
 mod divergence;
 mod election;
 mod error;
@@ -203,6 +206,8 @@ pub struct Consensus {
     metrics: Arc<Metrics>,
     builds: levels::Builds,
     statements: Statements,
+    reports: health::Reports,
+    space: disk::Space,
     /// A random number of this process.
     process: u64,
     started: Instant,
@@ -334,6 +339,8 @@ impl Consensus {
             metrics,
             builds: levels::Builds::default(),
             statements: Statements::open(dir),
+            reports: health::Reports::default(),
+            space: disk::Space::open(dir),
             process,
             started: Instant::now(),
             part,
@@ -370,6 +377,8 @@ impl Consensus {
         spawn(Box::pin(joint::run(this())));
         spawn(Box::pin(levels::run(this())));
         spawn(Box::pin(moving::run(this())));
+        spawn(Box::pin(disk::run(this())));
+        spawn(Box::pin(health::run(this())));
         let proposing = this();
         spawn(Box::pin(async move {
             let pipeline = || proposing.times().pipeline();

@@ -6,6 +6,7 @@
 //!
 //! Length: one field for each metric.
 
+mod health;
 mod labels;
 mod register;
 mod syncs;
@@ -25,6 +26,7 @@ use xmpp_core::error::StanzaCondition;
 use xmpp_node_api::config::{Clients, Limits};
 use xmpp_node_api::status::{Ledger, MemberRole, NodeRole, NodeStatus};
 
+use self::health::HealthMetrics;
 use self::web::WebMetrics;
 use labels::{
     BRIDGE_STATES, BridgeLabel, Certificate, Condition, KindLabel, OutcomeLabel, Peer, RoleLabel,
@@ -88,6 +90,7 @@ pub struct Metrics {
     level: Gauge,
     ledger: LedgerMetrics,
     raft: RaftMetrics,
+    health: HealthMetrics,
     sessions: SessionMetrics,
     reload_failures: Counter,
     certificate_expiry: Family<Certificate, Gauge>,
@@ -171,6 +174,7 @@ impl Metrics {
             level: Gauge::default(),
             ledger: LedgerMetrics::default(),
             raft: RaftMetrics::default(),
+            health: HealthMetrics::default(),
             sessions: SessionMetrics::default(),
             reload_failures: Counter::default(),
             certificate_expiry: Family::default(),
@@ -199,6 +203,7 @@ impl Metrics {
     pub fn observe(&self, status: &NodeStatus) {
         self.observe_ledger(&status.ledger);
         self.observe_group(status);
+        self.health.observe(status);
         self.observe_sessions(status);
         let level = status.level.as_ref().map_or(0, |level| level.current);
         self.level.set(level.into());
@@ -437,6 +442,9 @@ mod tests {
         let metrics = Metrics::new(&Limits::default(), &Clients::default());
         let mut status = status();
         status.ledger.accepted = 7;
+        status.peers[0].round_trip_us = Some(40_000);
+        status.peers[1].health = Some(status.health());
+        status.peers[1].health.as_mut().expect("just set").ready.ok = false;
         status.ledger.unaccounted = -1;
         let bridge = &mut status.bridges[0];
         bridge.shared = true;
@@ -459,6 +467,9 @@ mod tests {
             "xmpp_raft_role{role=\"leader\"} 0",
             "xmpp_raft_voters 3",
             "xmpp_peer_reachable{peer=\"xmpp1\"} 1",
+            "xmpp_peer_healthy{peer=\"xmpp1\"} 1",
+            "xmpp_peer_healthy{peer=\"xmpp2\"} 0",
+            "xmpp_peer_round_trip_seconds{peer=\"xmpp1\"} 0.04",
             "xmpp_bridges{state=\"attached\"} 1",
             "xmpp_bridge_connections{bridge=\"cb1\"} 1",
         ] {

@@ -1,14 +1,16 @@
 //! The status of a node and of the cluster as this node sees it. The command line, the metrics and the operator all
 //! take it from here.
 
+mod health;
+
 use std::collections::HashMap;
 use std::sync::{Mutex, PoisonError};
 
 use xmpp_core::router::Router;
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::status::{
-    Attachment, BridgeState, BridgeStatus, ConnectionStatus, Leader, Ledger, LimitUsage,
-    MemberRole, NodeId, NodeRole, NodeStatus, PeerStatus, QueueStatus, Readiness, RefusalStatus,
+    Attachment, BridgeState, BridgeStatus, ConnectionStatus, DiskStatus, Leader, Ledger,
+    LimitUsage, MemberRole, NodeId, NodeRole, NodeStatus, PeerStatus, QueueStatus, RefusalStatus,
     ServiceStatus, StrangerStatus, WebAppStatus,
 };
 use xmpp_node_api::time::Timestamp;
@@ -104,7 +106,7 @@ impl Node {
         let (role, leader) = role_and_leader;
         let local = &self.consensus.local;
         let seen = voters.iter().filter(|id| self.is_reachable(**id)).count();
-        let ready = self.readiness();
+        let health = self.own_health();
         let mut peers: Vec<PeerStatus> = members
             .iter()
             .filter(|(id, _)| *id != local.id)
@@ -222,11 +224,8 @@ impl Node {
             votes_needed: u32::try_from(voters.len() / 2 + 1).unwrap_or(u32::MAX),
             votes_seen: u32::try_from(seen).unwrap_or(u32::MAX),
             last_state_change: self.since.state(role_and_leader),
-            ready: Readiness {
-                ok: ready.is_ok(),
-                reason: ready.err().unwrap_or("ready").to_owned(),
-            },
-            draining: *self.draining.borrow(),
+            ready: health.ready,
+            draining: health.draining,
             peers,
             bridges,
             strangers,
@@ -237,12 +236,12 @@ impl Node {
             uptime_seconds: self.started.elapsed().as_secs(),
             now: Some(Timestamp::now()),
             serves: Some(self.serves()),
-            disk: Some(
-                self.metrics
-                    .syncs()
-                    .status(&self.settings.dir, self.settings.timing.heartbeat),
-            ),
-            timing: None,
+            disk: Some(DiskStatus {
+                free_bytes: self.consensus.free_bytes(),
+                pending: health.pending,
+                ..self.metrics.syncs().status(self.settings.timing.heartbeat)
+            }),
+            timing: Some(self.timing()),
             level: Some(self.consensus.level_status()),
             web_apps: Some(web_apps),
         }
@@ -335,8 +334,8 @@ impl Node {
             },
             build: self.consensus.build_status(id),
             served_port: self.consensus.served_port(id),
-            round_trip_us: None,
-            health: None,
+            round_trip_us: self.round_trip_us(id),
+            health: self.consensus.health(id),
         }
     }
 

@@ -1,5 +1,7 @@
 //! Commands against a node that answers in a known way: their text, their JSON, their exit codes.
 
+mod health;
+
 use std::sync::Arc;
 
 use tempfile::TempDir;

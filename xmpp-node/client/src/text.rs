@@ -5,7 +5,7 @@ use std::path::Path;
 
 use xmpp_node_api::admin::Survivors;
 use xmpp_node_api::status::{
-    BridgeState, BridgeStatus, MemberRole, NodeRole, NodeStatus, PeerStatus, RefusalReason,
+    BridgeState, BridgeStatus, Health, MemberRole, NodeRole, NodeStatus, PeerStatus, RefusalReason,
     RefusalStatus,
 };
 
@@ -76,6 +76,9 @@ pub fn node_status(status: &NodeStatus) -> String {
     if status.draining {
         row("Draining", "yes".to_owned());
     }
+    if let Some(pending) = status.health().hanging() {
+        row("Disk", format!("hangs: {pending}"));
+    }
     row(
         "Votes",
         format!("{} seen, {} needed", status.votes_seen, status.votes_needed),
@@ -111,6 +114,9 @@ pub fn node_status(status: &NodeStatus) -> String {
     }
     for peer in &status.peers {
         row("Peer", peer_text(peer));
+    }
+    for far in too_far(status) {
+        row("Too far", far);
     }
     for peer in &status.peers {
         let version = peer
@@ -152,10 +158,30 @@ pub fn peer_text(peer: &PeerStatus) -> String {
     let since = peer.since.shown();
     let failure = peer.failure.as_ref();
     let why = failure.map_or_else(String::new, |failure| format!(": {}", failure.reason));
+    let round_trip = peer.round_trip_us.map(milliseconds);
+    let round_trip = round_trip.map_or_else(String::new, |time| format!(", round trip {time}"));
+    let fault = peer.health.as_ref().and_then(Health::fault);
+    let fault = fault.map_or_else(String::new, |fault| format!("; it {fault}"));
     format!(
-        "{} at {}, {role}, {reach} since {since}{behind}{why}",
+        "{} at {}, {role}, {reach} since {since}{round_trip}{behind}{why}{fault}",
         peer.name, peer.address
     )
+}
+
+/// Microseconds as `0.3 ms`.
+#[must_use]
+pub fn milliseconds(us: u64) -> String {
+    let tenths = us.div_ceil(100);
+    format!("{}.{} ms", tenths / 10, tenths % 10)
+}
+
+/// A line for each member whose round trip is longer than the configuration allows.
+fn too_far(status: &NodeStatus) -> impl Iterator<Item = String> {
+    let limit = status.timing.unwrap_or_default().round_trip_limit_us;
+    status.too_far().map(move |(peer, us)| {
+        let (name, time, limit) = (&peer.name, milliseconds(us), milliseconds(limit));
+        format!("{name}, round trip {time}; timing.quorum_grace allows {limit}")
+    })
 }
 
 fn bridge_text(bridge: &BridgeStatus) -> String {
@@ -237,7 +263,8 @@ pub fn age(seconds: u64) -> String {
 /// UTC.
 ///
 /// Peers are printed with the client port. If the quorum is lost, more lines follow: the missing leader, the missing
-/// votes and since when, and the state of each member.
+/// votes and since when, and the state of each member. So does a line for each voter that cannot serve, and for each
+/// member that is too far away.
 #[must_use]
 pub fn cluster_status(status: &NodeStatus) -> String {
     let mut text = format!("State: {}\nList of peers\n", status.role.shown());
@@ -275,6 +302,27 @@ pub fn cluster_status(status: &NodeStatus) -> String {
         .map_or("none", file_name);
     line(&mut text, format_args!("Trust bundle       : {bundle}"));
     failed(status, &mut text);
+    if let Some(pending) = status.health().hanging() {
+        line(
+            &mut text,
+            format_args!("Disk               : hangs: {pending}"),
+        );
+    }
+    for peer in status
+        .peers
+        .iter()
+        .filter(|it| it.role == MemberRole::Voter)
+    {
+        if let Some(fault) = peer.health.as_ref().and_then(Health::fault) {
+            line(
+                &mut text,
+                format_args!("Missing            : {} {fault}", peer.name),
+            );
+        }
+    }
+    for far in too_far(status) {
+        line(&mut text, format_args!("Too far            : {far}"));
+    }
     text
 }
 

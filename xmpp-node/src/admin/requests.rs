@@ -5,6 +5,7 @@
 
 mod bridges;
 pub(crate) mod forwarding;
+mod majority;
 mod rooms;
 mod users;
 
@@ -14,7 +15,7 @@ use std::io::BufRead;
 use tokio::time::timeout;
 use xmpp_core::router::{Command, Level};
 use xmpp_node_api::address::HostPort;
-use xmpp_node_api::admin::{AdminError, Decision, ErrorCode, Member as Named, Request, Response};
+use xmpp_node_api::admin::{AdminError, ErrorCode, Member as Named, Request, Response};
 
 use super::{Control, WriteBackup};
 use crate::consensus::ConsensusError;
@@ -66,8 +67,14 @@ impl Node {
             let _ = timeout(contact.patience(contact.silence()), contact.caught_up()).await;
         }
         match request {
-            Request::Status {} => return Ok(Response::Status(Box::new(self.status()))),
-            Request::MayRestart { name } => return self.may_restart(&name).map(Response::Decision),
+            Request::Status {} => {
+                let _ = timeout(contact.silence(), self.consensus.ask_unwell()).await;
+                return Ok(Response::Status(Box::new(self.status())));
+            }
+            Request::MayRestart { name } => {
+                let id = self.member(&Named::Name(name.clone()))?;
+                return Ok(Response::Decision(self.may_restart(id, &name).await));
+            }
             Request::ListBridges { reveal } => {
                 return self.list_bridges(reveal).map(Response::Bridges);
             }
@@ -123,6 +130,7 @@ impl Node {
             }
             Request::ChangeVoters { ids } => {
                 let ids: BTreeSet<u64> = ids.into_iter().map(|id| id.0).collect();
+                self.require_majority(&ids).await?;
                 self.consensus
                     .change_voters(ids)
                     .await
@@ -130,6 +138,8 @@ impl Node {
             }
             Request::RemoveMember { member } => {
                 let id = self.member(&member)?;
+                let rest = &self.consensus.voters() - &BTreeSet::from([id]);
+                self.require_majority(&rest).await?;
                 self.consensus
                     .remove_member(id)
                     .await
@@ -137,6 +147,7 @@ impl Node {
             }
             Request::TransferLeader { to } => {
                 let to = to.map(|to| self.member(&to)).transpose()?;
+                self.require_successor(to).await?;
                 self.consensus
                     .transfer_leader(to)
                     .await
@@ -251,48 +262,6 @@ impl Node {
                 "xmpp cluster status -o wide",
             ))
         })
-    }
-
-    /// Whether the cluster keeps its quorum when this member stops for a moment.
-    fn may_restart(&self, name: &str) -> Result<Decision, AdminError> {
-        let id = self.member(&Named::Name(name.to_owned()))?;
-        let status = self.status();
-        let voters = self.consensus.voters();
-        let lagging = status.peers.iter().find(|peer| {
-            peer.id.0 != id
-                && voters.contains(&peer.id.0)
-                && (!peer.reachable || peer.caught_up == Some(false))
-        });
-        let decision = |allowed, reason: String| Ok(Decision { allowed, reason });
-        if !voters.contains(&id) {
-            return decision(true, format!("{name} does not vote"));
-        }
-        if let Some(peer) = lagging {
-            return decision(
-                false,
-                format!("{} is not reachable or has not caught up", peer.name),
-            );
-        }
-        if !self.streams.contact.is_open() {
-            return decision(
-                false,
-                "this node has no contact with a leader and its quorum".to_owned(),
-            );
-        }
-        if self.consensus.leader() == Some(id) && voters.len() > 1 {
-            return decision(false, format!("{name} leads: transfer leadership first"));
-        }
-        if voters.len() < 3 {
-            let reason = format!(
-                "the cluster has {} voter(s) and is down while {name} restarts",
-                voters.len()
-            );
-            return decision(true, reason);
-        }
-        decision(
-            true,
-            "all other voters are reachable and have caught up".to_owned(),
-        )
     }
 }
 

@@ -12,6 +12,8 @@
 //! A leader can commit nothing until another voter has an entry too. So the answer for its own sync waits for that, or for
 //! the same 20 ms, which saves waking the async side once for each entry.
 //!
+//! The writer's present work is measured while it runs, so that a disk that hangs is noticed ([`LogReader::syncing_for`]).
+//!
 //! # Why not a database
 //! Every stanza waits until this log is synced on a majority of nodes, so the log decides the latency and the CPU time
 //! of the server. With an embedded database (redb) in its place, each stanza took a multiple of the CPU time, and

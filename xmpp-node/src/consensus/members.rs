@@ -328,7 +328,7 @@ impl Consensus {
         voters.iter().filter(|id| counts(**id)).count() > voters.len() / 2
     }
 
-    /// The reachable voter with the longest log.
+    /// The reachable voter with the longest log whose disk works; one that is ready, if there is one.
     pub(super) fn successor(&self) -> Option<u64> {
         let metrics = self.raft.data_metrics();
         let replication = metrics
@@ -339,8 +339,8 @@ impl Consensus {
         let reachable = |id: &u64| *id != self.local.id && self.peers.connected(*id);
         self.voters()
             .into_iter()
-            .filter(reachable)
-            .max_by_key(|id| replication.get(id).copied().flatten())
+            .filter(|id| reachable(id) && !self.disk_hangs(*id))
+            .max_by_key(|id| (!self.is_unwell(*id), replication.get(id).copied().flatten()))
     }
 
     /// Whether a member's log is nearly as long as the leader's; `None` if this node does not lead. A member that was

@@ -20,10 +20,13 @@ use bytes::Bytes;
 use super::encoding::encode_value;
 use super::forms::Formed as _;
 use super::types::SnapshotMeta;
+use super::underway::{Underway, Watched};
 use crate::identity::sync_parent;
 
+mod checked;
 mod error;
 
+use checked::{Checked, checksum};
 pub use error::StoreError;
 
 const MAGIC: [u8; 8] = *b"xmppsnap";
@@ -139,6 +142,10 @@ pub struct SnapshotStore {
     /// The snapshot that was saved or loaded last. Its file stays open: it was checked once, and is sent as often as
     /// needed.
     kept: Mutex<Option<(SnapshotMeta, SnapshotData)>>,
+    /// The save that is under way.
+    pub(super) writing: Underway,
+    /// The write of a piece that has arrived.
+    pub(super) receiving: Underway,
 }
 
 impl SnapshotStore {
@@ -151,6 +158,8 @@ impl SnapshotStore {
             dir: dir.to_path_buf(),
             saving: Mutex::new(()),
             kept: Mutex::new(None),
+            writing: Underway::default(),
+            receiving: Underway::default(),
         };
         let failed = |action| {
             move |source| StoreError::Io {
@@ -235,8 +244,9 @@ impl SnapshotStore {
         {
             return Ok(newer);
         }
+        let (begun, file) = (self.writing.begin(), create(&self.unfinished())?);
         let mut out = Checked {
-            out: BufWriter::with_capacity(BUFFER_BYTES, create(&self.unfinished())?),
+            out: BufWriter::with_capacity(BUFFER_BYTES, Watched { file, begun }),
             crc: crc32fast::Hasher::new(),
             len: 0,
         };
@@ -247,7 +257,10 @@ impl SnapshotStore {
         let before = out.len;
         write(&mut out)?;
         let (len, crc) = (out.len - before, out.crc.finalize());
-        let file = out
+        let Watched {
+            file,
+            begun: _syncs,
+        } = out
             .out
             .into_inner()
             .map_err(io::IntoInnerError::into_error)?;
@@ -351,37 +364,6 @@ fn create(path: &Path) -> io::Result<File> {
         .read(true)
         .write(true)
         .open(path)
-}
-
-/// Counts the bytes that are written, and computes their checksum.
-struct Checked {
-    out: BufWriter<File>,
-    crc: crc32fast::Hasher,
-    len: u64,
-}
-
-impl Write for Checked {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.out.write_all(bytes)?;
-        self.crc.update(bytes);
-        self.len += bytes.len() as u64;
-        Ok(bytes.len())
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        self.out.flush()
-    }
-}
-
-fn checksum(mut reader: impl Read) -> io::Result<u32> {
-    let mut hasher = crc32fast::Hasher::new();
-    let mut buffer = vec![0; BUFFER_BYTES];
-    loop {
-        match reader.read(&mut buffer)? {
-            0 => return Ok(hasher.finalize()),
-            read => hasher.update(&buffer[..read]),
-        }
-    }
 }
 
 #[cfg(test)]

@@ -126,6 +126,7 @@ impl Receiver {
         // The sender waits for the answer, so there is one piece at a time.
         let collected = run_blocking(move || {
             let mut partial = partial.lock().unwrap_or_else(PoisonError::into_inner);
+            let _writing = store.receiving.begin();
             collect(&store, &mut partial, from, &body)
         });
         let taken = match collected.await {

@@ -23,6 +23,7 @@ use tracing::warn;
 use xmpp_node_api::address::HostPort;
 
 use super::types::LogId;
+use super::underway::Underway;
 use crate::identity::MEMBERS;
 
 /// A place in the log.
@@ -83,6 +84,8 @@ pub(super) struct Statements {
     file: PathBuf,
     known: Mutex<Known>,
     moved: watch::Sender<()>,
+    /// The write of the file.
+    pub(super) writing: Underway,
 }
 
 #[derive(Debug, Default)]
@@ -111,6 +114,7 @@ impl Statements {
                 unsaved: false,
             }),
             moved: watch::Sender::new(()),
+            writing: Underway::default(),
         }
     }
 
@@ -176,6 +180,7 @@ impl Statements {
             }
             serde_json::to_vec_pretty(&known.members)?
         };
+        let _writing = self.writing.begin();
         let part = self.file.with_extension("part");
         fs::write(&part, text)?;
         fs::rename(&part, &self.file)

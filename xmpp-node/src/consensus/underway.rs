@@ -1,5 +1,7 @@
 //! Measures an operation on the disk while it runs, since one that hangs never reports how long it took.
 
+use std::fs::File;
+use std::io::{self, Write};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -33,5 +35,23 @@ impl Underway {
 impl Drop for Begun<'_> {
     fn drop(&mut self) {
         *self.0.lock() = None;
+    }
+}
+
+/// A file for a long operation. Each write that ends is progress, from which the age counts anew.
+pub(super) struct Watched<'a> {
+    pub(super) file: File,
+    pub(super) begun: Begun<'a>,
+}
+
+impl Write for Watched<'_> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        let written = self.file.write(bytes);
+        *self.begun.0.lock() = Some(Instant::now());
+        written
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.file.flush()
     }
 }

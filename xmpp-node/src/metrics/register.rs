@@ -34,6 +34,7 @@ impl Metrics {
             limit.get_or_create(&Named { name }).set(signed(value));
         }
         self.web.register(r);
+        self.health.register(r);
         r.register(
             "limit",
             "Bounds of the configuration (handshake_timeout in ms); 0: none",

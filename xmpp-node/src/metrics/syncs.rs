@@ -1,9 +1,8 @@
-//! How long the last syncs of the log took, and how much room the disk has, for the status. Metrics have a histogram.
+//! How long the last syncs of the log took, for the status. Metrics have a histogram.
 //!
 //! Bound: the last [`KEPT`] syncs, four bytes each.
 
 use std::collections::VecDeque;
-use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
@@ -26,9 +25,9 @@ impl Syncs {
         syncs.push_back(u32::try_from(took.as_micros()).unwrap_or(u32::MAX));
     }
 
-    /// The status of the disk that contains `dir`.
+    /// The status of the disk, as far as the syncs tell it.
     #[must_use]
-    pub fn status(&self, dir: &Path, heartbeat: Duration) -> DiskStatus {
+    pub fn status(&self, heartbeat: Duration) -> DiskStatus {
         let syncs = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let mut sorted: Vec<u32> = syncs.iter().copied().collect();
         drop(syncs);
@@ -38,10 +37,7 @@ impl Syncs {
             sync_p50_us: quantile(&sorted, 50),
             sync_p99_us: quantile(&sorted, 99),
             heartbeat_us: u64::try_from(heartbeat.as_micros()).unwrap_or(u64::MAX),
-            pending: None,
-            free_bytes: rustix::fs::statvfs(dir)
-                .ok()
-                .map(|disk| disk.f_bavail.saturating_mul(disk.f_frsize)),
+            ..DiskStatus::default()
         }
     }
 }
@@ -63,15 +59,14 @@ mod tests {
     #[test]
     fn only_the_last_syncs_count() {
         let syncs = Syncs::default();
-        let (here, heartbeat) = (Path::new("."), Duration::from_millis(50));
-        assert_eq!(syncs.status(here, heartbeat).sync_p99_us, 0);
+        let heartbeat = Duration::from_millis(50);
+        assert_eq!(syncs.status(heartbeat).sync_p99_us, 0);
         syncs.note(Duration::from_secs(9));
         for took in 1..=KEPT as u64 {
             syncs.note(Duration::from_micros(took));
         }
-        let status = syncs.status(here, heartbeat);
+        let status = syncs.status(heartbeat);
         assert_eq!((status.syncs, status.heartbeat_us), (512, 50_000));
         assert_eq!((status.sync_p50_us, status.sync_p99_us), (256, 507));
-        assert!(status.free_bytes.is_some());
     }
 }

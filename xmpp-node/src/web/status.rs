@@ -17,7 +17,7 @@ use xmpp_web::page::{Mood, badge, card, rows, verdict, when, with_commands};
 
 use super::picture;
 use super::traffic::Traffic;
-use xmpp_node_client::text::age;
+use xmpp_node_client::text::{age, milliseconds};
 
 /// The page.
 pub(super) fn main(
@@ -238,7 +238,7 @@ fn members(status: &NodeStatus) -> Markup {
                 @for peer in &status.peers {
                     @let (mood, word) = peer_state(peer);
                     tr {
-                        th scope="row" { (peer.name) br; span.sub { (peer.address) } }
+                        th scope="row" { (peer.name) br; span.sub { (peer.address) @if let Some(us) = peer.round_trip_us { ", round trip " (milliseconds(us)) } } }
                         td { (badge(mood, word)) @if peer.caught_up == Some(false) { "catching up" } }
                         td data-label="Since" { (when(peer.since)) }
                     }
@@ -257,8 +257,13 @@ fn own_mood(status: &NodeStatus) -> Mood {
 }
 
 fn peer_state(peer: &PeerStatus) -> (Mood, &'static str) {
+    let health = peer.health.as_ref();
     match (peer.reachable, peer.leader, peer.role) {
         (false, ..) => (Mood::Bad, "unreachable"),
+        _ if health.is_some_and(|it| it.hanging().is_some()) => (Mood::Bad, "disk hangs"),
+        (true, _, MemberRole::Voter) if health.is_some_and(|it| !it.ready.ok) => {
+            (Mood::Watch, "not ready")
+        }
         (true, true, _) => (Mood::Good, "leader"),
         (true, false, MemberRole::Voter) => (Mood::Good, "follower"),
         (true, false, MemberRole::Learner) => (Mood::Watch, "learner"),

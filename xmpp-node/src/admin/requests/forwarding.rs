@@ -16,6 +16,7 @@ use futures::future::BoxFuture;
 use serde_json::Value;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response};
 
+use crate::consensus::health::HEALTH;
 use crate::node::Node;
 use crate::peer::{Hello, Service, StreamEnds};
 
@@ -88,7 +89,7 @@ impl Node {
     }
 }
 
-/// Answers a node's peers: these requests itself, and all others by consensus.
+/// Answers a node's peers: these requests and those for its health itself, and all others by consensus.
 pub(crate) struct Answers {
     pub(crate) node: Arc<Node>,
     pub(crate) consensus: Arc<dyn Service>,
@@ -100,6 +101,14 @@ impl Service for Answers {
     }
 
     fn request(&self, from: &Hello, kind: u8, body: Bytes) -> BoxFuture<'static, Bytes> {
+        if kind == HEALTH {
+            let node = Arc::clone(&self.node);
+            return Box::pin(async move {
+                node.consensus
+                    .answer_health(&body, || node.own_health())
+                    .await
+            });
+        }
         if kind != ADMIN {
             return self.consensus.request(from, kind, body);
         }

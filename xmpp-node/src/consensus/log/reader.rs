@@ -55,7 +55,7 @@ impl LogReader {
         found.first().map(|entry| entry.log_id)
     }
 
-    /// Waits until every entry that the log has now is on disk.
+    /// Waits until every entry that the log has now is on disk. It writes and syncs even if they are there already.
     ///
     /// # Errors
     /// The log has failed, and the process ends.

@@ -216,6 +216,13 @@ impl Segment {
         Ok(())
     }
 
+    /// Uses the disk as an append does, without making the log longer: writes a zero behind the last group, and syncs.
+    pub(super) fn probe(&mut self) -> Result<(), LogError> {
+        let written = self.file.write_all_at(&[0], self.len);
+        written.map_err(LogError::io("writing", &self.path))?;
+        self.sync()
+    }
+
     /// Marks the segment, durably, as one that has a successor. Nothing can be appended any more.
     pub(super) fn seal(mut self, group: &mut Group) -> Result<(), LogError> {
         self.begin(group);

@@ -129,7 +129,13 @@ impl Serving {
         if !matches!(work, Work::Write { .. }) {
             self.shared.answer_all();
         }
+        let is_sync = |operation: &Operation| matches!(operation, Operation::Sync { .. });
         let (operations, result) = match work {
+            // These are no syncs that a stanza waits for, so they stay out of the statistics.
+            Work::Write {
+                operations,
+                committed: None,
+            } if operations.iter().all(is_sync) => (operations, self.files.active.probe()),
             Work::Write {
                 operations,
                 committed,

@@ -43,6 +43,18 @@ fn all(data: &SnapshotData) -> Bytes {
 }
 
 #[test]
+fn a_save_is_measured_while_it_runs() {
+    let dir = TempDir::new().expect("a temporary directory");
+    let store = SnapshotStore::open(dir.path()).expect("opens");
+    let saved = store.save(&meta(1), |out| {
+        out.write_all(&vec![0; 2 * BUFFER_BYTES])?;
+        assert!(store.writing.age().is_some());
+        Ok(())
+    });
+    assert!(saved.is_ok() && store.writing.age().is_none());
+}
+
+#[test]
 fn the_last_snapshot_saved_is_the_one_loaded() {
     let dir = TempDir::new().expect("a temporary directory");
     let store = SnapshotStore::open(dir.path()).expect("opens");

@@ -244,3 +244,25 @@ async fn a_sync_is_measured_while_it_hangs() {
     assert!(ages[0].is_some() && ages[0] <= ages[1], "{ages:?}");
     assert_eq!((before, reader.syncing_for()), (None, None));
 }
+
+#[tokio::test]
+async fn a_sync_without_entries_does_not_make_the_log_grow() {
+    let dir = new_dir();
+    let mut log = open(dir.path(), 1 << 20);
+    append(&mut log, 1, 0..2).await;
+    let length = || {
+        fs::metadata(&segments(dir.path())[0])
+            .expect("is there")
+            .len()
+    };
+    let before = length();
+    for _ in 0..10 {
+        log.reader().synced().await.expect("syncs");
+    }
+    assert_eq!(length(), before + 1);
+    let killed = reread(left_by_a_kill(dir.path()).path()).expect("opens");
+    assert_eq!(last_index(&killed), Some(1));
+    append(&mut log, 1, [2]).await;
+    drop(log);
+    assert_eq!(last_index(&reread(dir.path()).expect("opens")), Some(2));
+}

@@ -1,0 +1,257 @@
+//! Decisions that rely on other members: whether one may restart, lose its vote, or become the leader.
+//!
+//! Each rests on fresh evidence. The members that it relies on sync their logs and say whether they are ready
+//! ([`crate::consensus::health`]), and a pure function judges the status with their answers.
+
+use std::collections::BTreeSet;
+
+use futures::future::{join, join_all};
+use xmpp_node_api::admin::{AdminError, Decision, ErrorCode};
+use xmpp_node_api::status::{Health, NodeStatus};
+
+use crate::node::Node;
+
+impl Node {
+    /// Whether the cluster keeps its quorum when this member stops for a moment.
+    pub(super) async fn may_restart(&self, id: u64, name: &str) -> Decision {
+        let mut others = self.consensus.voters();
+        if !others.remove(&id) {
+            return Decision {
+                allowed: true,
+                reason: format!("{name} does not vote"),
+            };
+        }
+        let status = self.examined(&others).await;
+        let verdict = restart(&status, &others, name, self.streams.contact.is_open());
+        Decision {
+            allowed: verdict.is_ok(),
+            reason: verdict.unwrap_or_else(|reason| reason),
+        }
+    }
+
+    /// Refuses to take votes away if these voters would have no majority that can commit. Raft could neither finish such
+    /// a change nor take it back.
+    pub(super) async fn require_majority(&self, voters: &BTreeSet<u64>) -> Result<(), AdminError> {
+        let members = self.consensus.members().into_iter().map(|(id, _)| id);
+        let valid = !voters.is_empty() && voters.is_subset(&members.collect());
+        // Consensus itself refuses what is invalid.
+        if !self.leads() || !valid || self.consensus.voters().is_subset(voters) {
+            return Ok(());
+        }
+        majority(&self.examined(voters).await, voters).map_err(|text| {
+            AdminError::new(ErrorCode::Unavailable, text)
+                .with_fix("repair or remove these members first; `xmpp doctor` says how")
+        })
+    }
+
+    /// Refuses a next leader that cannot serve. If none is named, this refreshes what consensus chooses by.
+    pub(super) async fn require_successor(&self, to: Option<u64>) -> Result<(), AdminError> {
+        let mut others = self.consensus.voters();
+        others.remove(&self.consensus.local.id);
+        if !self.leads() || to.is_some_and(|to| !others.contains(&to)) {
+            return Ok(());
+        }
+        let asked = to.map_or_else(|| others.clone(), |to| BTreeSet::from([to]));
+        let status = self.examined(&asked).await;
+        let verdict = to.map_or(Ok(()), |to| successor(&status, &others, to));
+        verdict.map_err(|text| {
+            AdminError::new(ErrorCode::Unavailable, text)
+                .with_fix("name another member, or none; `xmpp doctor` says how to repair this one")
+        })
+    }
+
+    fn leads(&self) -> bool {
+        self.consensus.leader() == Some(self.consensus.local.id)
+    }
+
+    /// The status, after these members were examined.
+    async fn examined(&self, ids: &BTreeSet<u64>) -> NodeStatus {
+        let consensus = &self.consensus;
+        let others = ids.iter().filter(|id| **id != consensus.local.id);
+        let others = join_all(others.map(async |id| (*id, consensus.examine(*id).await)));
+        let own = async {
+            if ids.contains(&consensus.local.id) {
+                consensus.examine_self(|| self.own_health()).await;
+            }
+        };
+        let (answers, ()) = join(others, own).await;
+        let mut status = self.status();
+        for (id, health) in answers {
+            let peer = status.peers.iter_mut().find(|peer| peer.id.0 == id);
+            if let Some(peer) = peer {
+                peer.health = health;
+            }
+        }
+        status
+    }
+}
+
+/// Those of these members that count as missing, each as a sentence that says why, and with its health if it told it.
+fn missing(status: &NodeStatus, ids: &BTreeSet<u64>) -> Vec<(String, Option<Health>)> {
+    let own = status.health();
+    let own = (status.id, &status.name, own.fault(), Some(own));
+    let peers = status.peers.iter();
+    let peers = peers.map(|peer| (peer.id, &peer.name, peer.fault(), peer.health.clone()));
+    let members = peers.chain([own]).filter(|(id, ..)| ids.contains(&id.0));
+    members
+        .filter_map(|(_, name, fault, health)| Some((format!("{name} {}", fault?), health)))
+        .collect()
+}
+
+/// Why the voter `name` may stop, or why not. `others` are the other voters.
+fn restart(
+    status: &NodeStatus,
+    others: &BTreeSet<u64>,
+    name: &str,
+    has_contact: bool,
+) -> Result<String, String> {
+    let mut peers = status.peers.iter().filter(|it| others.contains(&it.id.0));
+    if let Some(peer) = peers.find(|peer| !peer.reachable || peer.caught_up == Some(false))
+        && peer.health.as_ref().and_then(Health::hanging).is_none()
+    {
+        return Err(format!(
+            "{} is not reachable or has not caught up",
+            peer.name
+        ));
+    }
+    if let Some((why, _)) = missing(status, others).into_iter().next() {
+        return Err(why);
+    }
+    if !has_contact {
+        return Err("this node has no contact with a leader and its quorum".to_owned());
+    }
+    if status.leader.as_ref().is_some_and(|it| it.name == name) && !others.is_empty() {
+        return Err(format!("{name} leads: transfer leadership first"));
+    }
+    Ok(match others.len() + 1 {
+        all @ ..3 => format!("the cluster has {all} voter(s) and is down while {name} restarts"),
+        _ => "all other voters are reachable and have caught up".to_owned(),
+    })
+}
+
+/// Whether a majority of these voters can commit. One that merely drains can.
+fn majority(status: &NodeStatus, voters: &BTreeSet<u64>) -> Result<(), String> {
+    let drains = |health: &Health| health.draining && health.hanging().is_none();
+    let missing = missing(status, voters).into_iter();
+    let missing = missing.filter(|(_, health)| !health.as_ref().is_some_and(drains));
+    let missing: Vec<String> = missing.map(|(why, _)| why).collect();
+    if 2 * missing.len() < voters.len() {
+        return Ok(());
+    }
+    Err(format!(
+        "the remaining voters would have no majority: {}",
+        missing.join("; ")
+    ))
+}
+
+/// Whether `to`, one of the `followers`, may take over. If none of them is ready, the leader may be the cause, and a
+/// transfer the cure.
+fn successor(status: &NodeStatus, followers: &BTreeSet<u64>, to: u64) -> Result<(), String> {
+    let none_is_ready = missing(status, followers).len() == followers.len();
+    match missing(status, &BTreeSet::from([to])).pop() {
+        Some((_, Some(health))) if none_is_ready && health.hanging().is_none() => Ok(()),
+        Some((why, _)) => Err(format!("leadership stays where it is: {why}")),
+        None => Ok(()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use xmpp_node_api::status::{DiskFile, DiskStatus, PendingWrite};
+    use xmpp_node_api::testing::sample;
+
+    use super::*;
+
+    /// The status of the leader `xmpp1`, with a letter for each of three members: `.` well, `h` its disk hangs, `s` a sync
+    /// is under way, `n` not ready, `d` drains, `u` unreachable, `b` behind, `o` of an older release.
+    fn status(members: &str) -> NodeStatus {
+        let mut status = sample(1);
+        let health = |state: char| {
+            let mut health = sample(1).health();
+            (health.ready.ok, health.draining) = (!"nd".contains(state), state == 'd');
+            health.pending = "hs".contains(state).then_some(PendingWrite {
+                file: DiskFile::Log,
+                age_ms: 1,
+                hangs: state == 'h',
+            });
+            health
+        };
+        let mut states = members.chars();
+        let own = health(states.next().expect("the leader"));
+        (status.ready, status.draining) = (own.ready, own.draining);
+        status.disk = Some(DiskStatus {
+            pending: own.pending,
+            ..DiskStatus::default()
+        });
+        for (peer, state) in status.peers.iter_mut().zip(states) {
+            (peer.reachable, peer.caught_up) = (state != 'u', Some(state != 'b'));
+            peer.health = (!"uo".contains(state)).then(|| health(state));
+        }
+        status
+    }
+
+    #[track_caller]
+    fn check<T>(members: &str, verdict: Result<T, String>, refusal: Option<&str>) {
+        match (verdict.err(), refusal) {
+            (Some(why), Some(words)) => assert!(why.contains(words), "{members}: {why}"),
+            (why, words) => assert_eq!(why.as_deref(), words, "{members}"),
+        }
+    }
+
+    #[test]
+    fn a_member_may_restart_only_if_all_others_can_serve() {
+        for (members, refusal) in [
+            ("...", None),
+            ("ss.", None),
+            (".o.", None),
+            ("..h", None),
+            ("..u", None),
+            ("h..", Some("xmpp1 has a disk that hangs")),
+            (".h.", Some("xmpp2 has a disk that hangs")),
+            ("n..", Some("xmpp1 is not ready")),
+            (".n.", Some("xmpp2 is not ready")),
+            (".d.", Some("xmpp2 is not ready")),
+            (".u.", Some("xmpp2 is not reachable")),
+            (".b.", Some("has not caught up")),
+        ] {
+            let verdict = restart(&status(members), &[1, 2].into(), "xmpp3", true);
+            check(members, verdict, refusal);
+        }
+        let leader = restart(&status("..."), &[2, 3].into(), "xmpp1", true);
+        check("the leader", leader, Some("transfer leadership first"));
+        let cut_off = restart(&status("..."), &[1, 2].into(), "xmpp3", false);
+        check("no contact", cut_off, Some("no contact"));
+    }
+
+    #[test]
+    fn votes_are_taken_away_only_if_a_majority_of_the_rest_can_commit() {
+        for (members, voters, refusal) in [
+            ("..h", &[1, 2][..], None),
+            (".d.", &[1, 2], None),
+            (".o.", &[1, 2], None),
+            (".h.", &[1, 2, 3], None),
+            (".h.", &[1, 2], Some("xmpp2 has a disk that hangs")),
+            ("h..", &[1, 2], Some("xmpp1 has a disk that hangs")),
+            (".n.", &[1, 2], Some("xmpp2 is not ready")),
+            (".un", &[1, 2, 3], Some("xmpp2 is not reachable; xmpp3")),
+        ] {
+            let voters = voters.iter().copied().collect();
+            check(members, majority(&status(members), &voters), refusal);
+        }
+    }
+
+    #[test]
+    fn leadership_goes_to_a_member_that_is_not_ready_only_if_none_is() {
+        for (members, refusal) in [
+            ("h.h", None),
+            (".o.", None),
+            (".nn", None),
+            (".n.", Some("xmpp2 is not ready")),
+            (".hn", Some("xmpp2 has a disk that hangs")),
+            (".un", Some("xmpp2 is not reachable")),
+        ] {
+            let verdict = successor(&status(members), &[2, 3].into(), 2);
+            check(members, verdict, refusal);
+        }
+    }
+}

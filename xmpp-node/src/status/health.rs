@@ -1,0 +1,44 @@
+//! The parts of the status that say whether members can be relied on: this node's health, its times, and round trips.
+
+use std::time::Duration;
+
+use xmpp_node_api::status::{Health, Readiness, TimingStatus};
+
+use crate::node::Node;
+
+impl Node {
+    /// Whether this node can serve.
+    pub(crate) fn own_health(&self) -> Health {
+        let ready = self.readiness();
+        Health {
+            ready: Readiness {
+                ok: ready.is_ok(),
+                reason: ready.err().unwrap_or("ready").to_owned(),
+            },
+            draining: *self.draining.borrow(),
+            pending: self.consensus.pending_write(),
+        }
+    }
+
+    pub(super) fn timing(&self) -> TimingStatus {
+        let (times, ms) = (self.consensus.times(), |time| micros(time) / 1_000);
+        TimingStatus {
+            heartbeat_ms: ms(times.heartbeat),
+            election_min_ms: ms(times.election_min),
+            election_max_ms: ms(times.election_max),
+            silence_ms: ms(times.silence),
+            quorum_grace_ms: ms(times.grace),
+            configured_quorum_grace_ms: ms(self.settings.timing.quorum_grace),
+            round_trip_limit_us: micros(self.consensus.longest_round_trip()),
+        }
+    }
+
+    pub(super) fn round_trip_us(&self, id: u64) -> Option<u64> {
+        let round_trip = self.consensus.round_trip(id).map(micros);
+        round_trip.filter(|_| self.is_reachable(id))
+    }
+}
+
+fn micros(time: Duration) -> u64 {
+    u64::try_from(time.as_micros()).unwrap_or(u64::MAX)
+}
