@@ -1,7 +1,7 @@
 /* Gives a process a machine whose clock is off and whose disk is slow: LD_PRELOAD this.
  *
  * The file that the variable MACHINE names holds two numbers of 64 bits: seconds that the clock is ahead, milliseconds that
- * each sync takes longer. What is written there is in force at once.
+ * each sync takes longer. While the second is negative, no sync ends. What is written there is in force at once.
  */
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -47,5 +47,7 @@ int fdatasync(int file)
 	if (!real)
 		real = (int (*)(int))dlsym(RTLD_NEXT, "fdatasync");
 	nanosleep(&more, NULL);
+	while (machine[1] < 0)
+		usleep(10000);
 	return real(file);
 }

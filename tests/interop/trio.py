@@ -46,7 +46,7 @@ class Trio:
 
     @staticmethod
     def machine(host, clock=0, sync=0):
-        """How many seconds its clock is ahead, and how many milliseconds more its disk needs for a sync."""
+        """How many seconds its clock is ahead, and how many milliseconds more its disk needs for a sync; -1: for ever."""
         with (host.directory / "machine").open("r+b" if (host.directory / "machine").exists() else "wb") as file:
             file.write(struct.pack("qq", clock, sync))
 

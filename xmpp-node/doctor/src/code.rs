@@ -76,7 +76,9 @@ codes! {
     NotReady = "not_ready", "A node accepts no stanzas.";
     QuorumLost = "quorum_lost", "Most of the voters are unreachable.";
     MemberUnreachable = "member_unreachable", "A member does not answer the others.";
-    LinkDown = "link_down", "A member is reached by some and not by others.";
+    MemberNotReady = "member_not_ready", "A member that was not asked tells the others that it accepts no stanzas.";
+    LinkDown = "link_down", "A member is reached by some and not by others. This is a fault if it is the leader.";
+    RoundTripTooLong = "round_trip_too_long", "The round trip between two members is longer than `timing.quorum_grace` allows.";
     NotAMember = "not_a_member", "A node runs, and the cluster does not know it.";
     DuplicateMember = "duplicate_member", "Two members have one name or one address.";
     LearnerBehind = "learner_behind", "A member has been receiving the log for a long time and has not caught up.";
@@ -94,6 +96,7 @@ codes! {
     StateDiffers = "state_differs", "Nodes that have applied the same log entries have different states.";
     Ledger = "ledger", "Accepted stanzas are unaccounted for.";
     SlowDisk = "slow_disk", "A disk takes longer to sync than a heartbeat.";
+    DiskHangs = "disk_hangs", "A write or sync of a member does not end, so the member counts as missing.";
     DiskNearlyFull = "disk_nearly_full", "A node's disk has less than 512 MiB left.";
 }
 

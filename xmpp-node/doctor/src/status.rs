@@ -2,8 +2,10 @@
 
 mod bridges;
 mod disk;
+mod distance;
+mod readiness;
 
-use xmpp_node_api::status::{LinkCause, NodeRole, NodeStatus, OUTDATED, PeerStatus};
+use xmpp_node_api::status::{LinkCause, NodeStatus, PeerStatus};
 use xmpp_node_api::time::Timestamp;
 
 use crate::code::Code;
@@ -12,13 +14,13 @@ use crate::finding::{Finding, Severity};
 /// The findings of one node, the worst first.
 #[must_use]
 pub fn findings(status: &NodeStatus, now: Timestamp) -> Vec<Finding> {
-    let mut found: Vec<Finding> = [quorum(status), readiness(status), ledger(status)]
-        .into_iter()
-        .flatten()
-        .collect();
+    let mut found: Vec<Finding> = quorum(status).into_iter().collect();
+    found.extend(readiness::findings(status));
+    found.extend(ledger(status));
     found.extend(unreachable(status));
     found.extend(bridges::findings(status, now));
     found.extend(disk::findings(status));
+    found.extend(distance::findings(status));
     found.extend(expiry(status, now));
     found.sort_by_key(|finding| finding.severity);
     found
@@ -61,37 +63,6 @@ fn quorum(status: &NodeStatus) -> Option<Finding> {
     })
 }
 
-fn readiness(status: &NodeStatus) -> Option<Finding> {
-    if status.ready.ok {
-        return None;
-    }
-    let fix = match status.role {
-        NodeRole::Uninitialized => {
-            "xmpp cluster initialize on the first node, xmpp cluster join <first node> on the others"
-        }
-        _ if status.draining => {
-            "wait until the node stopped or left, or end draining by the request `drain`"
-        }
-        _ if status.ready.reason == OUTDATED => {
-            "start the members that ran last: once the others have a leader, it joins them as a new member by itself"
-        }
-        _ => "xmpp cluster status on each node shows who is missing",
-    };
-    Some(Finding {
-        code: Code::NotReady.text().to_owned(),
-        severity: Severity::Fault,
-        what: format!("the node accepts no stanzas: {}", status.ready.reason),
-        object: format!("node {}", status.name),
-        evidence: vec![format!(
-            "state {}, term {}",
-            status.role.shown(),
-            status.term
-        )],
-        fix: fix.to_owned(),
-        since: Some(status.last_state_change),
-    })
-}
-
 fn ledger(status: &NodeStatus) -> Option<Finding> {
     let ledger = &status.ledger;
     (ledger.unaccounted != 0).then(|| Finding {
@@ -119,7 +90,7 @@ fn unreachable(status: &NodeStatus) -> impl Iterator<Item = Finding> {
         .filter(move |peer| !lost && !peer.reachable);
     peers.map(|peer| Finding {
         code: Code::MemberUnreachable.text().to_owned(),
-        severity: Severity::Warning,
+        severity: without_link(peer.leader),
         what: format!("{} does not answer {}", peer.name, status.name),
         object: format!("node {}", peer.name),
         evidence: vec![format!(
@@ -131,6 +102,14 @@ fn unreachable(status: &NodeStatus) -> impl Iterator<Item = Finding> {
         fix: reached_again(peer, status),
         since: Some(peer.since),
     })
+}
+
+/// How bad it is that a node does not reach a member. Its stanzas are accepted only if it reaches the leader.
+pub(crate) const fn without_link(to_the_leader: bool) -> Severity {
+    match to_the_leader {
+        true => Severity::Fault,
+        false => Severity::Warning,
+    }
 }
 
 /// Why a node does not reach a member, as the end of a line.
@@ -215,6 +194,7 @@ pub(crate) const EXPIRES_SOON_MS: u64 = 21 * DAY_MS;
 
 #[cfg(test)]
 mod tests {
+    use xmpp_node_api::status::OUTDATED;
     use xmpp_node_api::testing::{NOW, sample};
 
     use super::*;

@@ -9,7 +9,7 @@ use xmpp_node_api::status::{LinkCause, MemberRole, NodeId, NodeRole, NodeStatus,
 use crate::code::Code;
 use crate::facts::Facts;
 use crate::finding::{Finding, Severity};
-use crate::status::{reached_again, reason};
+use crate::status::{reached_again, reason, without_link};
 
 pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
     let all: Vec<&NodeStatus> = facts.statuses().collect();
@@ -58,12 +58,15 @@ fn links(all: &[&NodeStatus]) -> Vec<Finding> {
             "{from}: no connection with {to} at {address} since {since}{}",
             reason(peer)
         );
-        let mut finding = match lives(peer.id) {
+        // A node names a leader that it does not reach only while it hears from it.
+        let leads = |it: &&NodeStatus| it.id == peer.id && it.role == NodeRole::Leader;
+        let leads = peer.leader || all.iter().any(leads);
+        let mut finding = match leads || lives(peer.id) {
             true => {
                 let (one, two) = if from < to { (from, to) } else { (to, from) };
                 let what = format!("{one} and {two} live and do not reach each other");
                 let object = format!("link {one} - {two}");
-                let finding = Finding::new(Code::LinkDown, Severity::Warning, object, what);
+                let finding = Finding::new(Code::LinkDown, without_link(leads), object, what);
                 // One of the two may know the cause when the other only sees that nobody answers.
                 let back = views
                     .iter()

@@ -28,6 +28,13 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
                 .statuses()
                 .any(|other| other.role != NodeRole::Uninitialized);
         let said = said.filter(|it| !alone || it.code != Code::NotReady.text());
+        // A node that was asked speaks for itself.
+        let asked = |object: &str| {
+            facts
+                .statuses()
+                .any(|it| object.strip_prefix("node ") == Some(&it.name))
+        };
+        let said = said.filter(|it| it.code != Code::MemberNotReady.text() || !asked(&it.object));
         for mut finding in said.chain(status::expiry(known, clocks::now(facts))) {
             if several {
                 let name = &known.name;

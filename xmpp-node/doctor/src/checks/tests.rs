@@ -1,6 +1,8 @@
 //! Faults that a test cannot cause in a real cluster, such as wrong clocks and defects of the
 //! server. The tests use statuses as nodes would write them.
 
+mod health;
+
 use xmpp_node_api::status::{
     BridgeState, BridgeStatus, BuildStatus, DiskStatus, LevelStatus, MemberRole, NodeId,
     NodeStatus, QueueStatus, RelayStatus, WebAppStatus,

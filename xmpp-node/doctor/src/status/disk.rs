@@ -1,4 +1,4 @@
-//! Findings about slow and full disks.
+//! Findings about disks that hang, are slow, or are full.
 
 use xmpp_node_api::status::NodeStatus;
 
@@ -11,12 +11,33 @@ const ENOUGH_SYNCS: u32 = 20;
 const ROOM: u64 = 512 << 20;
 
 pub(super) fn findings(status: &NodeStatus) -> impl Iterator<Item = Finding> {
-    slow(status).into_iter().chain(full(status))
+    hanging(status).chain(slow(status)).chain(full(status))
+}
+
+/// The disk of this node, and those of the other members by their own word.
+fn hanging(status: &NodeStatus) -> impl Iterator<Item = Finding> {
+    let peers = status.peers.iter();
+    let peers = peers.filter_map(|peer| Some((&peer.name, peer.health.as_ref()?.hanging()?)));
+    let own = status.health().hanging().map(|it| (&status.name, it));
+    own.into_iter().chain(peers).map(|(name, pending)| {
+        let what = format!("the disk of {name} hangs, so {name} counts as missing");
+        let finding = Finding::new(Code::DiskHangs, Severity::Fault, format!("node {name}"), what);
+        finding.seen(pending.to_string()).mended_by(format!(
+            "stop no other member meanwhile; repair the disk or volume of node.dir on {name} (`dmesg` there may say why), and it \
+             goes on by itself; if the disk is lost for good: xmpp cluster remove {name}"
+        ))
+    })
 }
 
 fn slow(status: &NodeStatus) -> Option<Finding> {
     let disk = status.disk.as_ref()?;
-    if disk.syncs < ENOUGH_SYNCS || disk.sync_p99_us < disk.heartbeat_us {
+    // Long round trips make the times longer than configured, which leaves room for the disk too.
+    let times = status.timing.unwrap_or_default();
+    let heartbeat_us = times
+        .heartbeat_ms
+        .saturating_mul(1_000)
+        .max(disk.heartbeat_us);
+    if disk.syncs < ENOUGH_SYNCS || disk.sync_p99_us < heartbeat_us {
         return None;
     }
     let ms = |us: u64| us.div_ceil(1_000);
@@ -32,21 +53,22 @@ fn slow(status: &NodeStatus) -> Option<Finding> {
     Some(
         finding
             .seen(format!(
-                "the last {} syncs took {} ms, one of 100 took {} ms or more; timing.heartbeat is {} ms",
+                "the last {} syncs took {} ms, one of 100 took {} ms or more; the heartbeat in force is {} ms",
                 disk.syncs,
                 ms(disk.sync_p50_us),
                 ms(disk.sync_p99_us),
-                ms(disk.heartbeat_us)
+                ms(heartbeat_us)
             ))
             .mended_by(format!(
                 "put node.dir on a faster disk, or one that nothing else writes to{}",
-                timing(disk.sync_p99_us)
+                timing(disk.sync_p99_us, times.configured_quorum_grace_ms)
             )),
     )
 }
 
-/// Suggests timeouts for such slow syncs, in the proportions of the defaults and within the valid ranges.
-fn timing(sync_us: u64) -> String {
+/// Suggests timeouts for such slow syncs, in the proportions of the defaults and within the valid ranges. The present
+/// grace is not lowered, since the round trips may need it.
+fn timing(sync_us: u64, grace_ms: u64) -> String {
     if sync_us > 500_000 {
         return String::new();
     }
@@ -57,7 +79,7 @@ fn timing(sync_us: u64) -> String {
          quorum_grace = \"{}ms\"",
         election * 2,
         election * 2,
-        (election * 10).max(5_000)
+        (election * 10).max(5_000).max(grace_ms)
     )
 }
 

@@ -1,0 +1,56 @@
+//! Findings about members that are further apart than the configuration allows.
+
+use xmpp_node_api::status::{NodeStatus, TimingStatus};
+
+use crate::code::Code;
+use crate::finding::{Finding, Severity};
+
+pub(super) fn findings(status: &NodeStatus) -> impl Iterator<Item = Finding> {
+    status.too_far().filter_map(|(peer, round_trip_us)| {
+        let timing = status.timing?;
+        let (one, two) = ((&status.name).min(&peer.name), (&status.name).max(&peer.name));
+        let (ms, limit) = (round_trip_us.div_ceil(1_000), timing.round_trip_limit_us / 1_000);
+        let severity = match status.ready.ok {
+            true => Severity::Warning,
+            false => Severity::Fault,
+        };
+        let finding = Finding::new(
+            Code::RoundTripTooLong,
+            severity,
+            format!("link {one} - {two}"),
+            format!("the round trip between {one} and {two} is {ms} ms, and timing.quorum_grace allows {limit} ms"),
+        );
+        Some(
+            finding
+                .seen(format!(
+                    "{ms} ms to {} at {}; timing.quorum_grace is {} ms",
+                    peer.name, peer.address, timing.configured_quorum_grace_ms
+                ))
+                .mended_by(advice(&timing, round_trip_us)),
+        )
+    })
+}
+
+fn advice(timing: &TimingStatus, round_trip_us: u64) -> String {
+    // A quarter more, since round trips vary.
+    let wanted_us = round_trip_us.saturating_add(round_trip_us / 4);
+    let grace_ms = timing
+        .configured_quorum_grace_ms
+        .max(LEAST_GRACE_MS)
+        .saturating_mul(wanted_us);
+    let seconds = grace_ms
+        .div_ceil(timing.round_trip_limit_us.max(1))
+        .div_ceil(1_000);
+    if seconds > MOST_GRACE_SECONDS {
+        return "no setting allows for that: repair the network, or move the members closer together".to_owned();
+    }
+    format!(
+        "set timing.quorum_grace to \"{seconds}s\" or more in node.toml of all nodes, with no detach_timeout below it, and restart \
+         them one at a time; or move the members closer together"
+    )
+}
+
+/// A shorter grace allows the same round trip as this one.
+const LEAST_GRACE_MS: u64 = 5_000;
+/// The highest `timing.quorum_grace` that a configuration may have.
+const MOST_GRACE_SECONDS: u64 = 600;
