@@ -70,8 +70,47 @@ tests:
         exp_alerts:
           - exp_labels: {peer: xmpp-2, namespace: calls, xmpp_cluster: xmpp, severity: warning}
             exp_annotations:
-              summary: The member xmpp-2 of the XMPP cluster xmpp is reached by no other.
+              summary: The member xmpp-2 of the XMPP cluster xmpp is reached by no other, or cannot serve.
               runbook_url: monitoring.md#xmppmembermissing
+
+  # A member answers all the time. Its disk stalls for a moment, and later hangs.
+  - interval: 1m
+    input_series:
+      - {series: 'xmpp_peer_reachable{instance="a", peer="xmpp-2", xmpp_cluster="xmpp"}', values: 1x30}
+      - {series: 'xmpp_peer_healthy{instance="a", peer="xmpp-2", xmpp_cluster="xmpp"}', values: 1x4 0 1x4 0x20}
+      - {series: 'xmpp_disk_hangs{instance="c"}', values: 0x4 1 0x4 1x20}
+    alert_rule_test:
+      - {eval_time: 6m, alertname: XmppDiskHangs}
+      - {eval_time: 13m, alertname: XmppMemberMissing}
+      - eval_time: 13m
+        alertname: XmppDiskHangs
+        exp_alerts:
+          - exp_labels: {instance: c, severity: critical}
+            exp_annotations:
+              summary: The disk of the XMPP node c hangs, so the cluster cannot rely on this member.
+              runbook_url: monitoring.md#xmppdiskhangs
+      - eval_time: 20m
+        alertname: XmppMemberMissing
+        exp_alerts:
+          - exp_labels: {peer: xmpp-2, xmpp_cluster: xmpp, severity: warning}
+            exp_annotations:
+              summary: The member xmpp-2 of the XMPP cluster xmpp is reached by no other, or cannot serve.
+              runbook_url: monitoring.md#xmppmembermissing
+
+  - interval: 1m
+    input_series:
+      - {series: 'xmpp_round_trip_limit_seconds{instance="a"}', values: 0.5x20}
+      - {series: 'xmpp_peer_round_trip_seconds{instance="a", peer="xmpp-1"}', values: 0.3x20}
+      - {series: 'xmpp_peer_round_trip_seconds{instance="a", peer="xmpp-2"}', values: 0.3x10 0.8x10}
+    alert_rule_test:
+      - {eval_time: 12m, alertname: XmppRoundTripTooLong}
+      - eval_time: 20m
+        alertname: XmppRoundTripTooLong
+        exp_alerts:
+          - exp_labels: {instance: a, peer: xmpp-2, severity: warning}
+            exp_annotations:
+              summary: The round trip from the XMPP node a to xmpp-2 is 800ms, more than timing.quorum_grace allows.
+              runbook_url: monitoring.md#xmpproundtriptoolong
 
   - interval: 1m
     input_series:
@@ -86,7 +125,7 @@ tests:
               summary: The XMPP cluster xmpp changed its leader 15 times in 15 minutes.
               runbook_url: monitoring.md#xmppleaderchangesoften
 
-  # The first node syncs within 10 ms, the second one within 100 ms.
+  # The first node syncs within 10 ms, the others within 300 ms. The third one has heartbeats that leave room for it.
   - interval: 1m
     input_series:
       - {series: 'xmpp_fsync_seconds_bucket{instance="a", le="0.01"}', values: 0+600x30}
@@ -95,6 +134,9 @@ tests:
       - {series: 'xmpp_fsync_seconds_bucket{instance="b", le="0.1"}', values: 0x30}
       - {series: 'xmpp_fsync_seconds_bucket{instance="b", le="0.3"}', values: 0+600x30}
       - {series: 'xmpp_fsync_seconds_bucket{instance="b", le="+Inf"}', values: 0+600x30}
+      - {series: 'xmpp_fsync_seconds_bucket{instance="c", le="0.3"}', values: 0+600x30}
+      - {series: 'xmpp_fsync_seconds_bucket{instance="c", le="+Inf"}', values: 0+600x30}
+      - {series: 'xmpp_heartbeat_seconds{instance="c"}', values: 0.4x30}
     alert_rule_test:
       - {eval_time: 9m, alertname: XmppDiskSlow}
       - eval_time: 20m

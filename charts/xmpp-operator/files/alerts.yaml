@@ -27,11 +27,11 @@ groups:
           summary: The XMPP node {{ $labels.instance }} has accepted no stanzas for five minutes.
           runbook_url: monitoring.md#xmppmembernotready
       - alert: XmppMemberMissing
-        expr: max by (namespace, xmpp_cluster, peer) (xmpp_peer_reachable) == 0
+        expr: max by (namespace, xmpp_cluster, peer) (xmpp_peer_healthy or xmpp_peer_reachable) == 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: The member {{ $labels.peer }} of the XMPP cluster {{ $labels.xmpp_cluster }} is reached by no other.
+          summary: The member {{ $labels.peer }} of the XMPP cluster {{ $labels.xmpp_cluster }} is reached by no other, or cannot serve.
           runbook_url: monitoring.md#xmppmembermissing
       - alert: XmppLeaderChangesOften
         expr: max by (namespace, xmpp_cluster) (increase(xmpp_raft_leader_changes_total[15m])) > 5
@@ -40,12 +40,26 @@ groups:
           summary: The XMPP cluster {{ $labels.xmpp_cluster }} changed its leader {{ $value | humanize }} times in 15 minutes.
           runbook_url: monitoring.md#xmppleaderchangesoften
       - alert: XmppDiskSlow
-        expr: histogram_quantile(0.99, rate(xmpp_fsync_seconds_bucket[5m])) > 0.05
+        expr: histogram_quantile(0.99, rate(xmpp_fsync_seconds_bucket[5m])) > 0.05 unless histogram_quantile(0.99, rate(xmpp_fsync_seconds_bucket[5m])) <= xmpp_heartbeat_seconds
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: The disk of the XMPP node {{ $labels.instance }} takes {{ $value | humanizeDuration }} to sync.
           runbook_url: monitoring.md#xmppdiskslow
+      - alert: XmppDiskHangs
+        expr: xmpp_disk_hangs == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The disk of the XMPP node {{ $labels.instance }} hangs, so the cluster cannot rely on this member.
+          runbook_url: monitoring.md#xmppdiskhangs
+      - alert: XmppRoundTripTooLong
+        expr: xmpp_peer_round_trip_seconds > ignoring (peer) group_left () xmpp_round_trip_limit_seconds
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The round trip from the XMPP node {{ $labels.instance }} to {{ $labels.peer }} is {{ $value | humanizeDuration }}, more than timing.quorum_grace allows.
+          runbook_url: monitoring.md#xmpproundtriptoolong
       - alert: XmppQueueFills
         expr: xmpp_longest_queue > ignoring (name) 0.8 * xmpp_limit{name="session_queue_stanzas"}
         for: 1m
