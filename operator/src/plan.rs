@@ -18,7 +18,7 @@
 //! To drain a pod means to take it out of the Services, and to wait until name servers no longer return it. Its streams stay until
 //! it stops, and then resume at another member. The last pod that serves is not drained, as its streams would find no other one.
 //!
-//! Every step keeps three promises. If a majority of the voters is reachable and has caught up, it stays so. The operator stops at
+//! Every step keeps three promises. If a majority of the voters is reachable, has caught up and can write, it stays so. The operator stops at
 //! most one member at a time. A voter leaves the Raft group before its pod is deleted.
 //!
 //! **No volume is deleted but here**, by the steps 8 and 9, and only when the leader says that its member has left. Anybody may lower the

@@ -2,7 +2,7 @@
 //!
 //! These are plain values. Everything here was read in the same pass; if a node did not answer, its status is absent.
 
-use xmpp_node_api::status::{MemberRole, NodeId, NodeRole, NodeStatus};
+use xmpp_node_api::status::{Health, MemberRole, NodeId, NodeRole, NodeStatus};
 
 use crate::backup::recovery::Remains;
 use crate::backup::restoring::Restoring;
@@ -133,13 +133,22 @@ pub struct Member {
     pub reachable: bool,
     /// Its log is complete but for the latest entries.
     pub caught_up: bool,
+    /// Why it counts as missing although it is reachable, as words that follow its name: its disk hangs, or it is not ready.
+    pub unwell: Option<&'static str>,
 }
 
 impl Member {
     /// It counts towards a majority if another member stops.
     #[must_use]
     pub const fn is_good(&self) -> bool {
-        self.votes && self.reachable && self.caught_up
+        self.votes && self.reachable && self.caught_up && self.unwell.is_none()
+    }
+
+    /// Why it is not good, as words that follow its name.
+    #[must_use]
+    pub fn weakness(&self) -> &'static str {
+        self.unwell
+            .unwrap_or("is not reachable or has not caught up")
     }
 }
 
@@ -166,11 +175,17 @@ impl Group {
         self.members.iter().filter(|member| member.votes)
     }
 
-    /// Every voter except this one is reachable and has caught up.
+    /// Every voter except this one is good.
     #[must_use]
     pub fn others_are_good(&self, name: &str) -> bool {
+        self.weak_beside(name).is_none()
+    }
+
+    /// A voter other than this one that is not good.
+    #[must_use]
+    pub fn weak_beside(&self, name: &str) -> Option<&Member> {
         self.voters()
-            .all(|member| member.name == name || member.is_good())
+            .find(|member| member.name != name && !member.is_good())
     }
 }
 
@@ -219,6 +234,7 @@ impl View {
             votes: true,
             reachable: true,
             caught_up: true,
+            unwell: unwell(&node.health()),
         };
         let others = node.peers.iter().map(|peer| Member {
             name: peer.name.clone(),
@@ -226,6 +242,12 @@ impl View {
             votes: peer.role == MemberRole::Voter,
             reachable: peer.reachable,
             caught_up: peer.caught_up == Some(true),
+            unwell: {
+                // The member's own answer is newer than what it told the leader.
+                let own = self.statuses().into_iter().find(|node| node.id == peer.id);
+                let health = own.map(NodeStatus::health).or_else(|| peer.health.clone());
+                health.as_ref().and_then(unwell)
+            },
         });
         let mut members: Vec<Member> = std::iter::once(own).chain(others).collect();
         members.sort_by(|a, b| (&a.name, a.id).cmp(&(&b.name, b.id)));
@@ -249,6 +271,14 @@ impl View {
     pub fn statuses(&self) -> Vec<&NodeStatus> {
         let statuses = self.pods.iter().filter_map(|pod| pod.node.as_ref());
         statuses.collect()
+    }
+}
+
+/// The words stay the same while the fault lasts, since every difference would be another write of the status.
+fn unwell(health: &Health) -> Option<&'static str> {
+    match health.hanging() {
+        Some(_) => Some("has a disk that hangs"),
+        None => (!health.ready.ok).then_some("is not ready"),
     }
 }
 

@@ -18,6 +18,7 @@ pub fn fingerprint(answers: &Answers) -> u64 {
             node.id.0,
             node.role,
             node.ready.ok,
+            node.health().hanging().is_some(),
             &node.cluster_id,
             &node.version,
         )

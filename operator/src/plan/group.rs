@@ -81,10 +81,7 @@ pub(super) fn scale_down(names: &Names, view: &View, group: &Group) -> Option<Ne
         if let Some(weak) = stay.iter().find(|member| !member.is_good()) {
             return Some(wait(
                 Waiting::Members,
-                format!(
-                    "{} is to remain, but is not reachable or has not caught up",
-                    weak.name
-                ),
+                format!("{} is to remain, but {}", weak.name, weak.weakness()),
             ));
         }
         if !enough {
@@ -187,10 +184,10 @@ pub(super) fn replace(names: &Names, view: &View, group: &Group) -> Option<Next>
             format!("{asked}, but it is the only voter"),
         ));
     }
-    if member.votes && !group.others_are_good(&pod.name) {
+    if let Some(weak) = group.weak_beside(&pod.name).filter(|_| member.votes) {
         return Some(wait(
             Waiting::Members,
-            format!("{asked}, but not all others are reachable and have caught up"),
+            format!("{asked}, but {} {}", weak.name, weak.weakness()),
         ));
     }
     // Otherwise a cluster whose members are all to be replaced would shrink to one voter.
@@ -234,10 +231,11 @@ pub(super) fn roll(names: &Names, view: &View, group: &Group) -> Option<Next> {
     if !all_vote(names, view, group) {
         return None;
     }
-    // A silent pod comes first, then one that is not ready, and the leader last; the others follow from the highest ordinal down.
+    // A silent pod comes first, then one that is not ready or whose disk hangs, and the leader last; the others follow from the highest ordinal down.
     outdated.sort_by_key(|pod| {
         let leads = pod.name == group.leader;
-        (pod.node.is_some(), pod.ready, leads, -pod.ordinal)
+        let well = group.member(&pod.name).is_none_or(|it| it.unwell.is_none());
+        (pod.node.is_some(), pod.ready && well, leads, -pod.ordinal)
     });
     let pod = *outdated.first()?;
     if let Some(other) = view.pods.iter().find(|pod| pod.terminating) {
@@ -257,15 +255,14 @@ pub(super) fn roll(names: &Names, view: &View, group: &Group) -> Option<Next> {
             ),
         ));
     }
-    if !group.others_are_good(&pod.name) {
-        let weak = group
-            .voters()
-            .find(|member| member.name != pod.name && !member.is_good())?;
+    if let Some(weak) = group.weak_beside(&pod.name) {
         return Some(wait(
             Waiting::Members,
             format!(
-                "{} is to be restarted, but {} is not reachable or has not caught up",
-                pod.name, weak.name
+                "{} is to be restarted, but {} {}",
+                pod.name,
+                weak.name,
+                weak.weakness()
             ),
         ));
     }

@@ -84,11 +84,7 @@ pub(crate) fn node(
                 reachable: *reachable,
                 since: at,
                 caught_up: Some(*caught_up),
-                failure: None,
-                build: None,
-                served_port: None,
-                round_trip_us: None,
-                health: None,
+                ..sample(1).peers.remove(0)
             })
             .collect(),
         ..sample(1)

@@ -54,6 +54,12 @@ pub(super) fn findings(picture: &Picture, view: &View) -> Vec<Finding> {
             .into_iter()
             .filter(move |finding| !is_renewed(finding, node, generated, now))
     });
+    // A member that answered speaks for itself.
+    let answered = |object: &str| {
+        let pod = object.strip_prefix("node ").and_then(|pod| view.named(pod));
+        pod.is_some_and(|pod| pod.node.is_some())
+    };
+    let of_nodes = of_nodes.filter(|it| it.code != "member_not_ready" || !answered(&it.object));
     found.extend(of_nodes.map(|finding| on_kubernetes(finding, name)));
     merged(found)
 }
@@ -210,7 +216,7 @@ fn on_kubernetes(finding: Finding, name: &str) -> Finding {
             format!("add {subject} to spec.bridges of XmppCluster {name}, or correct the name in the bridge")
         }
         "member_unreachable" => format!("kubectl describe pod {subject}; the operator replaces what it can"),
-        "quorum_lost" | "not_ready" => {
+        "quorum_lost" | "not_ready" | "member_not_ready" => {
             format!("`kubectl xmpp plan {name}` shows what the operator does about it, or what it waits for")
         }
         "certificate_expiry" => {
@@ -224,6 +230,11 @@ fn on_kubernetes(finding: Finding, name: &str) -> Finding {
         "slow_disk" => "use a storage class with faster disks (spec.storage.storageClassName of a new XmppCluster), or stop other \
                         programs from writing to these disks"
             .to_owned(),
+        "disk_hangs" => format!(
+            "look at the volume and the machine of {subject}; if the volume is lost for good: kubectl annotate pod {subject} \
+             xmppcluster.dev/replace=volume"
+        ),
+        "round_trip_too_long" => "schedule the members on machines that are closer together".to_owned(),
         "disk_nearly_full" => {
             format!("enlarge the volumes by spec.storage.size of XmppCluster {name}, if the storage class allows that")
         }

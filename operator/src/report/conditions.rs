@@ -267,6 +267,14 @@ fn trouble(found: &Findings<'_>) -> Option<(String, String)> {
         let message = format!("{}: {}", pod.name, trouble.message);
         return Some((trouble.reason.clone(), message));
     }
+    let mut nodes = found.view.statuses().into_iter();
+    if let Some(node) = nodes.find(|node| node.health().hanging().is_some()) {
+        let message = format!(
+            "{}: a write to its volume does not end; look at the volume and its machine",
+            node.name
+        );
+        return Some(("DiskHangs".to_owned(), message));
+    }
     if let Some(trouble) = &found.view.creation_trouble {
         let message = format!(
             "StatefulSet {}: {}",

@@ -1,4 +1,7 @@
-//! Decisions after ordinary commands that would cost the data or the service: deleted claims, a lost record, a faulty template.
+//! Decisions after mishaps that would cost the data or the service: deleted claims, a lost record, a faulty template, a disk that
+//! hangs.
+
+use xmpp_node_api::status::{DiskFile, PendingWrite};
 
 use super::*;
 
@@ -68,5 +71,35 @@ fn a_template_that_keeps_a_pod_out_of_the_services_reaches_no_other_pod() {
             pod.ready = ready;
         }
         assert_eq!(step(&view).pod(), Some(first));
+    }
+}
+
+#[test]
+fn a_member_whose_disk_hangs_counts_as_missing_and_is_restarted_first() {
+    for hanging in [0, 1] {
+        let mut view = three();
+        let node = view.pods[hanging].node.as_mut().expect("it answers");
+        node.disk.get_or_insert_default().pending = Some(PendingWrite {
+            file: DiskFile::Log,
+            age_ms: 9_000,
+            hangs: true,
+        });
+        let (name, uid) = (format!("xmpp-{hanging}"), format!("uid-{hanging}"));
+        let mut replaced = view.clone();
+        replaced.pods[2].replace = true;
+        view.pods[2].outdated = true;
+        for view in [&view, &replaced] {
+            let found = plan(&names(), view);
+            assert_eq!(found.step, Step::Wait(Waiting::Members));
+            assert!(
+                found
+                    .why
+                    .ends_with(&format!("{name} has a disk that hangs")),
+                "{}",
+                found.why
+            );
+        }
+        view.pods[hanging].outdated = true;
+        assert_eq!(step(&view), Step::Drain { pod: name, uid });
     }
 }
