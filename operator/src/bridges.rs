@@ -16,6 +16,8 @@ pub const OVERLAP: Duration = Duration::from_secs(600);
 pub struct Wanted {
     /// Its secret. If that is not known, the bridge keeps the secret that it has.
     pub secret: Option<String>,
+    /// Other readings of the same value. A bridge that has one of them keeps it, since its program may read the value so.
+    pub other_readings: Vec<String>,
     /// Its own bounds.
     pub limits: BridgeLimits,
     /// It may have several connections.
@@ -55,7 +57,10 @@ pub fn changes(
         let newest = bridge.secrets.last();
         let is_newest = newest
             .and_then(|newest| newest.secret.as_ref())
-            .is_some_and(|newest| newest.expose() == secret);
+            .is_some_and(|newest| {
+                let mut readings = [secret].into_iter().chain(&wanted.other_readings);
+                readings.any(|reading| reading == newest.expose())
+            });
         let old = (bridge.secrets.len() > 1).then(|| bridge.secrets[0].generation);
         let retire = |generation| Request::RetireSecret {
             name: name.clone(),
@@ -158,6 +163,10 @@ mod tests {
         let wanted = wanted.iter().map(|(name, secret)| {
             let wanted = Wanted {
                 secret: secret.map(str::to_owned),
+                other_readings: secret
+                    .map(|secret| format!("{secret}\n"))
+                    .into_iter()
+                    .collect(),
                 limits: limits.get(*name).copied().unwrap_or_default(),
                 shared: shared.contains(*name),
             };
@@ -194,6 +203,14 @@ mod tests {
             requests(&one, &[held("cb1", &["s1", "s0"])], 0),
             ["retire_secret cb1", "rotate_bridge cb1"]
         );
+    }
+
+    #[test]
+    fn a_secret_that_an_earlier_release_read_otherwise_is_not_replaced() {
+        let held = [held("cb1", &["s1\n"])];
+        assert_eq!(requests(&[("cb1", Some("s1"))], &held, 0), [""; 0]);
+        let changed = requests(&[("cb1", Some("s2"))], &held, 0);
+        assert_eq!(changed, ["rotate_bridge cb1"]);
     }
 
     #[test]

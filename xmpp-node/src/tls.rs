@@ -19,6 +19,7 @@
 //! [`Tls`] has the certificates in force. [`Tls::reload`] replaces all of them or none, and open connections go on.
 
 mod client_certificates;
+mod contents;
 mod end_point;
 mod files;
 mod material;
@@ -39,6 +40,7 @@ use rustls::server::{
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::version::TLS13;
 use rustls::{ClientConfig, ServerConfig};
+use xmpp_files::pem::Reading;
 use xmpp_node_api::config::Fault;
 use xmpp_node_api::status::CertificateStatus;
 pub use xmpp_node_client::identity::{IdentityError, PeerIdentity, Role};
@@ -67,7 +69,7 @@ pub fn check_component(files: &ComponentFiles) -> Result<(), Vec<Fault>> {
 /// # Errors
 /// The file cannot be read, or contains no certificate.
 pub fn check_bundle(file: &Path) -> Result<usize, Vec<Fault>> {
-    material::certificates("peer.trust", file).map(|found| found.len())
+    contents::certificates(Reading::Tolerant, "peer.trust", file).map(|found| found.len())
 }
 
 /// The certificates in force, and the rustls configurations made of them.
@@ -82,7 +84,7 @@ pub struct Tls {
     users: Arc<Verifier<ClientCertificates>>,
     peer: ArcSwap<PeerTls>,
     component_status: ArcSwap<CertificateStatus>,
-    contents: ArcSwapOption<material::Digest>,
+    contents: ArcSwapOption<contents::Digest>,
     failures: AtomicU64,
 }
 
@@ -185,6 +187,12 @@ impl Tls {
         })
     }
 
+    /// The blocks in the files that are skipped or ambiguous, each with the configuration key of its file.
+    #[must_use]
+    pub fn warnings(&self) -> Vec<Fault> {
+        contents::warnings(&self.files)
+    }
+
     /// How often a reload failed since the start.
     #[must_use]
     pub fn reload_failures(&self) -> u64 {
@@ -204,7 +212,7 @@ impl Tls {
     }
 
     fn replace(&self) -> Result<bool, Vec<Fault>> {
-        let digest = material::digest(&self.files)?;
+        let digest = contents::digest(&self.files)?;
         if self.contents.load().as_deref() == Some(&digest) {
             return Ok(false);
         }
@@ -218,6 +226,7 @@ impl Tls {
             .store(Arc::new(material.component.status));
         self.peer.store(Arc::new(peer));
         self.contents.store(Some(Arc::new(material.digest)));
+        reload::warn(self);
         Ok(true)
     }
 }

@@ -134,17 +134,19 @@ fn read(asked: &CaRef, secrets: &Secrets) -> Result<String, (&'static str, Strin
     if pem.contains("PRIVATE KEY") {
         return unreadable("contains a private key: put only certificates there");
     }
-    let mut roots = RootCertStore::empty();
-    let all = match pem::certificates(bytes) {
-        Ok(all) => all,
-        Err(fault) => return unreadable(&fault.to_string()),
-    };
-    match all.into_iter().all(|one| roots.add(one).is_ok()) {
-        true => Ok(pem),
-        false => {
-            unreadable("contains something other than certificates in PEM: put only the CA there")
+    pem::either(|reading| {
+        let mut roots = RootCertStore::empty();
+        let all = match reading.certificates(bytes) {
+            Ok(all) => all,
+            Err(fault) => return unreadable(&fault.to_string()),
+        };
+        match all.into_iter().all(|one| roots.add(one).is_ok()) {
+            true => Ok(pem.clone()),
+            false => unreadable(
+                "contains something other than certificates in PEM: put only the CA there",
+            ),
         }
-    }
+    })
 }
 
 #[cfg(test)]

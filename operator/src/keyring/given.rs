@@ -9,8 +9,9 @@ use rustls::client::verify_server_cert_signed_by_trust_anchor;
 use rustls::pki_types::UnixTime;
 use rustls::server::ParsedCertificate;
 use rustls::sign::CertifiedKey;
-use xmpp_files::pem;
-use xmpp_files::text::{TextFault, value as value_of};
+use xmpp_files::pem::{self, Reading};
+use xmpp_files::secret::Readings;
+use xmpp_files::text::TextFault;
 use xmpp_node_client::issue::Facts;
 
 use super::{Data, Secrets};
@@ -72,11 +73,12 @@ fn fault(given: Option<&Data>, domain: &str, now: Timestamp) -> Option<(&'static
     if let Err(fault) = pem::key(all("tls.key")) {
         return Some(("KeyUnreadable", format!("tls.key: {fault}")));
     }
-    let Some(facts) = Facts::read(all("tls.crt")) else {
+    let reading = reading(data);
+    let Some(facts) = Facts::read_as(reading, all("tls.crt")) else {
         let what = "tls.crt is not a certificate in PEM: put the certificate there, then its intermediates";
         return Some(("CertificateUnreadable", what.to_owned()));
     };
-    match pair(data) {
+    match pair(reading, data) {
         Ok(()) => {}
         Err(PairFault::Chain) => {
             let what = "tls.crt contains something other than certificates in PEM: put the certificate there, then its intermediates";
@@ -124,10 +126,17 @@ enum PairFault {
     Mismatch,
 }
 
-fn pair(data: &Data) -> Result<(), PairFault> {
+/// The reading that the members use: the one in which key and certificate belong together.
+fn reading(data: &Data) -> Reading {
+    pem::either(|reading| pair(reading, data).map(|()| reading)).unwrap_or(Reading::Tolerant)
+}
+
+fn pair(reading: Reading, data: &Data) -> Result<(), PairFault> {
     let all = |key: &str| data.get(key).map_or(&[][..], Vec::as_slice);
-    let chain = pem::certificates(all("tls.crt")).map_err(|_| PairFault::Chain)?;
-    let key = pem::key(all("tls.key")).map_err(|_| PairFault::Key)?;
+    let chain = reading
+        .certificates(all("tls.crt"))
+        .map_err(|_| PairFault::Chain)?;
+    let key = reading.key(all("tls.key")).map_err(|_| PairFault::Key)?;
     let provider = xmpp_node_client::tls::provider();
     match CertifiedKey::from_der(chain, key, &provider) {
         Ok(_) => Ok(()),
@@ -141,7 +150,7 @@ fn pair(data: &Data) -> Result<(), PairFault> {
 #[must_use]
 pub fn is_other_ca(cluster: &Cluster, secrets: &Secrets, ca: &[u8], now: Timestamp) -> bool {
     let copy = secrets.own.get(&cluster.names.certificate());
-    let chain = copy.and_then(|data| pem::certificates(data.get("tls.crt")?).ok());
+    let chain = copy.and_then(|data| reading(data).certificates(data.get("tls.crt")?).ok());
     let Some([leaf, intermediates @ ..]) = chain.as_deref() else {
         return false;
     };
@@ -165,7 +174,7 @@ pub fn is_other_ca(cluster: &Cluster, secrets: &Secrets, ca: &[u8], now: Timesta
 pub fn certificate_ends(cluster: &Cluster, secrets: &Secrets, now: Timestamp) -> Option<String> {
     let name = cluster.spec.tls_secret()?;
     let given = secrets.given.get(name)?.as_ref()?;
-    let facts = given.get("tls.crt").and_then(Facts::read)?;
+    let facts = Facts::read_as(reading(given), given.get("tls.crt")?)?;
     let (from, to) = (facts.not_before.as_second(), facts.not_after.as_second());
     let last = to - (to - from) / 10;
     (now.as_second() >= last).then(|| {
@@ -177,11 +186,16 @@ pub fn certificate_ends(cluster: &Cluster, secrets: &Secrets, now: Timestamp) ->
     })
 }
 
-/// The secret that a bridge should have.
+/// The secret that a bridge should have, followed by what release 0.1.0 may have made of the same value. Its operator took
+/// the value as it is, with a line end.
 ///
 /// # Errors
 /// The fault, as a message with Secret, key and remedy.
-pub fn wanted_secret(cluster: &Cluster, secrets: &Secrets, bridge: &str) -> Result<String, String> {
+pub fn wanted_secret(
+    cluster: &Cluster,
+    secrets: &Secrets,
+    bridge: &str,
+) -> Result<Vec<String>, String> {
     let spec = cluster.spec.bridges.iter().find(|spec| spec.name == bridge);
     let given = spec.and_then(|spec| spec.secret_ref.as_ref());
     let (name, key, data) = match given {
@@ -203,8 +217,11 @@ pub fn wanted_secret(cluster: &Cluster, secrets: &Secrets, bridge: &str) -> Resu
     let Some(value) = data.get(key) else {
         return Err(format!("{at}: has no key {key}"));
     };
-    match value_of(value) {
-        Ok(text) if (1..=1024).contains(&text.len()) => Ok(text.to_string()),
+    match Readings::of(value) {
+        Ok(read) if read.first.len() <= 1024 => {
+            let all = read.all().chain(str::from_utf8(value));
+            Ok(all.map(str::to_owned).collect())
+        }
         Ok(_) | Err(TextFault::Empty) => Err(format!("{at}: {key} must have 1 to 1024 bytes")),
         Err(fault) => Err(format!("{at}: {key} {fault}")),
     }

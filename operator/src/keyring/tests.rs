@@ -156,6 +156,21 @@ fn what_a_user_gave_is_judged_in_words() {
 }
 
 #[test]
+fn a_secret_of_a_bridge_is_read_as_each_release_read_it() {
+    let cluster = cluster("small");
+    let mut secrets = made(&cluster);
+    for (value, first) in [("s\n", "s"), ("\u{feff}s", "s"), ("one\ntwo", "one\ntwo")] {
+        let data = secrets.own.get_mut("xmpp-bridge-cb1").expect("made");
+        data.insert("secret".to_owned(), value.into());
+        let read = wanted_secret(&cluster, &secrets, "cb1").expect("taken");
+        assert!(
+            read[0] == first && read.contains(&value.to_owned()),
+            "{read:?}"
+        );
+    }
+}
+
+#[test]
 fn no_secret_is_printed() {
     let secrets = made(&cluster("small"));
     let secret = &secrets.own["xmpp-bridge-cb1"]["secret"];

@@ -14,7 +14,8 @@ use std::collections::BTreeMap;
 use ring::hmac;
 use ring::rand::{SecureRandom as _, SystemRandom};
 use serde_json::Value;
-use xmpp_files::text::{TextFault, value as value_of};
+use xmpp_files::secret::{Doubt, Readings};
+use xmpp_files::text::TextFault;
 use xmpp_node_api::admin::{MAX_SECRET_BYTES, Secret};
 
 use super::{Data, KeyError, Secrets, secret, text};
@@ -76,10 +77,13 @@ pub fn wanted_users(
 /// A user's password, or the rule that the entry breaks. All characters that Kubernetes allows in a key are allowed in
 /// addresses too.
 fn password_of(value: &[u8]) -> Result<Secret, String> {
-    match value_of(value) {
-        Ok(text) if (1..=MAX_SECRET_BYTES).contains(&text.len()) => {
-            Ok(Secret::new(text.to_string()))
-        }
+    // The members judge invisible characters: RFC 4013 removes some, and forbids the others.
+    let read = Readings::of(value).and_then(|read| match read.doubt {
+        Some(Doubt::Lines(lines)) => Err(TextFault::Lines(lines)),
+        _ => Ok(read.first),
+    });
+    match read {
+        Ok(text) if text.len() <= MAX_SECRET_BYTES => Ok(Secret::new(text.to_string())),
         Ok(_) | Err(TextFault::Empty) => Err("the password must have 1 to 1024 bytes".to_owned()),
         Err(fault) => Err(format!("the password {fault}")),
     }

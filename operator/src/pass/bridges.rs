@@ -83,8 +83,10 @@ fn wanted(pass: &Pass<'_>) -> (BTreeMap<String, Wanted>, BTreeMap<String, String
         let name = &bridge.name;
         let secret = keyring::wanted_secret(pass.cluster, &pass.observed.secrets, name);
         let secret = secret.map_err(|fault| faults.insert(name.clone(), fault));
+        let mut readings = secret.unwrap_or_default().into_iter();
         let bridge = Wanted {
-            secret: secret.ok(),
+            secret: readings.next(),
+            other_readings: readings.collect(),
             limits: bridge.bounds(),
             shared: bridge.shared,
         };

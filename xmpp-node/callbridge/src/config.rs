@@ -9,7 +9,8 @@ use std::time::Duration;
 use secrecy::SecretString;
 use xmpp_core::framer::Limits;
 use xmpp_core::jid::{Jid, JidError};
-use xmpp_files::text::{self, TextFault};
+use xmpp_files::secret::Readings;
+use xmpp_files::text::TextFault;
 use xmpp_node_api::config::served_domain_fault;
 use xmpp_node_api::dns_name;
 use zeroize::Zeroizing;
@@ -130,7 +131,8 @@ impl Config {
 pub enum Secret {
     /// The secret itself.
     Text(SecretString),
-    /// A file with the secret on one line; a final line end is ignored. It is read for every connection, so a new secret is found.
+    /// A file with the secret; final line ends are ignored. It is read for every connection, so a new secret is found. If it
+    /// has a byte order mark, the secret is tried without and with it.
     File(PathBuf),
 }
 
@@ -143,14 +145,19 @@ impl Secret {
     /// Reads the present secret.
     ///
     /// # Errors
-    /// The file cannot be read, is empty, or has something other than one line of text.
+    /// The file cannot be read, is empty, or is no text.
     pub async fn load(&self) -> std::io::Result<SecretString> {
+        Ok(self.readings().await?.swap_remove(0))
+    }
+
+    /// The present secret in each of its readings, at least one. Logs a warning if the file is dubious.
+    pub(crate) async fn readings(&self) -> std::io::Result<Vec<SecretString>> {
         let path = match self {
-            Self::Text(secret) => return Ok(secret.clone()),
+            Self::Text(secret) => return Ok(vec![secret.clone()]),
             Self::File(path) => path,
         };
         let bytes = Zeroizing::new(tokio::fs::read(path).await?);
-        let secret = text::value(&bytes).map_err(|fault| {
+        let readings = Readings::of(&bytes).map_err(|fault| {
             let what = match fault {
                 TextFault::Empty => "holds no secret".to_owned(),
                 fault => fault.to_string(),
@@ -160,7 +167,10 @@ impl Secret {
                 format!("{} {what}", path.display()),
             )
         })?;
-        Ok(SecretString::from(secret.as_str()))
+        if let Some(doubt) = readings.doubt {
+            crate::events::dubious(path, &doubt);
+        }
+        Ok(readings.all().map(SecretString::from).collect())
     }
 }
 

@@ -4,6 +4,8 @@
 //! No line contains a secret. The back-off limits their number: a round logs one or two lines for each server, and
 //! rounds are seconds apart after the first failures.
 
+use std::fmt::Display;
+use std::path::Path;
 use std::time::Duration;
 
 use crate::discovery::DiscoveryError;
@@ -39,6 +41,11 @@ pub(crate) fn disconnected(server: Option<&Server>, failure: &Failure) {
 /// The bridge left its server to choose one again.
 pub(crate) fn left(server: &Server) {
     tracing::info!(server = %server.target, address = %server.address, "left to find a server anew");
+}
+
+/// A file is used, but may not mean what its owner thinks.
+pub(crate) fn dubious(file: &Path, warning: &dyn Display) {
+    tracing::warn!(file = %file.display(), %warning, "a file is used, but other programs may read it differently");
 }
 
 fn connected_line(server: &Server, secure: bool) -> String {

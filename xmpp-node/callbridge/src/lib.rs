@@ -10,7 +10,7 @@
 //! | [`session`] | unaccepted and unconfirmed stanzas, kept from one connection to the next |
 //! | `tls`, `connect` | setting up one connection: happy eyeballs, TLS, stream header, handshake, resumption |
 //! | `outbox`, `connection` | reading and writing on one connection |
-//! | `supervisor`, `backoff`, [`bridge`] | rounds of connection attempts, the waits between them, and the handle for applications |
+//! | `supervisor`, `backoff`, `turns`, [`bridge`] | rounds of connection attempts, the waits between them, the reading of the secret that each tries, and the handle for applications |
 //! | [`sidecar`] | the server for an unmodified component on loopback |
 //! | [`responder`] | answers of a bridge without an application |
 //! | [`status`], [`error`], `events` | state and counters, failures, log lines |
@@ -30,6 +30,11 @@
 //! }
 //! # Ok(()) }
 //! ```
+//!
+//! # Compatibility
+//! You may match the public enums without a wildcard: they get no further variants, and their variants no further
+//! fields. A new cause is reported through a variant that exists, and a new enum is `#[non_exhaustive]` from its first
+//! release. `tests/it/enums.rs` stops compiling if a change breaks this rule.
 
 pub mod config;
 
@@ -60,6 +65,8 @@ pub mod error;
 mod events;
 
 mod backoff;
+
+mod turns;
 
 pub use bridge::{Bridge, Incoming, Receiver};
 pub use config::{Config, Confirmation, HostPort, Secret, Security, Servers, Timing, Window};

@@ -21,6 +21,7 @@ use crate::error::Failure;
 use crate::events;
 use crate::status::{Event, LastFailure, Server, State, count};
 use crate::tls;
+use crate::turns::Turns;
 
 pub(crate) struct Supervisor {
     config: Config,
@@ -36,6 +37,7 @@ pub(crate) struct Supervisor {
     /// Number of consecutive streams that ended with an error about a stanza of ours, and the number of accepted
     /// stanzas at that time.
     blamed: (u32, u64),
+    turns: Turns,
 }
 
 /// The result of a round.
@@ -67,6 +69,7 @@ impl Supervisor {
             lost: None,
             ended: None,
             blamed: (0, 0),
+            turns: Turns::default(),
             config,
         })
     }
@@ -177,6 +180,7 @@ impl Supervisor {
             }
             servers.retain(|server| server.address.ip().is_loopback());
         }
+        self.turns.begin_round();
         while let Some(first) = servers.first().cloned() {
             self.enter(State::Connecting, Some(&first));
             let (server, tcp) = match connect::race(&mut servers, &self.config.timing).await {
@@ -188,6 +192,7 @@ impl Supervisor {
             };
             match self.negotiate(&server, tcp).await {
                 Ok((connection, bound)) => return Some((server, connection, bound)),
+                Err(Failure::Authentication) if self.turns.refused() => servers.insert(0, server),
                 Err(failure) => {
                     self.failed(Some(server), &failure);
                     if failure.is_final_for_round() {
@@ -205,12 +210,7 @@ impl Supervisor {
         server: &Server,
         tcp: TcpStream,
     ) -> Result<(Connection, Bound), Failure> {
-        let secret = self
-            .config
-            .secret
-            .load()
-            .await
-            .map_err(|error| Failure::SecretFile(error.into()))?;
+        let secret = self.turns.secret(&self.config.secret).await?;
         let tls = self.tls().await?;
         self.enter(
             if tls.is_some() {

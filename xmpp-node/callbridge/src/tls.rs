@@ -10,17 +10,21 @@ use std::sync::Arc;
 use rustls::pki_types::ServerName;
 use rustls::{ClientConfig, RootCertStore};
 use tokio_rustls::TlsConnector;
-use xmpp_files::pem;
+use xmpp_files::pem::{self, Reading, Wanted};
+use zeroize::Zeroizing;
 
 use crate::config::{ConfigError, OwnCertificate};
 use crate::error::Failure;
+use crate::events;
 
 /// Creates a connector that trusts the CAs in a file, and sends a certificate to servers that ask for one.
 pub(crate) async fn connector(
     ca: &Path,
     own: Option<&OwnCertificate>,
 ) -> Result<TlsConnector, Failure> {
-    let roots = read(ca, roots).await;
+    let roots = read(ca, Wanted::Certificate).await.and_then(|bytes| {
+        pem::either(|reading| roots(reading, &bytes)).map_err(|what| invalid(ca, &what))
+    });
     let roots = roots.map_err(|error| Failure::TrustedCa(error.into()))?;
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let builder = ClientConfig::builder_with_provider(provider)
@@ -31,16 +35,19 @@ pub(crate) async fn connector(
         None => builder.with_no_client_auth(),
         Some(own) => {
             let unusable = |error: io::Error| Failure::OwnCertificate(error.into());
-            let chain = read(&own.chain, |bytes| {
-                pem::certificates(bytes).map_err(|fault| fault.to_string())
+            let chain = read(&own.chain, Wanted::Certificate).await;
+            let chain = chain.map_err(unusable)?;
+            let key = read(&own.key, Wanted::Key).await.map_err(unusable)?;
+            let paired = pem::either(|reading| {
+                let chain = reading.certificates(&chain);
+                let chain = chain.map_err(|fault| invalid(&own.chain, &fault))?;
+                let key = reading
+                    .key(&key)
+                    .map_err(|fault| invalid(&own.key, &fault))?;
+                let paired = builder.clone().with_client_auth_cert(chain, key);
+                paired.map_err(|error| invalid(&own.key, &error))
             });
-            let chain = chain.await.map_err(unusable)?;
-            let key = read(&own.key, |bytes| {
-                pem::key(bytes).map_err(|fault| fault.to_string())
-            });
-            let key = key.await.map_err(unusable)?;
-            let paired = builder.with_client_auth_cert(chain, key);
-            paired.map_err(|error| unusable(invalid(&own.key, &error.to_string())))?
+            paired.map_err(unusable)?
         }
     };
     Ok(TlsConnector::from(Arc::new(config)))
@@ -52,24 +59,30 @@ pub(crate) fn server_name(domain: &str) -> Result<ServerName<'static>, ConfigErr
         .map_err(|_| ConfigError::CertificateName(domain.to_owned()))
 }
 
-/// Reads and parses a file. Errors contain its path.
-async fn read<T>(path: &Path, parse: impl FnOnce(&[u8]) -> Result<T, String>) -> io::Result<T> {
-    let pem = tokio::fs::read(path).await;
-    let pem =
-        pem.map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", path.display())))?;
-    parse(&pem).map_err(|what| invalid(path, &what))
+/// Reads a file, and logs its blocks that are skipped or ambiguous. Errors contain its path.
+async fn read(path: &Path, wanted: Wanted) -> io::Result<Zeroizing<Vec<u8>>> {
+    let bytes = tokio::fs::read(path).await.map(Zeroizing::new);
+    let bytes = bytes
+        .map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", path.display())))?;
+    for warning in pem::warnings(&bytes, wanted) {
+        events::dubious(path, &warning);
+    }
+    Ok(bytes)
 }
 
-fn invalid(path: &Path, what: &str) -> io::Error {
+fn invalid(path: &Path, what: &dyn std::fmt::Display) -> io::Error {
     io::Error::new(
         io::ErrorKind::InvalidData,
         format!("{}: {what}", path.display()),
     )
 }
 
-fn roots(bytes: &[u8]) -> Result<RootCertStore, String> {
+fn roots(reading: Reading, bytes: &[u8]) -> Result<RootCertStore, String> {
     let mut roots = RootCertStore::empty();
-    for certificate in pem::certificates(bytes).map_err(|fault| fault.to_string())? {
+    for certificate in reading
+        .certificates(bytes)
+        .map_err(|fault| fault.to_string())?
+    {
         roots.add(certificate).map_err(|error| error.to_string())?;
     }
     Ok(roots)

@@ -35,6 +35,9 @@ pub(crate) async fn serve(
     let listener = listener.with_context(|| format!("--web: cannot listen on {}", page.listen))?;
     let (address, fingerprint) = (listener.local_addr()?, page.certificate.fingerprint());
     tracing::info!(%address, fingerprint, "web page");
+    for warning in page.certificate.warnings() {
+        tracing::warn!(%warning, "a block in a PEM file may be skipped");
+    }
     let about = About {
         product: "Call Bridge connection",
         name: "callbridge".to_owned(),

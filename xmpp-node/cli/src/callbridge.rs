@@ -2,14 +2,17 @@
 //!
 //! While a node has no cluster, its bridges are kept in its directory, see [`super::home::bridge_file`].
 
+use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
-use xmpp_node_api::admin::{Bridge, BridgeLimits, Request, Response, Secret};
+use xmpp_files::secret::Readings;
+use xmpp_node_api::admin::{Bridge, BridgeLimits, ErrorCode, Request, Response, Secret};
+use zeroize::Zeroizing;
 
 use super::home::Home;
 use super::home::bridge_file::{self, BridgeFile};
-use super::prompt;
+use super::prompt::{self, first_reading, readings};
 use super::target::Target;
 use super::{Answer, Failure, Output, done, managed, odd, typed_name};
 use xmpp_node_client::admin::{AdminClient, ClientError, Obstacle};
@@ -112,12 +115,8 @@ impl CallbridgeCommand {
                 secret_file,
                 shared,
             } => {
-                let secret = secret_file.as_deref().map(read_secret).transpose()?;
-                let put = Request::PutBridge {
-                    name: name.clone(),
-                    secret,
-                };
-                let mut bridge = added(client, &put).await?;
+                let secret = secret_file.as_deref().map(readings).transpose()?;
+                let mut bridge = bridge_in(put(client, &name, secret).await?)?;
                 if shared && !bridge.shared {
                     client.call(&Request::ShareBridge { name, shared }).await?;
                     bridge.shared = true;
@@ -126,11 +125,10 @@ impl CallbridgeCommand {
             }
             Self::AddSecret { name, secret_file } => {
                 let secret = Some(known_secret(secret_file.as_deref())?);
-                let text = format!("{name} is accepted with this secret");
-                done(client, output, &Request::PutBridge { name, secret }, &text).await
+                accepted(&name, &put(client, &name, secret).await?, output)
             }
             Self::Rotate { name, secret_file } => {
-                let secret = secret_file.as_deref().map(read_secret).transpose()?;
+                let secret = secret_file.as_deref().map(first_reading).transpose()?;
                 one(client, output, &Request::RotateBridge { name, secret }).await
             }
             Self::List { reveal } => {
@@ -228,7 +226,7 @@ impl CallbridgeCommand {
                     ));
                 }
                 let secret = match secret_file {
-                    Some(file) => read_secret(&file)?,
+                    Some(file) => first_reading(&file)?,
                     None => new_secret().map_err(|error| Failure::Local(error.to_string()))?,
                 };
                 kept.put(&name, secret.clone())?;
@@ -237,11 +235,10 @@ impl CallbridgeCommand {
                 Answer::of(output, &bridge, || render(&bridge))
             }
             Self::AddSecret { name, secret_file } => {
-                kept.put(&name, known_secret(secret_file.as_deref())?)?;
+                let secret = known_secret(secret_file.as_deref())?.first;
+                kept.put(&name, Secret::new(secret.to_string()))?;
                 kept.save(home)?;
-                Answer::of(output, &Response::Done {}, || {
-                    format!("Success: {name} is accepted with this secret\n")
-                })
+                accepted(&name, &Response::Done {}, output)
             }
             Self::List { reveal } => {
                 let bridges = match kept.len() {
@@ -269,24 +266,38 @@ impl CallbridgeCommand {
     }
 }
 
-/// Reads the secret of a bridge from a file.
-fn read_secret(path: &Path) -> Result<Secret, Failure> {
-    without_edges(prompt::read_secret(path)?)
-}
-
 /// Reads or asks for the secret that a bridge has already.
-fn known_secret(file: Option<&Path>) -> Result<Secret, Failure> {
-    without_edges(prompt::secret(file, QUESTION)?)
+fn known_secret(file: Option<&Path>) -> Result<Readings, Failure> {
+    if file.is_some() || !std::io::stdin().is_terminal() {
+        return readings(file.unwrap_or(Path::new("-")));
+    }
+    let typed = prompt::secret(None, QUESTION)?;
+    prompt::readings_of("what was typed", typed.expose().as_bytes())
+        .map_err(|fault| Failure::Usage(format!("what was typed {fault}")))
 }
 
-/// Refuses a secret that begins or ends with a blank. It was copied with it, and the bridge has the secret without it.
-fn without_edges(secret: Secret) -> Result<Secret, Failure> {
-    let text = secret.expose();
-    match text.trim() == text {
-        true => Ok(secret),
-        false => Err(Failure::Usage(
-            "the secret begins or ends with a blank, which cannot be seen: leave it out".to_owned(),
-        )),
+/// Adds a bridge, with a random secret if none is given. A bridge that is there already may have the secret in either
+/// reading.
+async fn put(
+    client: &AdminClient,
+    name: &str,
+    secret: Option<Readings>,
+) -> Result<Response, ClientError> {
+    let request = |secret: Option<&Zeroizing<String>>| Request::PutBridge {
+        name: name.to_owned(),
+        secret: secret.map(|secret| Secret::new(secret.to_string())),
+    };
+    let (first, former) = secret.map(|read| (read.first, read.former)).unzip();
+    match (
+        client.call(&request(first.as_ref())).await,
+        former.flatten(),
+    ) {
+        (Err(ClientError::Refused(error)), Some(former))
+            if error.code == ErrorCode::BridgeExists =>
+        {
+            client.call(&request(Some(&former))).await
+        }
+        (answer, _) => answer,
     }
 }
 
@@ -309,12 +320,18 @@ fn unknown(name: &str, bridges: &[Bridge]) -> Failure {
 }
 
 async fn one(client: &AdminClient, output: Output, request: &Request) -> Result<Answer, Failure> {
-    let bridge = added(client, request).await?;
+    let bridge = bridge_in(client.call(request).await?)?;
     Answer::of(output, &bridge, || render(&bridge))
 }
 
-async fn added(client: &AdminClient, request: &Request) -> Result<Bridge, Failure> {
-    match client.call(request).await? {
+fn accepted(name: &str, response: &Response, output: Output) -> Result<Answer, Failure> {
+    Answer::of(output, response, || {
+        format!("Success: {name} is accepted with this secret\n")
+    })
+}
+
+fn bridge_in(response: Response) -> Result<Bridge, Failure> {
+    match response {
         Response::Bridge(bridge) => Ok(bridge),
         other => Err(odd(&other)),
     }

@@ -17,7 +17,7 @@ use xmpp_node_api::dns_name;
 use xmpp_node_client::admin::Endpoint;
 use xmpp_node_client::progress::step;
 
-use super::prompt::read_secret;
+use super::prompt::readings;
 use super::target::Target;
 use super::{Answer, Failure, Output};
 use xmpp_node::settings;
@@ -97,8 +97,12 @@ impl DoctorCommand {
             scope.roots = Some(roots);
         }
         if let (Some(bridge), Some(file)) = (self.bridge, &self.secret_file) {
-            let secret = read_secret(file)?.expose().to_owned().into();
-            scope.role = Some(Role { bridge, secret });
+            let read = readings(file)?;
+            scope.role = Some(Role {
+                bridge,
+                secret: read.first.as_str().into(),
+                former_secret: read.former.map(|secret| secret.as_str().into()),
+            });
         }
         let mut socket = None;
         if let (Some(path), Some(configured)) = (file, configured) {

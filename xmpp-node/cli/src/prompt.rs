@@ -9,6 +9,7 @@ use std::sync::mpsc;
 
 use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcsetattr};
 use tokio::signal::unix::{SignalKind, signal};
+use xmpp_files::secret::Readings;
 use xmpp_files::text::{self, TextFault};
 use xmpp_node_api::admin::Secret;
 use xmpp_node_client::progress::say;
@@ -35,8 +36,37 @@ pub(super) fn secret(file: Option<&Path>, question: &str) -> Result<Secret, Fail
 }
 
 /// Reads a secret from a file, or from standard input if the file is `-`. A final end of line does not belong to the
-/// secret.
+/// secret. Several lines and invisible characters are refused.
 pub(super) fn read_secret(path: &Path) -> Result<Secret, Failure> {
+    read(path, |_, bytes| {
+        Ok(Secret::new(text::value(bytes)?.to_string()))
+    })
+}
+
+/// Like [`read_secret`], but takes all that release 0.1.0 took, with a warning on standard error.
+pub(super) fn readings(path: &Path) -> Result<Readings, Failure> {
+    read(path, readings_of)
+}
+
+/// The [`readings`] of bytes that come from `name`.
+pub(super) fn readings_of(name: &str, bytes: &[u8]) -> Result<Readings, TextFault> {
+    let readings = Readings::of(bytes)?;
+    if let Some(doubt) = readings.doubt {
+        say(format_args!("Warning: {name} {doubt}\n"));
+    }
+    Ok(readings)
+}
+
+/// The first of the [`readings`], which is the one to store.
+pub(super) fn first_reading(path: &Path) -> Result<Secret, Failure> {
+    Ok(Secret::new(readings(path)?.first.to_string()))
+}
+
+/// Reads a file, or standard input if the file is `-`, and gives its name and content to `parse`.
+fn read<T>(
+    path: &Path,
+    parse: impl FnOnce(&str, &[u8]) -> Result<T, TextFault>,
+) -> Result<T, Failure> {
     let mut bytes = Zeroizing::new(Vec::new());
     let read = match path == Path::new("-") {
         true => std::io::stdin()
@@ -50,8 +80,8 @@ pub(super) fn read_secret(path: &Path) -> Result<Secret, Failure> {
         false => path.display().to_string(),
     };
     read.map_err(|error| Failure::Usage(format!("{name}: cannot be read: {error}")))?;
-    match text::value(&bytes) {
-        Ok(secret) => Ok(Secret::new(secret.to_string())),
+    match parse(&name, &bytes) {
+        Ok(secret) => Ok(secret),
         Err(TextFault::Empty) => Err(Failure::Usage(format!(
             "{name}: holds no secret; type it at a terminal, or give it by a file or a pipe"
         ))),

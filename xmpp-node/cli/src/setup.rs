@@ -254,9 +254,24 @@ fn warnings(files: &ComponentFiles) -> String {
     let bundle = files.chain.as_ref().and_then(read).unwrap_or_default();
     let doubts = read(&files.certificate).and_then(|own| doubts(&own, &bundle).ok());
     let doubts = doubts.unwrap_or_default().into_iter();
-    doubts
-        .map(|doubt| format!("Warning: {}\nFix: {}\n", doubt.problem, doubt.fix))
-        .collect()
+    let doubts = doubts.map(|doubt| format!("Warning: {}\nFix: {}\n", doubt.problem, doubt.fix));
+    let bundles = [&files.certificate].into_iter().chain(&files.chain);
+    doubts.chain(bundles.map(|path| skipped(path))).collect()
+}
+
+/// A line for each block of a file of certificates that is skipped or ambiguous.
+fn skipped(path: &Path) -> String {
+    let found = pem::warnings(
+        &std::fs::read(path).unwrap_or_default(),
+        pem::Wanted::Certificate,
+    );
+    let line = |fault| {
+        format!(
+            "Warning: {}: a block may be skipped: {fault}\n",
+            path.display()
+        )
+    };
+    found.iter().map(line).collect()
 }
 
 /// Runs `xmpp cluster trust`.
@@ -280,7 +295,7 @@ pub(super) fn trust(home: &Home, bundle: &Path, output: Output) -> Result<Answer
             "other nodes are trusted by the {count} certificate(s) of {}",
             bundle.display()
         );
-        success(home, &text)
+        success(home, &text) + &skipped(&path)
     })
 }
 

@@ -16,7 +16,7 @@ use xmpp_node_client::admin::AdminClient;
 mod import;
 
 use self::import::import;
-use super::prompt::{read_secret, unseen};
+use super::prompt::{first_reading, unseen};
 use super::{Answer, Failure, Output, done, odd};
 use xmpp_node_client::nearest::instead;
 
@@ -114,9 +114,9 @@ async fn list(client: &AdminClient) -> Result<Vec<User>, Failure> {
 
 fn put(name: String, file: Option<&Path>, replace: bool) -> Result<Request, Failure> {
     let password = match file {
-        Some(file) => read_secret(file)?,
+        Some(file) => first_reading(file)?,
         None if std::io::stdin().is_terminal() => asked_for()?,
-        None => read_secret(Path::new("-"))?,
+        None => first_reading(Path::new("-"))?,
     };
     Ok(Request::PutUser {
         name,

@@ -8,7 +8,7 @@ use clap::Subcommand;
 use serde::Serialize;
 use xmpp_web::passwords;
 
-use super::prompt::read_secret;
+use super::prompt::first_reading;
 use super::target::Target;
 use super::user::asked_for;
 use super::{Answer, Failure, Output};
@@ -60,9 +60,9 @@ impl WebCommand {
             } => {
                 let file = usual(file)?;
                 let password = match &password_file {
-                    Some(path) => read_secret(path)?,
+                    Some(path) => first_reading(path)?,
                     None if std::io::stdin().is_terminal() => asked_for()?,
-                    None => read_secret(Path::new("-"))?,
+                    None => first_reading(Path::new("-"))?,
                 };
                 passwords::set(&file, &name, password.expose()).map_err(fault)?;
                 done(output, &name, &file, "may log in with the new password")

@@ -13,6 +13,7 @@ use rcgen::{
     Issuer, KeyPair, KeyUsagePurpose, SanType, date_time_ymd,
 };
 use x509_parser::prelude::{FromDer, X509Certificate};
+use xmpp_files::pem::Reading;
 
 use crate::identity::PeerIdentity;
 
@@ -145,7 +146,13 @@ impl Facts {
     /// Reads the first certificate of a PEM file; `None` if there is none or it is invalid.
     #[must_use]
     pub fn read(pem: impl AsRef<[u8]>) -> Option<Self> {
-        let found = xmpp_files::pem::certificates(pem.as_ref()).ok()?;
+        Self::read_as(Reading::Tolerant, pem)
+    }
+
+    /// Like [`Self::read`], in this reading.
+    #[must_use]
+    pub fn read_as(reading: Reading, pem: impl AsRef<[u8]>) -> Option<Self> {
+        let found = reading.certificates(pem.as_ref()).ok()?;
         let (_, parsed) = X509Certificate::from_der(found.first()?).ok()?;
         let names = parsed.subject_alternative_name().ok()?;
         let mut names: Vec<String> = names

@@ -49,6 +49,7 @@ codes! {
     WrongService = "wrong_service", "Something answers at a port, and it is not what should be there.";
     Configuration = "configuration", "The configuration file cannot be used.";
     CertificateUnreadable = "certificate_unreadable", "A file holds no certificate or key that can be read.";
+    BlockSkipped = "block_skipped", "A file of certificates or keys has a block that a node or other programs skip.";
     KeyMismatch = "key_mismatch", "A key does not belong to its certificate.";
     WrongName = "wrong_name", "A certificate is not valid for the name that its peers check.";
     CertificateExpiry = "certificate_expiry", "A certificate has expired, or will within three weeks.";

@@ -1,7 +1,9 @@
-//! Reads the files that people bring: text as their editors save it ([`text`]), and certificates and keys ([`pem`]).
+//! Reads the files that people bring: text as their editors save it ([`text`]), secrets ([`secret`]), and certificates
+//! and keys ([`pem`]).
 //!
 //! Reading a file gives either its correct content or a fault that names the cause. A fault never
 //! quotes the content, since that may be secret.
 
 pub mod pem;
+pub mod secret;
 pub mod text;

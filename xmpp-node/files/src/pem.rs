@@ -5,9 +5,11 @@
 //! one. Line ends may be of any kind, missing, or written as `\n`, as in environment variables and
 //! JSON. Parts of a file may be in UTF-16, which PowerShell appends to any file. Blocks that are
 //! commented out by `#` or `;` are skipped, and so is text that only mentions one. A block that a node cannot use is never skipped silently: it
-//! causes a [`Fault`] with its line and the command that converts it.
+//! causes a [`Fault`] with its line and the command that converts it. That is an error, unless the file can be read
+//! strictly ([`Reading`]): then it is one of its [`warnings`].
 
 mod fault;
+mod reading;
 
 use rustls_pki_types::pem::{PemObject as _, SectionKind};
 use rustls_pki_types::{
@@ -16,6 +18,7 @@ use rustls_pki_types::{
 use zeroize::Zeroizing;
 
 pub use self::fault::{Fault, Problem, Wanted};
+pub use self::reading::{Reading, either, warnings};
 use crate::text;
 
 /// Why a key that was read cannot be used, for messages.
@@ -42,9 +45,7 @@ pub struct Blocks {
 /// # Errors
 /// The first block that cannot be used, or that there is none.
 pub fn certificates(bytes: &[u8]) -> Result<Vec<CertificateDer<'static>>, Fault> {
-    let blocks = Blocks::read(bytes);
-    blocks.check(Wanted::Certificate)?;
-    Ok(blocks.certificates)
+    Reading::Tolerant.certificates(bytes)
 }
 
 /// Reads the first private key of a file.
@@ -52,9 +53,7 @@ pub fn certificates(bytes: &[u8]) -> Result<Vec<CertificateDer<'static>>, Fault>
 /// # Errors
 /// There is no usable key: the first block that cannot be used, if any.
 pub fn key(bytes: &[u8]) -> Result<PrivateKeyDer<'static>, Fault> {
-    let mut blocks = Blocks::read(bytes);
-    blocks.check(Wanted::Key)?;
-    Ok(blocks.keys.swap_remove(0))
+    Reading::Tolerant.key(bytes)
 }
 
 /// Whether this text has a private key in it, where the name of a file was expected. Messages must not quote such a name.
@@ -84,7 +83,7 @@ impl Blocks {
             let at = text.len() - rest.len() + before.len();
             let line = 1 + line_ends(&text[..at]);
             blocks.misspelled(before, line - line_ends(before));
-            let labelled = block.split_once(DASHES);
+            let labelled = split_label(block);
             // A label is short; anything else is text that only looks like a block.
             let Some((label, after)) = labelled.filter(|(label, _)| label.len() <= LONGEST_LABEL)
             else {
@@ -165,10 +164,7 @@ impl Blocks {
             return Err(*fault);
         }
         let found = wanted == Wanted::Certificate && !self.certificates.is_empty();
-        found.then_some(()).ok_or(Fault {
-            line: None,
-            problem: Problem::Absent(wanted),
-        })
+        found.then_some(()).ok_or(Fault::absent(wanted))
     }
 
     fn fault(&mut self, line: usize, problem: Problem) {
@@ -235,8 +231,14 @@ fn line_ends(text: &str) -> usize {
 /// Splits text at the last line of the block with this label.
 fn end_of<'a>(text: &'a str, label: &str) -> Option<(&'a str, &'a str)> {
     let (content, end) = text.split_once(END)?;
-    let (found, after) = end.split_once(DASHES)?;
+    let (found, after) = split_label(end)?;
     (single_blanks(found) == label && !content.contains(BEGIN)).then_some((content, after))
+}
+
+/// Splits text at the dashes that end a label. Those that begin the next block do not.
+fn split_label(text: &str) -> Option<(&str, &str)> {
+    text.split_once(DASHES)
+        .filter(|(_, after)| !after.starts_with("BEGIN"))
 }
 
 fn single_blanks(text: &str) -> String {

@@ -100,6 +100,27 @@ fn main() -> ExitCode {
         }
     };
     if arguments.check {
+        let web = settings
+            .web
+            .iter()
+            .flat_map(|web| web.certificate.warnings());
+        let mut warnings: Vec<_> = settings
+            .tls
+            .warnings()
+            .iter()
+            .map(ToString::to_string)
+            .collect();
+        // The pages often use the files of the component port.
+        warnings.extend(
+            web.filter(|web| !warnings.iter().any(|told| told.ends_with(web)))
+                .collect::<Vec<_>>(),
+        );
+        for warning in warnings {
+            let _ = writeln!(
+                std::io::stderr(),
+                "warning, a block may be skipped: {warning}"
+            );
+        }
         let _ = writeln!(std::io::stdout(), "configuration is valid");
         return ExitCode::SUCCESS;
     }

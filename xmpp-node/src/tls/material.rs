@@ -1,7 +1,7 @@
 //! Reads certificates and keys from their files, and checks them: whether they belong together, are in date, and are
 //! valid for their purpose.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
@@ -9,19 +9,16 @@ use rustls::server::WebPkiClientVerifier;
 use rustls::sign::CertifiedKey;
 use rustls::{CertificateError, Error, InconsistentKeys, RootCertStore};
 use x509_parser::prelude::{FromDer, X509Certificate};
-use xmpp_files::pem;
+use xmpp_files::pem::{self, Reading};
 use xmpp_node_api::config::Fault;
 use xmpp_node_api::status::CertificateStatus;
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::tls::Shown;
-use zeroize::Zeroizing;
 
 use super::client_certificates::{Chains, chains, is_valid_for};
+use super::contents::{Digest, certificates, digest, private_key};
 use super::pins::Pins;
 use super::{ComponentFiles, IdentityError, PeerFiles, PeerIdentity, TlsFiles, Trust, provider};
-
-/// SHA-256 over the content of all files.
-pub(super) type Digest = [u8; 32];
 
 /// Everything a node's TLS ports need.
 pub(super) struct Material {
@@ -95,12 +92,16 @@ impl Material {
 
 impl ComponentMaterial {
     pub(super) fn read(files: &ComponentFiles) -> Result<Self, Vec<Fault>> {
+        pem::either(|reading| Self::read_as(reading, files))
+    }
+
+    fn read_as(reading: Reading, files: &ComponentFiles) -> Result<Self, Vec<Fault>> {
         let keys = ("component.certificate", "component.key");
-        let mut chain = certificates(keys.0, &files.certificate);
+        let mut chain = certificates(reading, keys.0, &files.certificate);
         if let Some(bundle) = &files.chain {
             chain = merge(
                 chain,
-                certificates("component.chain", bundle),
+                certificates(reading, "component.chain", bundle),
                 |mut chain, more| {
                     // The bundle may contain the certificate itself, which must not be twice in the chain.
                     chain.extend(
@@ -112,7 +113,7 @@ impl ComponentMaterial {
                 },
             );
         }
-        let key = private_key(keys.1, &files.key);
+        let key = private_key(reading, keys.1, &files.key);
         let key = merge(chain, key, |chain, key| {
             pair(keys, (&files.certificate, &files.key), chain, key)
         })
@@ -136,25 +137,35 @@ impl ComponentMaterial {
 impl PeerMaterial {
     /// Reads an internal certificate; `section` (`peer.` or nothing) stands before the keys in faults.
     pub(super) fn read(files: &PeerFiles, section: &str, usage: Use) -> Result<Self, Vec<Fault>> {
+        pem::either(|reading| Self::read_as(reading, files, section, usage))
+    }
+
+    fn read_as(
+        reading: Reading,
+        files: &PeerFiles,
+        section: &str,
+        usage: Use,
+    ) -> Result<Self, Vec<Fault>> {
         let name = |key: &str| format!("{section}{key}");
         let (cert_key, key_key) = (name("certificate"), name("key"));
         let trust_key = name(files.trust.key());
         let keys = (cert_key.as_str(), key_key.as_str());
-        let chain = certificates(keys.0, &files.certificate);
-        let key = private_key(keys.1, &files.key);
+        let chain = certificates(reading, keys.0, &files.certificate);
+        let key = private_key(reading, keys.1, &files.key);
         let key = merge(chain, key, |chain, key| {
             pair(keys, (&files.certificate, &files.key), chain, key)
         })
         .and_then(|pair| pair);
         let file = files.trust.file();
-        let trusted = certificates(&trust_key, file).and_then(|found| match &files.trust {
-            Trust::Ca(_) => authorities(&trust_key, file, found).map(Trusted::Ca),
-            Trust::Pinned { names, .. } => {
-                let keys = (trust_key.as_str(), &*name("trust_names"));
-                let pins = Pins::new(keys, file, &found, names)?;
-                Ok(Trusted::Pinned(Arc::new(pins)))
-            }
-        });
+        let trusted =
+            certificates(reading, &trust_key, file).and_then(|found| match &files.trust {
+                Trust::Ca(_) => authorities(&trust_key, file, found).map(Trusted::Ca),
+                Trust::Pinned { names, .. } => {
+                    let keys = (trust_key.as_str(), &*name("trust_names"));
+                    let pins = Pins::new(keys, file, &found, names)?;
+                    Ok(Trusted::Pinned(Arc::new(pins)))
+                }
+            });
         let (key, trusted) = merge(key, trusted, |key, trusted| (key, trusted))?;
         let status = status(
             keys.0,
@@ -193,65 +204,6 @@ impl PeerMaterial {
             trust_key,
         })
     }
-}
-
-/// The digest that tells whether any file changed.
-pub(super) fn digest(files: &TlsFiles) -> Result<Digest, Vec<Fault>> {
-    let TlsFiles {
-        component,
-        users,
-        peer,
-    } = files;
-    let mut context = ring::digest::Context::new(&ring::digest::SHA256);
-    let trust_key = format!("peer.{}", peer.trust.key());
-    let paths = [
-        ("component.certificate", Some(&component.certificate)),
-        ("component.key", Some(&component.key)),
-        ("component.chain", component.chain.as_ref()),
-        ("component.client_ca", component.client_ca.as_ref()),
-        ("clients.client_ca", users.as_ref()),
-        ("peer.certificate", Some(&peer.certificate)),
-        ("peer.key", Some(&peer.key)),
-    ];
-    let paths = paths.map(|(key, path)| (key, path.map(PathBuf::as_path)));
-    let trust = (trust_key.as_str(), Some(peer.trust.file()));
-    for (key, path) in paths.into_iter().chain([trust]) {
-        let Some(path) = path else { continue };
-        let content = read(key, path)?;
-        context.update(&(content.len() as u64).to_be_bytes());
-        context.update(&content);
-    }
-    let mut digest = [0; 32];
-    digest.copy_from_slice(context.finish().as_ref());
-    Ok(digest)
-}
-
-fn read(key: &str, path: &Path) -> Result<Zeroizing<Vec<u8>>, Vec<Fault>> {
-    let reason = |reason: String| vec![Fault::new(key, format!("{}: {reason}", path.display()))];
-    let size = std::fs::metadata(path)
-        .map_err(|e| reason(format!("cannot be read: {e}")))?
-        .len();
-    if size > MAX_FILE_BYTES {
-        return Err(reason(format!("is larger than {MAX_FILE_BYTES} bytes")));
-    }
-    std::fs::read(path)
-        .map(Zeroizing::new)
-        .map_err(|e| reason(format!("cannot be read: {e}")))
-}
-
-pub(super) fn certificates(
-    key: &str,
-    path: &Path,
-) -> Result<Vec<CertificateDer<'static>>, Vec<Fault>> {
-    let content = read(key, path)?;
-    let reason = |reason: String| vec![Fault::new(key, format!("{}: {reason}", path.display()))];
-    pem::certificates(&content).map_err(|fault| reason(fault.to_string()))
-}
-
-fn private_key(key: &str, path: &Path) -> Result<PrivateKeyDer<'static>, Vec<Fault>> {
-    let content = read(key, path)?;
-    pem::key(&content)
-        .map_err(|fault| vec![Fault::new(key, format!("{}: {fault}", path.display()))])
 }
 
 fn pair(
@@ -326,7 +278,7 @@ fn status(
 /// The verifier of certificates that the CAs in a file issued.
 fn trusted(key: &str, file: Option<&Path>) -> Result<Option<Chains>, Vec<Fault>> {
     let Some(file) = file else { return Ok(None) };
-    let roots = certificates(key, file).and_then(|ca| authorities(key, file, ca))?;
+    let roots = pem::either(|reading| authorities(key, file, certificates(reading, key, file)?))?;
     let reason = |error| vec![Fault::new(key, format!("{}: {error}", file.display()))];
     chains(roots).map(Some).map_err(reason)
 }
@@ -380,6 +332,3 @@ fn merge<A, B, C>(
         (a, b) => Err([a.err(), b.err()].into_iter().flatten().flatten().collect()),
     }
 }
-
-/// A bundle of some hundred certificates; more is another kind of file.
-const MAX_FILE_BYTES: u64 = 1 << 20;

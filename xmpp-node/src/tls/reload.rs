@@ -26,6 +26,7 @@ pub async fn watch(
     let mut ticks = interval(INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut known = None;
+    warn(&tls);
     loop {
         tokio::select! {
             () = stop.cancelled() => return Ok(()),
@@ -36,6 +37,13 @@ pub async fn watch(
         let outcome = tokio::task::spawn_blocking(move || reader.reload()).await;
         known = note(outcome.unwrap_or(Ok(false)), known);
         report(&tls);
+    }
+}
+
+/// Logs what is dubious in the files that have just come into force.
+pub(super) fn warn(tls: &Tls) {
+    for warning in tls.warnings() {
+        tracing::warn!(%warning, "a block in a PEM file may be skipped");
     }
 }
 

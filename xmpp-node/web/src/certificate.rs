@@ -22,7 +22,7 @@ use rustls::sign::CertifiedKey;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
-use xmpp_files::pem;
+use xmpp_files::pem::{self, Reading, Wanted};
 use zeroize::Zeroizing;
 
 use crate::server::Welcome;
@@ -109,6 +109,27 @@ impl Certificate {
         let digest = ring::digest::digest(&ring::digest::SHA256, &key.cert[0]);
         let bytes: Vec<String> = digest.as_ref().iter().map(|b| format!("{b:02X}")).collect();
         bytes.join(":")
+    }
+
+    /// The blocks in the files that are skipped or ambiguous, each with the name of its file.
+    #[must_use]
+    pub fn warnings(&self) -> Vec<String> {
+        let Some(Watched { files, .. }) = self.files.as_deref() else {
+            return Vec::new();
+        };
+        let chain = files.chain.iter().map(|path| (path, Wanted::Certificate));
+        let own = [
+            (&files.certificate, Wanted::Certificate),
+            (&files.key, Wanted::Key),
+        ];
+        let of_file = |(path, wanted): (&PathBuf, _)| {
+            let found = pem::warnings(&content(path).unwrap_or_default(), wanted);
+            let found = found
+                .iter()
+                .map(|fault| format!("{}: {fault}", path.display()));
+            found.collect::<Vec<_>>()
+        };
+        own.into_iter().chain(chain).flat_map(of_file).collect()
     }
 
     fn new(key: CertifiedKey, watched: Option<Watched>) -> Self {
@@ -243,21 +264,34 @@ fn certified(
     files: &CertificateFiles,
     content: &[Zeroizing<Vec<u8>>],
 ) -> Result<CertifiedKey, String> {
+    pem::either(|reading| certified_as(reading, files, content))
+}
+
+fn certified_as(
+    reading: Reading,
+    files: &CertificateFiles,
+    content: &[Zeroizing<Vec<u8>>],
+) -> Result<CertifiedKey, String> {
     let [certificate, key, chain @ ..] = content else {
         return Err("a certificate needs a key".to_owned());
     };
     let wrong = |path: &Path, error: &dyn std::fmt::Display| format!("{}: {error}", path.display());
-    let mut certificates =
-        pem::certificates(certificate).map_err(|fault| wrong(&files.certificate, &fault))?;
+    let mut certificates = reading
+        .certificates(certificate)
+        .map_err(|fault| wrong(&files.certificate, &fault))?;
     for file in chain {
-        let more = pem::certificates(file).map_err(|fault| format!("intermediates: {fault}"))?;
+        let more = reading
+            .certificates(file)
+            .map_err(|fault| format!("intermediates: {fault}"))?;
         for found in more {
             if !certificates.contains(&found) {
                 certificates.push(found);
             }
         }
     }
-    let private = pem::key(key).map_err(|fault| wrong(&files.key, &fault))?;
+    let private = reading
+        .key(key)
+        .map_err(|fault| wrong(&files.key, &fault))?;
     CertifiedKey::from_der(certificates, private, &provider()).map_err(|error| {
         wrong(
             &files.key,

@@ -151,9 +151,11 @@ impl Local {
         let Frame::Element(element) = self.next_frame().await? else {
             return Err(LocalError::Closed);
         };
-        let secret = settings.secret.load().await?;
+        let readings = settings.secret.readings().await?;
         let presented = element.text();
-        let right = handshake::verify(id, secret.expose_secret().as_bytes(), presented.trim());
+        let right = readings.iter().any(|secret| {
+            handshake::verify(id, secret.expose_secret().as_bytes(), presented.trim())
+        });
         if !element.is("handshake", ns::COMPONENT_ACCEPT) || !right {
             return Err(StreamCondition::NotAuthorized.into());
         }

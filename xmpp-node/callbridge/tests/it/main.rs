@@ -9,3 +9,5 @@ mod discovery;
 mod bridge;
 
 mod sidecar;
+
+mod enums;

@@ -7,7 +7,8 @@ use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 
 use serde::Serialize;
-use xmpp_files::pem::{Blocks, Wanted};
+use xmpp_files::pem::{self, Blocks, Wanted};
+use xmpp_node_client::progress::say;
 use zeroize::Zeroizing;
 
 use crate::{Failure, give};
@@ -83,6 +84,16 @@ impl Dir {
     /// # Errors
     /// The file cannot be read, or contains no certificate, key or request.
     pub(super) fn read(&self, name: &str) -> Result<Contents, Failure> {
+        let (contents, warnings) = self.read_quietly(name)?;
+        for warning in warnings {
+            say(format_args!(
+                "Warning: {name}: a block may be skipped: {warning}\n"
+            ));
+        }
+        Ok(contents)
+    }
+
+    fn read_quietly(&self, name: &str) -> Result<(Contents, Vec<pem::Fault>), Failure> {
         if !name.contains('/') {
             self.exists()?;
         }
@@ -105,24 +116,25 @@ impl Dir {
             return Err(usage(format!("is larger than {MAX_BYTES} bytes")));
         }
         let bytes = Zeroizing::new(std::fs::read(&path).map_err(unreadable)?);
-        let blocks = Blocks::read(&bytes);
-        let mut faults = blocks.faults.iter();
-        // A key that cannot be used does not keep anybody from looking at the certificates beside it.
-        let fault = match blocks.is_empty() {
-            true => faults.next(),
-            false => faults.find(|fault| fault.problem.concerns(Wanted::Certificate)),
-        };
-        if let Some(fault) = fault {
-            return Err(usage(fault.to_string()));
+        let mut blocks = Blocks::read(&bytes);
+        let mut warnings = pem::warnings(&bytes, Wanted::Certificate);
+        warnings.extend(pem::warnings(&bytes, Wanted::Key));
+        // The certificates are those that a node takes. A key that cannot be used does not keep anybody from looking at
+        // them, and a block that a node skips does not keep anybody from the key beside it.
+        match pem::certificates(&bytes) {
+            Ok(certificates) => blocks.certificates = certificates,
+            Err(fault) if !blocks.certificates.is_empty() => return Err(usage(fault.to_string())),
+            Err(_) => match blocks.faults.first() {
+                Some(fault) if blocks.is_empty() => return Err(usage(fault.to_string())),
+                _ => warnings.extend(&blocks.faults),
+            },
         }
         if blocks.is_empty() {
             let nothing = "holds no certificate, key or request in PEM";
             return Err(usage(nothing.to_owned()));
         }
-        Ok(Contents {
-            name: name.to_owned(),
-            blocks,
-        })
+        let name = name.to_owned();
+        Ok((Contents { name, blocks }, warnings))
     }
 
     /// Lists the files with certificates, keys or requests, sorted by name.
@@ -138,7 +150,7 @@ impl Dir {
             // Other files are ignored.
             let name = entry.map_err(unreadable)?.file_name();
             let Some(name) = name.to_str() else { continue };
-            if let Ok(contents) = self.read(name) {
+            if let Ok((contents, _)) = self.read_quietly(name) {
                 found.extend(contents.kind().map(|kind| (name.to_owned(), kind)));
             }
         }

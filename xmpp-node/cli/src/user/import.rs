@@ -175,11 +175,12 @@ fn user(line: &str) -> Result<(String, Zeroizing<String>), Cow<'static, str>> {
     }
     let name = Jid::localpart(name)
         .map_err(|_| "the name has characters that no address may have, such as a blank")?;
-    if let Some(unseen) = password.chars().find(|c| is_unseen(*c)) {
-        return Err(format!("the password {}", TextFault::Unseen(unseen.into())).into());
-    }
+    // The invisible characters that RFC 4013 allows do no harm, since it removes them.
     if prepared(password).is_none() {
-        return Err("the password has characters that no password may have (RFC 4013)".into());
+        return Err(match password.chars().find(|c| is_unseen(*c)) {
+            Some(unseen) => format!("the password {}", TextFault::Unseen(unseen.into())).into(),
+            None => "the password has characters that no password may have (RFC 4013)".into(),
+        });
     }
     Ok((name.into_owned(), Zeroizing::new(password.to_owned())))
 }
@@ -203,6 +204,10 @@ mod tests {
     fn a_line_is_a_user_and_may_have_colons_in_its_password() {
         let pair = |name: &str, password: &str| (name.to_owned(), password.to_owned());
         let users = Ok(vec![pair("romeo", "a:b "), pair("juliet", "x")]);
+        assert_eq!(
+            read("romeo:x\u{200b}"),
+            Ok(vec![pair("romeo", "x\u{200b}")])
+        );
         for text in [
             "# ours\n\nRomeo:a:b \njuliet:x\r\n",
             "Romeo:a:b \rjuliet:x\r",

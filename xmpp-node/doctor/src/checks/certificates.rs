@@ -56,7 +56,18 @@ fn of_files(files: &KeyFiles, now: Timestamp) -> Vec<Finding> {
             files.key_file
         ))
     };
-    let mut found = Vec::new();
+    let skipped = |(path, reason): &(String, String)| {
+        let what = "a block in it may be skipped";
+        Finding::new(
+            Code::BlockSkipped,
+            Severity::Warning,
+            format!("file {path}"),
+            what,
+        )
+        .seen(reason)
+        .mended_by("convert the block if it is needed, and delete it otherwise")
+    };
+    let mut found: Vec<_> = files.warnings.iter().map(skipped).collect();
     match &files.key {
         Ok(true) => {}
         Ok(false) => found.push(

@@ -26,6 +26,8 @@ pub struct Role {
     pub bridge: String,
     /// Its presumed secret.
     pub secret: SecretString,
+    /// Another reading of the secret's file, which is tried if the first is refused.
+    pub former_secret: Option<SecretString>,
 }
 
 /// Tries all servers, each with its name from DNS or the caller.
@@ -40,7 +42,7 @@ pub(super) async fn play(
         let outcome = match address {
             None => Outcome::NotConnected(format!("No DNS A or AAAA records for {server}")),
             Some(address) => {
-                let attempt = timeout(ANSWERING, attempt(role, domain, address, roots));
+                let attempt = timeout(ANSWERING, with_either_secret(role, domain, address, roots));
                 attempt.await.unwrap_or_else(|_| {
                     let reason = format!("no answer within {} s", ANSWERING.as_secs());
                     Outcome::NotOpened(None, reason)
@@ -60,8 +62,24 @@ pub(super) async fn play(
     }
 }
 
+async fn with_either_secret(
+    role: &Role,
+    domain: &str,
+    address: SocketAddr,
+    roots: Option<&RootCertStore>,
+) -> Outcome {
+    let outcome = attempt(role, &role.secret, domain, address, roots).await;
+    match (&outcome, &role.former_secret) {
+        (Outcome::Refused(StreamCondition::NotAuthorized), Some(former)) => {
+            attempt(role, former, domain, address, roots).await
+        }
+        _ => outcome,
+    }
+}
+
 async fn attempt(
     role: &Role,
+    secret: &SecretString,
     domain: &str,
     address: SocketAddr,
     roots: Option<&RootCertStore>,
@@ -127,7 +145,7 @@ async fn attempt(
             }
         };
     };
-    let digest = handshake::digest(&id, role.secret.expose_secret().as_bytes());
+    let digest = handshake::digest(&id, secret.expose_secret().as_bytes());
     let sent = wire.send(&format!("<handshake>{digest}</handshake>")).await;
     let answer = match sent {
         Ok(()) => wire.element().await,

@@ -11,7 +11,8 @@ pub struct Fault {
     pub problem: Problem,
 }
 
-/// Why a block or file cannot be used. `FILE` in a command stands for the file, and `NEW` for another one.
+/// Why a block or file cannot be used. `FILE` in a command stands for the file, and `NEW` for another one. `BLOCK` is a
+/// file with that block alone, since OpenSSL would drop the other blocks of a bundle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Problem {
     /// The key needs a passphrase.
@@ -40,6 +41,8 @@ pub enum Problem {
     Pkcs7Der,
     /// The file is a PKCS #12 archive.
     Pkcs12,
+    /// The file has blocks that only one [`Reading`](super::Reading) finds.
+    Ambiguous,
     /// The file has no block of the wanted kind.
     Absent(Wanted),
 }
@@ -51,6 +54,15 @@ pub enum Wanted {
     Certificate,
     /// A private key.
     Key,
+}
+
+impl Fault {
+    pub(super) const fn absent(wanted: Wanted) -> Self {
+        Self {
+            line: None,
+            problem: Problem::Absent(wanted),
+        }
+    }
 }
 
 impl std::error::Error for Fault {}
@@ -65,10 +77,10 @@ impl Display for Fault {
                 "the key is encrypted, and a node cannot ask for a passphrase: `openssl pkey -in FILE -out NEW` takes it off"
             }
             Problem::Pkcs7 => {
-                "the certificates are in PKCS #7: `openssl pkcs7 -print_certs -in FILE -out NEW` makes PEM of them"
+                "the certificates are in PKCS #7: copy this block into a file BLOCK, and replace it by what `openssl pkcs7 -print_certs -in BLOCK` prints"
             }
             Problem::TrustedCertificate => {
-                "the certificate has trust settings of OpenSSL: `openssl x509 -in FILE -out NEW` takes them off"
+                "the certificate has trust settings of OpenSSL: copy this block into a file BLOCK, and replace it by what `openssl x509 -in BLOCK` prints"
             }
             Problem::OtherKey => {
                 "the key is of a kind that TLS does not use: make one of RSA, ECDSA or Ed25519"
@@ -95,6 +107,9 @@ impl Display for Fault {
             }
             Problem::Pkcs12 => {
                 "is PKCS #12, not PEM: `openssl pkcs12 -noenc -in FILE -out NEW` converts it"
+            }
+            Problem::Ambiguous => {
+                "has a block that some programs read and others skip, such as an indented one: write it like the other blocks, or delete it"
             }
             Problem::Absent(Wanted::Certificate) => "holds no certificate (PEM, BEGIN CERTIFICATE)",
             Problem::Absent(Wanted::Key) => "holds no private key in PEM",

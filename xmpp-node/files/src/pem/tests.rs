@@ -235,7 +235,65 @@ fn binary_files_are_named_by_their_format() {
     }
 }
 
+#[test]
+fn a_block_that_release_0_1_0_skipped_is_skipped_with_a_warning() {
+    let (one, two) = (pair("one.test").certificate, pair("two.test").certificate);
+    let plain = certificates(one.as_bytes()).expect("one");
+    let labelled = |label: &str| two.replace("CERTIFICATE", label);
+    for (other, problem) in [
+        (labelled("TRUSTED CERTIFICATE"), Problem::TrustedCertificate),
+        (labelled("PKCS7"), Problem::Pkcs7),
+        (labelled("CMS"), Problem::Pkcs7),
+        (two.replace("-----BEGIN", "----BEGIN"), Problem::Spelled),
+        (format!(" {}\n", &two[..200]), Problem::Unfinished),
+        (format!(" {}", two.replace('M', "*")), Problem::Damaged),
+    ] {
+        let after = one.lines().count() + 1;
+        for (text, line) in [
+            (format!("{other}{one}"), 1),
+            (format!("{one}{other}"), after),
+        ] {
+            assert_eq!(certificates(text.as_bytes()).as_ref(), Ok(&plain), "{text}");
+            let line = Some(line);
+            let warned = warnings(text.as_bytes(), Wanted::Certificate);
+            assert_eq!(warned, [Fault { line, problem }], "{text}");
+        }
+        let alone = certificates(other.as_bytes()).expect_err("nothing else");
+        assert_eq!(alone.problem, problem);
+    }
+    assert_eq!(warnings(one.as_bytes(), Wanted::Certificate), []);
+    let cut_off = certificates(format!("{one}{}", &two[..200]).as_bytes());
+    assert_eq!(cut_off.expect_err("half").problem, Problem::Unfinished);
+}
+
+#[test]
+fn an_indented_key_counts_unless_only_the_next_one_fits() {
+    let (one, two) = (pair("one.test").key, pair("two.test").key);
+    let both = format!(" {one}{two}");
+    for fitting in [&one, &two] {
+        let fitting = key(fitting.as_bytes());
+        let fits = |reading: Reading| (reading.key(both.as_bytes()) == fitting).then_some(());
+        assert_eq!(either(|reading| fits(reading).ok_or(())), Ok(()));
+    }
+    assert_eq!(key(both.as_bytes()), key(one.as_bytes()));
+    let warned = warnings(both.as_bytes(), Wanted::Key);
+    assert!(matches!(warned[..], [fault] if fault.problem == Problem::Ambiguous));
+}
+
 proptest! {
+    /// The reader of rustls is that of release 0.1.0.
+    #[test]
+    fn no_certificate_that_rustls_finds_is_lost(
+        text in "(( |#|x)?(-----BEGIN( CERTIFICATE| PKCS7| X)?(-----)?|-----END( CERTIFICATE| PKCS7| X)?(-----)?|AAAA)\n|-----BEGIN CERTIFICATE-----\n[A-D]{4}\n-----END CERTIFICATE-----\n){1,6}",
+    ) {
+        let bytes = text.as_bytes();
+        let former: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(bytes).collect();
+        for certificate in former.unwrap_or_default() {
+            let found = certificates(bytes);
+            prop_assert!(found.as_ref().is_ok_and(|found| found.contains(&certificate)), "{found:?}");
+        }
+    }
+
     #[test]
     fn any_bytes_are_read_without_a_panic(bytes: Vec<u8>, text in "(-----BEGIN |-----END |CERTIFICATE|-----|[A-Za-z0-9+/=\\\\ \n]{0,9}){0,30}") {
         let _ = Blocks::read(&bytes);

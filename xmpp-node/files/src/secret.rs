@@ -1,0 +1,149 @@
+//! A secret in a file, in each of the ways in which releases have read it.
+//!
+//! Release 0.1.0 took any UTF-8 up to the line ends at its end. Since 0.2.0 a file is decoded first, so a byte order mark
+//! is no part of the secret. Clusters hold secrets of both kinds, and the file does not tell which release has stored
+//! it. So whoever proves or compares a secret tries all readings, and whoever stores one takes the first.
+
+use std::fmt::{self, Display};
+
+use zeroize::Zeroizing;
+
+use crate::text::{self, TextFault};
+
+/// What a file with a secret can mean. The type has no `Debug`, since it contains the secret.
+pub struct Readings {
+    /// The secret.
+    pub first: Zeroizing<String>,
+    /// The secret as release 0.1.0 read it, if that is another one.
+    pub former: Option<Zeroizing<String>>,
+    /// Why another program may take something else for the secret.
+    pub doubt: Option<Doubt>,
+}
+
+/// What a secret has that its owner probably did not intend. Its text is a warning, which follows the name of the file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Doubt {
+    /// The file has a byte order mark, or is in UTF-16.
+    Encoding,
+    /// The secret has so many lines.
+    Lines(usize),
+    /// The secret has this invisible character.
+    Unseen(u32),
+    /// The secret begins or ends with a blank.
+    Blank,
+}
+
+impl Readings {
+    /// Reads the content of a file.
+    ///
+    /// # Errors
+    /// It is no text, or holds nothing but a byte order mark and line ends.
+    pub fn of(bytes: &[u8]) -> Result<Self, TextFault> {
+        let former = str::from_utf8(bytes).ok();
+        let former = former.map(|text| Zeroizing::new(text.trim_end_matches(['\r', '\n']).into()));
+        let fault = match text::value(bytes) {
+            Ok(first) => {
+                let former = former.filter(|former| *former != first);
+                let blank = (first.trim() != first.as_str()).then_some(Doubt::Blank);
+                let doubt = blank.or(former.as_ref().map(|_| Doubt::Encoding));
+                return Ok(Self {
+                    first,
+                    former,
+                    doubt,
+                });
+            }
+            Err(fault) => fault,
+        };
+        let doubt = match fault {
+            TextFault::Lines(lines) => Doubt::Lines(lines),
+            TextFault::Unseen(unseen) => Doubt::Unseen(unseen),
+            TextFault::Binary => Doubt::Unseen(0),
+            TextFault::Encoding(_) | TextFault::Empty => return Err(fault),
+        };
+        Ok(Self {
+            first: former.ok_or(fault)?,
+            former: None,
+            doubt: Some(doubt),
+        })
+    }
+
+    /// All readings, in the order in which to try them.
+    pub fn all(&self) -> impl Iterator<Item = &str> {
+        let all = std::iter::once(&self.first).chain(&self.former);
+        all.map(|secret| secret.as_str())
+    }
+}
+
+impl Display for Doubt {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let counts = "which other programs may leave out, and which counts here";
+        match self {
+            Self::Encoding => f.write_str(
+                "has a byte order mark or is in UTF-16, so release 0.1.0 and other programs read another secret from it",
+            ),
+            Self::Lines(lines) => write!(f, "has {lines} lines, and so a line break, {counts}"),
+            Self::Unseen(unseen) => write!(
+                f,
+                "has a character that cannot be seen (U+{unseen:04X}), {counts}"
+            ),
+            Self::Blank => write!(f, "begins or ends with a blank, {counts}"),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    #[test]
+    fn a_dubious_secret_is_taken_with_a_warning() {
+        let table: [(&[u8], &[&str], Option<Doubt>); 9] = [
+            (b"one\r\n", &["one"], None),
+            (b"\xff\xfeo\0n\0e\0", &["one"], None),
+            (
+                b"\xef\xbb\xbfone\n",
+                &["one", "\u{feff}one"],
+                Some(Doubt::Encoding),
+            ),
+            (b"o\0k\0", &["ok", "o\0k\0"], Some(Doubt::Encoding)),
+            (b"one\ntwo\n", &["one\ntwo"], Some(Doubt::Lines(2))),
+            (b"one\r\ntwo\r\n", &["one\r\ntwo"], Some(Doubt::Lines(2))),
+            (b"one\x1b", &["one\x1b"], Some(Doubt::Unseen(0x1b))),
+            (b"one\0", &["one\0"], Some(Doubt::Unseen(0))),
+            (b" one\n", &[" one"], Some(Doubt::Blank)),
+        ];
+        for (bytes, all, doubt) in table {
+            let read = Readings::of(bytes).expect("taken");
+            assert_eq!(read.all().collect::<Vec<_>>(), all, "{bytes:?}");
+            assert_eq!(read.doubt, doubt, "{bytes:?}");
+        }
+    }
+
+    #[test]
+    fn what_holds_no_secret_is_refused() {
+        let table: [(&[u8], TextFault); 4] = [
+            (b"\r\n", TextFault::Empty),
+            (b"\xef\xbb\xbf\r\n", TextFault::Empty),
+            (b"caf\xe9", TextFault::Encoding(1)),
+            (b"\xff\xfea\0\n\0b\0", TextFault::Lines(2)),
+        ];
+        for (bytes, fault) in table {
+            assert_eq!(Readings::of(bytes).err(), Some(fault), "{bytes:?}");
+        }
+    }
+
+    proptest! {
+        #[test]
+        fn the_reading_of_each_release_is_among_the_readings(
+            text in "[a\u{feff}\u{200b} \t\r\n\0]{0,4}x[a\u{feff}\u{200b} \t\r\n\0]{0,4}",
+        ) {
+            let read = Readings::of(text.as_bytes()).expect("taken");
+            prop_assert!(read.all().any(|one| one == text.trim_end_matches(['\r', '\n'])));
+            if let Ok(value) = text::value(text.as_bytes()) {
+                prop_assert_eq!(read.first, value);
+            }
+        }
+    }
+}

@@ -1,0 +1,105 @@
+//! What the files of certificates and keys hold, whether they have changed, and what is dubious in them.
+//!
+//! Bound: [`MAX_FILE_BYTES`] for each file.
+
+use std::path::Path;
+
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use xmpp_files::pem::{self, Reading, Wanted};
+use xmpp_node_api::config::Fault;
+use zeroize::Zeroizing;
+
+use super::{TlsFiles, Trust};
+
+/// SHA-256 over the content of all files.
+pub(super) type Digest = [u8; 32];
+
+/// The digest that tells whether any file changed.
+pub(super) fn digest(files: &TlsFiles) -> Result<Digest, Vec<Fault>> {
+    let mut context = ring::digest::Context::new(&ring::digest::SHA256);
+    for (key, path, _) in named(files) {
+        let content = read(key, path)?;
+        context.update(&(content.len() as u64).to_be_bytes());
+        context.update(&content);
+    }
+    let mut digest = [0; 32];
+    digest.copy_from_slice(context.finish().as_ref());
+    Ok(digest)
+}
+
+/// The blocks that are skipped or ambiguous, in all files that can be read.
+pub(super) fn warnings(files: &TlsFiles) -> Vec<Fault> {
+    let of_file = |(key, path, wanted)| {
+        let found = pem::warnings(&read(key, path).unwrap_or_default(), wanted);
+        found.into_iter().map(move |found| fault(key, path, found))
+    };
+    named(files).flat_map(of_file).collect()
+}
+
+pub(super) fn certificates(
+    reading: Reading,
+    key: &str,
+    path: &Path,
+) -> Result<Vec<CertificateDer<'static>>, Vec<Fault>> {
+    let found = reading.certificates(&read(key, path)?);
+    found.map_err(|found| vec![fault(key, path, found)])
+}
+
+pub(super) fn private_key(
+    reading: Reading,
+    key: &str,
+    path: &Path,
+) -> Result<PrivateKeyDer<'static>, Vec<Fault>> {
+    let found = reading.key(&read(key, path)?);
+    found.map_err(|found| vec![fault(key, path, found)])
+}
+
+/// All files, each with its configuration key and what it is to hold.
+fn named(files: &TlsFiles) -> impl Iterator<Item = (&'static str, &Path, Wanted)> {
+    use Wanted::{Certificate, Key};
+    let TlsFiles {
+        component,
+        users,
+        peer,
+    } = files;
+    let trust = match &peer.trust {
+        Trust::Ca(file) => ("peer.ca", Some(file), Certificate),
+        Trust::Pinned { bundle, .. } => ("peer.trust", Some(bundle), Certificate),
+    };
+    let all = [
+        (
+            "component.certificate",
+            Some(&component.certificate),
+            Certificate,
+        ),
+        ("component.key", Some(&component.key), Key),
+        ("component.chain", component.chain.as_ref(), Certificate),
+        (
+            "component.client_ca",
+            component.client_ca.as_ref(),
+            Certificate,
+        ),
+        ("clients.client_ca", users.as_ref(), Certificate),
+        ("peer.certificate", Some(&peer.certificate), Certificate),
+        ("peer.key", Some(&peer.key), Key),
+        trust,
+    ];
+    all.into_iter()
+        .filter_map(|(key, path, wanted)| Some((key, path?.as_path(), wanted)))
+}
+
+fn read(key: &str, path: &Path) -> Result<Zeroizing<Vec<u8>>, Vec<Fault>> {
+    let unreadable = |error| vec![fault(key, path, format!("cannot be read: {error}"))];
+    if std::fs::metadata(path).map_err(unreadable)?.len() > MAX_FILE_BYTES {
+        let reason = format!("is larger than {MAX_FILE_BYTES} bytes");
+        return Err(vec![fault(key, path, reason)]);
+    }
+    std::fs::read(path).map(Zeroizing::new).map_err(unreadable)
+}
+
+fn fault(key: &str, path: &Path, reason: impl std::fmt::Display) -> Fault {
+    Fault::new(key, format!("{}: {reason}", path.display()))
+}
+
+/// A bundle of some hundred certificates; more is another kind of file.
+const MAX_FILE_BYTES: u64 = 1 << 20;
