@@ -243,6 +243,11 @@ impl Client {
     /// # Errors
     /// If the server refuses.
     pub async fn resume(&mut self, id: &str, handled: u32) -> Result<()> {
+        self.resume_counting(id, handled).await.map(drop)
+    }
+
+    /// Like [`Self::resume`], and returns how many stanzas of the client the server has accepted. Fails in the same way.
+    pub async fn resume_counting(&mut self, id: &str, handled: u32) -> Result<usize> {
         let sm = ns::SM;
         self.send(&format!(
             "<resume xmlns='{sm}' previd='{id}' h='{handled}'/>"
@@ -251,7 +256,7 @@ impl Client {
         let resumed = self.element().await?;
         ensure!(resumed.is("resumed", sm), "{resumed:?}");
         self.handled = handled;
-        Ok(())
+        Ok(resumed.attribute("h").context("no count")?.parse()?)
     }
 
     /// Waits for the next message and returns its body. Meanwhile it answers `<r/>`, and counts all other stanzas. Nothing

@@ -1,4 +1,4 @@
-//! Every command line of the release can still be typed. New commands and flags may be added.
+//! Every command line of each release can still be typed. New commands and flags may be added.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -7,7 +7,7 @@ use std::process::Command;
 use anyhow::{Context as _, Result, ensure};
 use regex::Regex;
 
-use crate::{printed, program, released};
+use crate::{RELEASES, printed, program, released};
 
 /// The arguments, flags and environment variables of each command.
 type Commands = BTreeMap<String, BTreeSet<String>>;
@@ -15,7 +15,8 @@ type Commands = BTreeMap<String, BTreeSet<String>>;
 #[test]
 fn no_command_or_flag_is_lost() -> Result<()> {
     let now = commands()?;
-    let text = fs::read_to_string(released().join("commands.txt"))?;
+    let texts = RELEASES.map(|commit| fs::read_to_string(released(commit).join("commands.txt")));
+    let text: String = texts.into_iter().collect::<Result<_, _>>()?;
     for line in text.lines() {
         let (name, taken) = line.split_once(": ").context("a name")?;
         let now = now.get(name).with_context(|| format!("no {name}"))?;

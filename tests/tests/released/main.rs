@@ -5,8 +5,13 @@
 
 mod backup;
 mod commands;
+mod files;
 mod mixed;
 mod node;
+mod occupant;
+mod rooms;
+mod site;
+mod stored;
 mod upgrade;
 
 use std::path::{Path, PathBuf};
@@ -14,12 +19,29 @@ use std::process::Command;
 
 use anyhow::{Context as _, Result, ensure};
 
-/// The files of the release, which is named by its commit.
-fn released() -> &'static Path {
-    Path::new(concat!(
-        env!("CARGO_MANIFEST_DIR"),
-        "/tests/released/data/751e93e"
-    ))
+/// The commits of all releases.
+const RELEASES: [&str; 2] = ["751e93e", "bd8e0ee"];
+
+/// The files of a release, which is named by its commit.
+fn released(commit: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("tests/released/data")
+        .join(commit)
+}
+
+/// The folder with the programs of a release.
+fn programs_of(commit: &str) -> Result<PathBuf> {
+    let releases = std::env::var_os("XMPP_RELEASES").map(PathBuf::from);
+    let releases = releases.context("XMPP_RELEASES: set it to what `scripts/releases` prints")?;
+    Ok(releases.join(commit))
+}
+
+/// The folder with the programs of this build.
+fn this_build() -> Result<PathBuf> {
+    Ok(program("xmpp-node")?
+        .parent()
+        .context("a folder")?
+        .to_owned())
 }
 
 /// The path of a program of this build. If `XMPP_NODE_BIN` is set, all programs are taken from the directory of that file.

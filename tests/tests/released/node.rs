@@ -20,7 +20,7 @@ use tokio::net::TcpSocket;
 use crate::{printed, program, released};
 
 /// Ceiling of every wait.
-const PATIENCE: Duration = Duration::from_secs(20);
+pub(crate) const PATIENCE: Duration = Duration::from_secs(20);
 
 /// Keys of values that differ from run to run (times, measurements, the test's own certificate), or from release to release.
 const VARYING: [&str; 11] = [
@@ -59,7 +59,7 @@ fn a_released_snapshot_with_a_log_leads_to_the_same_state() -> Result<()> {
 }
 
 fn compare(case: &str) -> Result<()> {
-    let expected = fs::read(released().join(case).join("expected.json"))?;
+    let expected = fs::read(released("751e93e").join(case).join("expected.json"))?;
     let expected: Expected = serde_json::from_slice(&expected)?;
     let peers = expected.answers["status"]["peers"].as_array();
     let peers = peers.context("the other members")?.iter();
@@ -106,7 +106,7 @@ fn a_log_filter_may_name_modules_as_the_release_did() -> Result<()> {
 }
 
 /// Checks that an answer has all keys of the released one, with the same values. It may have new keys too.
-fn is_kept(released: &Value, now: &Value) -> Result<()> {
+pub(crate) fn is_kept(released: &Value, now: &Value) -> Result<()> {
     match (released, now) {
         (Value::Object(released), Value::Object(now)) => {
             for (key, released) in released {
@@ -142,7 +142,7 @@ fn prepare(case: &str) -> Result<TempDir> {
     let mut shell = Command::new("sh");
     shell
         .args(["-eu", "-c", PREPARE, "sh"])
-        .arg(released().join(case))
+        .arg(released("751e93e").join(case))
         .current_dir(place.path());
     let output = shell.output()?;
     let errors = String::from_utf8_lossy(&output.stderr);

@@ -1,6 +1,5 @@
-//! A cluster goes from the released build to this one and back, node by node, while its bridges talk.
+//! A cluster goes from release 0.1.0 to this one and back, node by node, while its bridges talk.
 
-use std::path::PathBuf;
 use std::process::Command;
 
 use anyhow::{Context as _, Result, ensure};
@@ -10,13 +9,11 @@ use xmpp_demo::site;
 /// The demo exits with 1 if a message is lost, doubled or out of order, or if the nodes' ledgers disagree with the bridges' books.
 #[test]
 fn a_cluster_is_upgraded_and_downgraded_under_traffic_without_loss() -> Result<()> {
-    let releases = std::env::var_os("XMPP_RELEASES").map(PathBuf::from);
-    let releases = releases.context("XMPP_RELEASES: set it to what `scripts/releases` prints")?;
     let output = Command::new(super::program("xmpp")?)
         .args(["demo", "--rate", "1000", "--every", "1s", "-o", "json"])
         .args(["--port-offset", &site::free_offset(3)?.to_string()])
         .arg("--upgrade-from")
-        .arg(releases.join("751e93e"))
+        .arg(super::programs_of("751e93e")?)
         .output()?;
     let told = String::from_utf8_lossy(&output.stderr);
     ensure!(output.status.success(), "{told}");
