@@ -26,6 +26,8 @@
 //! the member that is missing for a majority. Kubernetes keeps a deleted claim until its pod ends, so such a pod is neither restarted nor
 //! hibernated before its member has left.
 //!
+//! **A member whose state differs** is neither removed nor replaced before an administrator confirms that its stanzas are saved.
+//!
 //! **Members join one at a time.** Each new voter raises the number of live members together with the majority that is needed. A
 //! cluster on its way from three members over four to five therefore never survives fewer failures than it did before.
 //!
@@ -120,7 +122,7 @@ fn next(names: &Names, view: &View) -> Next {
     // A step that is possible now comes before one that has to wait. Otherwise two steps could wait for each other for ever.
     let mut waits = None;
     for step in steps {
-        match step(names, view, &group) {
+        match step(names, view, &group).map(|next| divergence::guard(names, view, next)) {
             Some((Step::Wait(what), why)) => waits = waits.or(Some((Step::Wait(what), why))),
             Some(found) => return found,
             None => {}
@@ -271,6 +273,7 @@ fn trouble(pod: &Pod) -> String {
     }
 }
 
+mod divergence;
 mod group;
 #[cfg(test)]
 mod simulation;
@@ -278,4 +281,5 @@ mod step;
 #[cfg(test)]
 pub(crate) mod tests;
 
+pub use self::divergence::state_differs;
 pub use self::step::{Plan, Step, Waiting};

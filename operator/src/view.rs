@@ -101,6 +101,8 @@ pub struct Pod {
     pub ready: bool,
     /// An administrator asked for its member to be replaced and its volume to be deleted: by annotation, or by deleting its claim.
     pub replace: bool,
+    /// An administrator confirmed that the stanzas of its member are saved, which a member whose state differs needs.
+    pub rescued: bool,
     /// Its claim was deleted, so its volume lasts only as long as this pod.
     pub claim_deleted: bool,
     /// Why it does not run or is not ready, according to the API server.

@@ -261,8 +261,8 @@ def test_a_learner_that_nobody_made_a_voter_becomes_one_as_printed(hosts):
 
 
 #: A bridge of another name, or only its message sent elsewhere: the entry has the recipient before the text.
-@pytest.mark.parametrize("code, old", [("configuration_differs", b"cb1."), ("state_differs", b"cb1.example.test<message")])
-def test_a_log_that_was_changed_behind_a_nodes_back_is_found_and_that_node_begins_anew(hosts, code, old):
+@pytest.mark.parametrize("old", [b"cb1.", b"cb1.example.test<message"])
+def test_a_log_that_was_changed_behind_a_nodes_back_is_found_and_that_node_begins_anew(hosts, old):
     leader, changed, _ = hosts.leader()
     hosts.xmpp(leader, "callbridge add cb1")
     secret = hosts.directory / "secret"
@@ -276,14 +276,12 @@ def test_a_log_that_was_changed_behind_a_nodes_back_is_found_and_that_node_begin
     rewrite(segment, lambda record: record.replace(old, old.replace(b"cb1", b"cb7")))
     assert segment.read_bytes() != before
     hosts.start(changed)
-    hosts.leader()
-
-    def fix():
-        finding = doctor(hosts, leader).one(code, f"cluster {hosts.status(leader)['cluster_id']}")
-        return finding["fix"].splitlines()[1].split(f"; then on {changed.name}: ")
-
-    # Only nodes that applied the same are compared, and a node that has just started still brings an entry.
-    removed, joined = wait(lambda: len(fix()) == 2 and fix(), "all three are compared")
+    wait(lambda: hosts.status(changed).get("divergence"), "it stops")
+    wait(lambda: any(peer.get("differs") for peer in hosts.status(leader)["peers"]), "the others know")
+    fix = doctor(hosts, leader).one("state_differs", f"node {changed.name}")["fix"]
+    (steps,) = [line for line in fix.splitlines() if "then on another member" in line]
+    saved, removed, joined = (step.split(": ", 1)[1] for step in steps.split("; then "))
+    hosts.xmpp(changed, saved.removeprefix("xmpp ").replace("<file>", "-"))
     hosts.xmpp(leader, removed.removeprefix("xmpp "))
     wait(lambda: hosts.status(changed)["role"] == "uninitialized", "it is empty")
     hosts.xmpp(changed, joined.removeprefix("xmpp "))

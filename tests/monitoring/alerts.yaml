@@ -202,6 +202,20 @@ tests:
               summary: The XMPP node a has 2 accepted stanzas without an outcome, which is a defect.
               runbook_url: monitoring.md#xmppstanzaunaccounted
 
+  - interval: 1m
+    input_series:
+      - {series: 'xmpp_state_differs{instance="a"}', values: 0x10 1x10}
+      - {series: 'xmpp_state_differs{instance="b"}', values: 0x20}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: XmppStateDiffers}
+      - eval_time: 11m
+        alertname: XmppStateDiffers
+        exp_alerts:
+          - exp_labels: {instance: a, severity: critical}
+            exp_annotations:
+              summary: The XMPP node a has stopped because its state differs, and may hold the only copy of accepted stanzas.
+              runbook_url: monitoring.md#xmppstatediffers
+
   # The replica that acts changes; then none does.
   - interval: 1m
     input_series:

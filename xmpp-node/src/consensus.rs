@@ -19,7 +19,8 @@
 //! - [`levels`]: the builds of the members, and which rules are in force.
 //! - [`statements`], [`standing`], [`moving`]: what members tell each other, so that an old copy of a directory is
 //!   noticed and a member is found at its new address.
-//! - [`runs`]: what a node keeps of its own starts; [`divergence`]: what it does if an old copy went unnoticed.
+//! - [`runs`]: what a node keeps of its own starts.
+//! - [`comparison`], [`divergence`], [`rescue`]: members compare their states, one that differs stops, and its stanzas are saved.
 //! - [`disk`], [`underway`]: how a disk that hangs is noticed; [`health`]: members tell each other whether they can serve.
 //! - [`survivors`], [`anew`]: a cluster that goes on with one member, or begins from a backup.
 //!
@@ -45,6 +46,7 @@ pub mod health;
 pub mod joining;
 pub mod log;
 pub mod members;
+pub mod rescue;
 pub mod snapshot;
 pub mod standing;
 pub mod state_machine;
@@ -55,6 +57,7 @@ pub(crate) mod anew;
 mod batching;
 mod check_quorum;
 mod compaction;
+mod comparison;
 mod disk;
 mod divergence;
 mod election;
@@ -214,8 +217,7 @@ pub struct Consensus {
     part: watch::Sender<Part>,
     runs: Runs,
     witnesses: standing::Witnesses,
-    /// Why this node cannot follow its leader.
-    diverged: watch::Sender<Option<String>>,
+    comparison: comparison::Comparison,
     changing: Mutex<()>,
     /// See [`heartbeat`].
     rests: AtomicBool,
@@ -283,7 +285,9 @@ impl Consensus {
         info!(recovery = ?log.recovery(), "log");
         let reader = log.reader();
         let snapshots = Arc::new(SnapshotStore::open(&dir.join("snapshots"))?);
+        let samples = Arc::new(comparison::Samples::open(dir, Arc::clone(&applied)));
         let state_machine = StateMachine::open(
+            Arc::clone(&samples),
             Arc::clone(&applied),
             Arc::clone(&proposals),
             Arc::clone(&snapshots),
@@ -321,6 +325,7 @@ impl Consensus {
         let process = u64::from_le_bytes(sealing::random()?);
         let runs = Runs::open(dir, local.id);
         runs.begin(peers.local().run, process)?;
+        let comparison = comparison::Comparison::open(dir, local.id, samples);
         Ok(Arc::new(Self {
             local,
             timing,
@@ -346,7 +351,7 @@ impl Consensus {
             part,
             runs,
             witnesses: standing::Witnesses::default(),
-            diverged: watch::Sender::new(None),
+            comparison,
             changing: Mutex::new(()),
             rests: AtomicBool::new(false),
             election: election::Election::default(),
@@ -400,15 +405,11 @@ impl Consensus {
         }
     }
 
-    /// Completes when the node must end: the Raft core has failed, or the leader lacks committed entries.
+    /// Completes when the node must end: the Raft core has failed.
     pub async fn failed(&self) -> String {
         // These end with the core. Those that say why would wake this task several times for each entry.
         let mut rare = self.raft.server_metrics();
-        let mut diverged = self.diverged.subscribe();
-        tokio::select! {
-            () = async { while rare.changed().await.is_ok() {} } => {}
-            Ok(why) = diverged.wait_for(Option::is_some) => return why.clone().unwrap_or_default(),
-        }
+        while rare.changed().await.is_ok() {}
         match &self.raft.metrics().borrow_watched().running_state {
             Err(fatal) => fatal.to_string(),
             Ok(()) => "the Raft core ended".to_owned(),

@@ -11,7 +11,7 @@ use std::fmt;
 use std::time::Duration;
 
 use tracing::{info, warn};
-use xmpp_node_api::status::{NodeId, RefusalReason};
+use xmpp_node_api::status::{Divergence, NodeId, RefusalReason};
 
 use crate::metrics::StreamEnd;
 
@@ -70,6 +70,8 @@ pub enum Event {
         /// How that shows.
         why: String,
     },
+    /// The state of this node differs from that of other members, and it takes no part.
+    Differs(Divergence),
     /// There is no connection with a member any more.
     Unreachable {
         /// Its name.
@@ -151,6 +153,7 @@ impl Event {
             Self::Votes { name } => info!(member = name, "{self}"),
             Self::Moved { name, address } => info!(member = name, address, "{self}"),
             Self::Outdated { .. } => warn!("{self}"),
+            Self::Differs(_) => tracing::error!("{self}"),
             Self::Unreachable { name, address } => warn!(member = name, address, "{self}"),
             Self::Reachable { name, after } => {
                 info!(member = name, away_ms = millis(*after), "{self}");
@@ -196,6 +199,7 @@ impl fmt::Display for Event {
             Self::Outdated { why } => {
                 write!(f, "this node has an old copy of its directory: {why}")
             }
+            Self::Differs(how) => write!(f, "this node stops and keeps its data: {how}"),
             Self::Unreachable { name, .. } => write!(f, "{name} is unreachable"),
             Self::Reachable { name, .. } => write!(f, "{name} is reachable"),
             Self::QuorumLost { seen, needed, away } => write!(
@@ -317,6 +321,15 @@ mod tests {
                     why: "xmpp2 knows that its log held entry 90, and ends at 60".to_owned(),
                 },
                 "this node has an old copy of its directory: xmpp2 knows that its log held entry 90, and ends at 60",
+            ),
+            (
+                Event::Differs(Divergence {
+                    from: vec!["xmpp2".to_owned(), "xmpp3".to_owned()],
+                    index: 90,
+                    since: xmpp_node_api::time::Timestamp::from_unix_ms(0),
+                    decided: true,
+                }),
+                "this node stops and keeps its data: its state differs from that of xmpp2, xmpp3 at entry 90",
             ),
             (
                 Event::Unreachable {

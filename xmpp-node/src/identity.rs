@@ -62,7 +62,7 @@ pub enum IdentityError {
     Newer(PathBuf),
     /// The content of a file has changed.
     #[error(
-        "{0} is damaged; while a majority of the other members runs, delete identity.json, sealing.key, log and snapshots in that directory, and start the node again: it joins as a new member by itself if it has `cluster.seeds`, else by `xmpp cluster join`"
+        "{0} is damaged; while a majority of the other members runs, save the stanzas with `xmpp rescue <file>`, delete identity.json, sealing.key, log and snapshots in that directory, and start the node again: it joins as a new member by itself if it has `cluster.seeds`, else by `xmpp cluster join`"
     )]
     Damaged(PathBuf),
     /// The system gave no random numbers.
@@ -221,6 +221,10 @@ impl Identity {
 pub(crate) const MEMBERS: &str = "members.json";
 /// File with the node's own runs; see [`crate::consensus`].
 pub(crate) const RUNS: &str = "runs.json";
+/// File with the terms of the entries that the node has applied; see [`crate::consensus`].
+pub(crate) const TERMS: &str = "terms.json";
+/// File that says why the node has stopped, if its state differs; see [`crate::consensus`].
+pub(crate) const DIVERGENCE: &str = "divergence.json";
 
 /// How often a lock that another process has is tried again, and after what time.
 const LOOKS: u32 = 10;
@@ -253,7 +257,7 @@ fn locked(dir: &Path) -> Result<File, IdentityError> {
 }
 
 /// Removes a file, or a directory with all that is in it, if it is there.
-fn remove(path: &Path) -> Result<(), IdentityError> {
+pub(crate) fn remove(path: &Path) -> Result<(), IdentityError> {
     let removed = match path.is_dir() {
         true => fs::remove_dir_all(path),
         false => fs::remove_file(path),
@@ -297,7 +301,7 @@ fn tombstone(id: &str) -> String {
 /// Deletes everything that a member has. The id is deleted last: as long as it is there, the next start goes on
 /// deleting.
 fn forget(dir: &Path) -> Result<(), IdentityError> {
-    for name in ["log", "snapshots", MEMBERS, RUNS] {
+    for name in ["log", "snapshots", MEMBERS, RUNS, TERMS, DIVERGENCE] {
         remove(&dir.join(name))?;
     }
     File::open(dir)

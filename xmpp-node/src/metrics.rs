@@ -119,6 +119,7 @@ struct LedgerMetrics {
 #[derive(Debug, Default)]
 struct RaftMetrics {
     ready: Gauge,
+    state_differs: Gauge,
     role: Family<RoleLabel, Gauge>,
     term: Gauge,
     applied: Gauge,
@@ -307,6 +308,8 @@ impl Metrics {
     fn observe_group(&self, status: &NodeStatus) {
         let raft = &self.raft;
         raft.ready.set(i64::from(status.ready.ok));
+        raft.state_differs
+            .set(i64::from(status.divergence.is_some()));
         for (role, name) in ROLES {
             let is = i64::from(role == status.role);
             raft.role.get_or_create(&RoleLabel { role: name }).set(is);

@@ -32,7 +32,7 @@ use tokio_util::task::TaskTracker;
 use tracing::{info, warn};
 use xmpp_core::router::{Level, NodeRun};
 use xmpp_core::stream::{Anonymous, Server};
-use xmpp_node_api::status::{NodeId, OUTDATED};
+use xmpp_node_api::status::{DIFFERS, NodeId, OUTDATED};
 use xmpp_node_api::version::VERSION;
 use xmpp_web::Site;
 
@@ -137,6 +137,7 @@ async fn live(
     tasks.close();
     let _ = timeout(node.settings.timing.stop_timeout, tasks.wait()).await;
     if let Ok(Some(how)) = &ended {
+        node.rescue(how)?;
         let identity = node
             .identity
             .lock()
@@ -365,6 +366,7 @@ impl Node {
             let unserved = unserved.observe(hindered, tokio::time::Instant::now());
             let open = !*self.draining.borrow()
                 && !self.outdated.load(Ordering::Acquire)
+                && self.consensus.divergence().is_none()
                 && unserved < self.consensus.times().grace;
             let now = if open { Welcome::Open } else { Welcome::Shut };
             self.streams.welcome.send_if_modified(|known| {
@@ -419,6 +421,9 @@ impl Node {
         }
         if self.consensus.members().is_empty() {
             return Err("the node belongs to no cluster yet");
+        }
+        if self.consensus.divergence().is_some() {
+            return Err(DIFFERS);
         }
         if self.outdated.load(Ordering::Acquire) {
             return Err(OUTDATED);

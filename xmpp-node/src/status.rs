@@ -78,6 +78,8 @@ impl Node {
     /// as leader without a quorum.
     pub(crate) fn leader(&self) -> Option<u64> {
         let leader = self.consensus.leader()?;
+        // A node whose state differs hears of no election.
+        self.consensus.divergence().is_none().then_some(())?;
         let is_there = match leader == self.consensus.local.id {
             true => self.consensus.sees_quorum(),
             false => self.peers.connected(leader),
@@ -226,6 +228,7 @@ impl Node {
             last_state_change: self.since.state(role_and_leader),
             ready: health.ready,
             draining: health.draining,
+            divergence: self.consensus.divergence(),
             peers,
             bridges,
             strangers,
@@ -315,6 +318,7 @@ impl Node {
 
     fn peer(&self, id: u64, member: &Member, leader: Option<u64>, votes: bool) -> PeerStatus {
         let reachable = self.is_reachable(id);
+        let differs = self.consensus.differs(id);
         PeerStatus {
             name: member.name.clone(),
             id: NodeId(id),
@@ -327,7 +331,8 @@ impl Node {
             leader: leader == Some(id),
             reachable,
             since: self.since.reachable(id, reachable),
-            caught_up: self.consensus.caught_up(id),
+            caught_up: differs.then_some(false).or(self.consensus.caught_up(id)),
+            differs,
             failure: match reachable {
                 true => None,
                 false => self.peers.status(id).and_then(|peer| peer.failure),

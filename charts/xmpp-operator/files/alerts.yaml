@@ -80,6 +80,12 @@ groups:
         annotations:
           summary: The XMPP node {{ $labels.instance }} cannot use its new certificate files, and goes on with the old ones.
           runbook_url: monitoring.md#xmppcertificatenotloaded
+      - alert: XmppStateDiffers
+        expr: xmpp_state_differs == 1
+        labels: {severity: critical}
+        annotations:
+          summary: The XMPP node {{ $labels.instance }} has stopped because its state differs, and may hold the only copy of accepted stanzas.
+          runbook_url: monitoring.md#xmppstatediffers
       - alert: XmppStanzaUnaccounted
         expr: xmpp_unaccounted != 0
         for: 1m

@@ -32,6 +32,7 @@ pub(crate) fn pod(ordinal: i32) -> Pod {
         running: true,
         ready: true,
         replace: false,
+        rescued: false,
         claim_deleted: false,
         machine: None,
         trouble: None,

@@ -222,6 +222,9 @@ fn on_kubernetes(finding: Finding, name: &str) -> Finding {
         "certificate_expiry" => {
             "check that the operator runs, which renews its own certificates; renew the one that spec.tls.secretRef names yourself".to_owned()
         }
+        "state_differs" => format!(
+            "save its stanzas with `kubectl exec {subject} -- xmpp rescue -`, then follow the condition Degraded of XmppCluster {name}"
+        ),
         "ledger" => format!("report it with `kubectl xmpp report {name}`"),
         "queue_nearly_full" => format!(
             "let {subject} read faster, or reconnect it; or let more wait for it: raise limits.queueStanzas and limits.queueBytes of \

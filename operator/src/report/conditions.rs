@@ -5,7 +5,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 
 use super::{Findings, UsersState};
 use crate::crd::status::XmppClusterStatus;
-use crate::plan::{Step, Waiting};
+use crate::plan::{Step, Waiting, state_differs};
 use crate::view::Group;
 
 mod spread;
@@ -257,8 +257,11 @@ fn dns(found: &Findings<'_>, conditions: &mut Conditions<'_>) {
     }
 }
 
-/// The trouble of a pod, of pods that cannot be created, or of the whole cluster: the first one found.
+/// A state that differs, or the trouble of a pod, of pods that cannot be created, or of the whole cluster: the first one found.
 fn trouble(found: &Findings<'_>) -> Option<(String, String)> {
+    if let Some(advice) = state_differs(&found.cluster.names, found.view) {
+        return Some(("StateDiffers".to_owned(), advice));
+    }
     let pods = found.view.pods.iter();
     let of_pod = pods
         .filter_map(|pod| Some((pod, pod.trouble.as_ref()?)))

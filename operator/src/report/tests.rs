@@ -487,3 +487,23 @@ fn a_machine_whose_loss_would_stop_the_cluster_is_named() {
     let replacing = placed("a-a").status(Some(&shared));
     is(&replacing, "MembersSpread", "False", "SharedMachine");
 }
+
+#[test]
+fn a_member_whose_state_differs_degrades_the_cluster() {
+    let mut world = World::good();
+    let node = world.view.pods[1].node.as_mut().expect("it answers");
+    node.divergence = Some(xmpp_node_api::status::Divergence {
+        from: vec!["xmpp-0".to_owned(), "xmpp-2".to_owned()],
+        index: 9,
+        since: node.last_state_change,
+        decided: true,
+    });
+    let status = world.status(None);
+    for (kind, holds) in [("Degraded", "True"), ("Ready", "False")] {
+        let found = status.conditions.iter().find(|it| it.type_ == kind);
+        let found = found.expect("it is there");
+        assert_eq!((&*found.status, &*found.reason), (holds, "StateDiffers"));
+        let (before, _) = found.message.split_once("=rescued").expect("a way on");
+        assert!(before.contains("exec xmpp-1") && before.contains("xmpp rescue"));
+    }
+}

@@ -83,6 +83,7 @@ fn pod(
     let claim_deleted =
         claim.is_some_and(|claim| !claim.0["metadata"]["deletionTimestamp"].is_null());
     let answer = answers.get(&name);
+    let rescued = annotation(REPLACE).is_some_and(|value| value == "rescued");
     let answered = answer.is_some_and(Result::is_ok);
     Some(Pod {
         ordinal,
@@ -97,7 +98,10 @@ fn pod(
         drained: !serving && draining.is_none_or(|since| is_past(since, cluster.spec.drain(), now)),
         running: is_running(found),
         ready: is_ready(found),
-        replace: claim_deleted || annotation(REPLACE).is_some_and(|value| value == "volume"),
+        rescued,
+        replace: claim_deleted
+            || rescued
+            || annotation(REPLACE).is_some_and(|value| value == "volume"),
         claim_deleted,
         trouble: trouble::of_pod(found, claim, events, answered, now),
         node: answer.and_then(|answer| answer.as_ref().ok().cloned()),

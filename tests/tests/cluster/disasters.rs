@@ -15,6 +15,8 @@ use xmpp_node_api::config::Config;
 use xmpp_node_api::status::{NodeId, NodeStatus};
 use xmpp_tests::lab::{Lab, PATIENCE, progress, until};
 
+use super::divergence::{rescued_for_bob, saved_for_bob};
+
 const BRIDGES: [&str; 3] = ["cb1", "cb2", "cb3"];
 
 /// Copies the files below a directory, as a backup does.
@@ -55,7 +57,7 @@ async fn joined_anew(lab: &Lab, node: usize, before: NodeId) -> Result<()> {
     Ok(())
 }
 
-async fn add_bob(lab: &Lab, node: usize) -> Result<()> {
+pub(super) async fn add_bob(lab: &Lab, node: usize) -> Result<()> {
     let bob = Request::PutUser {
         name: "bob".to_owned(),
         password: Secret::new("correct horse 1".to_owned()),
@@ -182,16 +184,20 @@ async fn a_member_keeps_accepted_stanzas_that_the_others_went_on_without() -> Re
     until("the others go on", gone_on).await?;
 
     lab.cluster.start_node(keeper)?;
-    until("it ends", async || lab.cluster.ended()[keeper]).await?;
-    let log = lab.log(keeper)?;
-    ensure!(log.contains("went on without accepted entries"), "{log}");
-    lab.cluster.kill(away).await;
-    lab.cluster.kill(restored).await;
-    lab.cluster.start_node(keeper)?;
-    until("it answers", async || lab.status(keeper).await.is_ok()).await?;
+    let differs = |it: NodeStatus| it.divergence.is_some_and(|it| it.decided) && !it.ready.ok;
+    until("it stops", async || {
+        lab.status(keeper).await.is_ok_and(differs)
+    })
+    .await?;
+    ensure!(rescued_for_bob(&lab, keeper).await? == 30);
+    leave_for_bob(&lab, 1).await?;
     lab.cluster.call(keeper, &Request::Recover {}).await?;
     until("it goes on alone", async || is_ready(keeper).await).await?;
     ensure!(waits_for_bob(&lab, keeper).await? == 30);
+    for node in [away, restored] {
+        let saved = async || saved_for_bob(&lab, node).is_ok_and(|count| count == 1);
+        until("the others save what they give up", saved).await?;
+    }
     Ok(())
 }
 

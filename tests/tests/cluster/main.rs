@@ -6,6 +6,7 @@ mod backups;
 mod bridges;
 mod certificates;
 mod disasters;
+mod divergence;
 mod faults;
 mod outages;
 mod phones;

@@ -4,6 +4,7 @@
 //! they are missing.
 
 mod disk;
+mod divergence;
 mod health;
 mod level;
 mod peer;
@@ -23,6 +24,7 @@ use crate::address::HostPort;
 use crate::time::Timestamp;
 
 pub use self::disk::{DiskFile, DiskStatus, PendingWrite};
+pub use self::divergence::{DIFFERS, Divergence};
 pub use self::health::Health;
 pub use self::level::{BuildStatus, LevelStatus};
 pub use self::peer::{LinkCause, LinkFailure, MemberRole, PeerStatus};
@@ -113,6 +115,9 @@ pub struct NodeStatus {
     pub last_state_change: Timestamp,
     /// Whether it accepts stanzas now.
     pub ready: Readiness,
+    /// Why it has stopped, if its state differs from that of other members.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub divergence: Option<Divergence>,
     /// Whether it refuses new streams, as `drain` asked it to.
     pub draining: bool,
     /// The other members, sorted by name.

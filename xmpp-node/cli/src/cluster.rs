@@ -196,7 +196,7 @@ fn clustered(home: &Home, on: bool, output: Output) -> Result<Answer, Failure> {
         {
             return Err(Failure::refused(
                 format!("the node is a member of cluster {cluster}"),
-                "xmpp cluster remove takes it out while it is enabled; xmpp reset makes it a new node",
+                "xmpp rescue <file> saves its stanzas, then xmpp cluster remove takes it out while it is enabled; xmpp reset makes it a new node",
             ));
         }
         file.clustered = on;
@@ -228,7 +228,7 @@ async fn initialize(
         (Some(cluster), _) if file.alone.as_ref() != Some(&cluster) => {
             return Err(Failure::refused(
                 format!("the node is a member of cluster {cluster} already"),
-                "xmpp reset makes it a new node",
+                "xmpp rescue <file> saves its stanzas, then xmpp reset makes it a new node",
             ));
         }
         (Some(cluster), Some(wanted)) if wanted != cluster => {
@@ -236,7 +236,7 @@ async fn initialize(
                 format!(
                     "the node was alone until now, as cluster {cluster}, and a cluster keeps its id"
                 ),
-                "without --id it goes on with what it has; xmpp reset makes it a new node",
+                "without --id it goes on with what it has; xmpp rescue <file> saves its stanzas, then xmpp reset makes it a new node",
             ));
         }
         (Some(cluster), _) => cluster,

@@ -24,7 +24,9 @@ pub(super) const fn for_code(code: ErrorCode) -> &'static str {
         ErrorCode::NotInitialized => {
             "`xmpp cluster initialize` begins a cluster with this node, `xmpp cluster join <address>` makes it a member of one"
         }
-        ErrorCode::AlreadyInitialized => "`xmpp reset` makes it a new node",
+        ErrorCode::AlreadyInitialized => {
+            "`xmpp rescue <file>` saves its stanzas, then `xmpp reset` makes it a new node"
+        }
         ErrorCode::Conflict | ErrorCode::Unavailable => {
             "`xmpp cluster status` and `xmpp doctor` say what is in the way; then try again"
         }

@@ -123,7 +123,7 @@ pub(super) async fn raise(
                 "the level cannot rise to {to}: {}",
                 level.blocked_by.join("; ")
             ),
-            "upgrade or start these members; remove one that is gone for good: xmpp cluster remove <name>",
+            "upgrade or start these members; remove one that is gone for good: xmpp rescue <file> on its directory, then xmpp cluster remove <name>",
         ));
     }
     if !yes {

@@ -34,6 +34,7 @@ mod man;
 mod managed;
 mod overview;
 mod recover;
+mod rescue;
 mod reset;
 mod room;
 mod setup;
@@ -62,6 +63,7 @@ use self::cluster::ClusterCommand;
 use self::doctor::DoctorCommand;
 pub(crate) use self::home::give;
 use self::import::ImportCommand;
+use self::rescue::RescueCommand;
 use self::reset::ResetCommand;
 use self::room::RoomCommand;
 use self::setup::{CertsCommand, DomainCommand, ListenCommand};
@@ -132,6 +134,8 @@ enum Command {
     Backup(BackupCommand),
     /// Begin a new cluster on this empty node, with everything in a backup.
     Restore(RestoreCommand),
+    /// Save the stanzas that wait in the directory of this node, whether it runs or not.
+    Rescue(RescueCommand),
     /// Print the status of a node.
     Status,
     /// Read certificates and keys again.
@@ -262,6 +266,7 @@ impl Cli {
             Command::Room(command) => command.execute(&self.target.client()?, output).await,
             Command::Backup(command) => command.execute(target, output).await,
             Command::Restore(command) => command.execute(target, output).await,
+            Command::Rescue(command) => command.execute(&target.home()?, output),
             Command::Web(command) => command.execute(&self.target, output),
             Command::Demo(command) => demo::execute(command, output).await,
             Command::Doctor(command) => command.execute(&self.target, output).await,

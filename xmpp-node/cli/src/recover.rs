@@ -18,7 +18,7 @@ pub(super) async fn recover(
     if status.ready.ok {
         return Err(Failure::refused(
             "the cluster has a leader and a majority, so nothing is to be recovered",
-            "xmpp cluster remove <name> removes a member that is gone for good",
+            "for a member that is gone for good: xmpp rescue <file> on its directory, then xmpp cluster remove <name>",
         ));
     }
     let survivors = match client.call(&Request::Survivors {}).await? {
@@ -29,7 +29,7 @@ pub(super) async fn recover(
         return Err(Failure::refused(
             format!("{} knows more than {}", better.name, survivors.name),
             format!(
-                "run the command on {}; --discard goes on with {} all the same",
+                "run the command on {}; or run xmpp rescue <file> there, and --discard goes on with {} all the same",
                 better.name, survivors.name
             ),
         ));
@@ -52,7 +52,7 @@ fn warning(survivors: &Survivors) -> String {
     let others = survivors.others.iter().map(|other| &*other.name);
     let others = others.collect::<Vec<_>>().join(", ");
     format!(
-        "{}. Go on only if a majority of the members is lost for good. If {others} come back, they give up what they have, and join as new members",
+        "{}. Go on only if a majority of the members is lost for good. If {others} come back, they save their stanzas in a file, give up what they have, and join as new members",
         loss(survivors)
     )
 }

@@ -2,6 +2,7 @@
 
 use clap::Args;
 use serde_json::json;
+use xmpp_node::consensus::rescue;
 
 use super::home::node_file::NodeFile;
 use super::home::{Home, bridge_file, cluster_file, process};
@@ -32,17 +33,23 @@ impl ResetCommand {
         if others > 0 && !self.force {
             return Err(Failure::refused(
                 format!("{shown} is enabled, and {others} other member(s) count on it"),
-                "xmpp cluster remove takes it out first; --force resets it all the same",
+                "xmpp rescue <file> saves its stanzas, and xmpp cluster remove takes it out first; --force resets it all the same",
             ));
         }
         if !self.yes {
             let warning = format!(
-                "{shown} loses its configuration, its bridges, its users and every stanza that waits only here"
+                "{shown} loses its configuration, its bridges, its users and every stanza that waits only here (`xmpp rescue <file>` saves them)"
             );
             prompt::confirmed(&warning, "reset", "--yes")?;
         }
         let cluster = home.cluster_id();
         enable::stop(home).await?;
+        let rescued = rescue::keep_if_differing(&home.state()?).map_err(|error| {
+            Failure::refused(
+                format!("the state of {shown} differs from that of the others, and its stanzas cannot be saved: {error}"),
+                "save them elsewhere with xmpp rescue <file>, then delete divergence.json in its directory",
+            )
+        })?;
         home.remove_state()?;
         home.remove(bridge_file::NAME)?;
         home.remove(cluster_file::NAME)?;
@@ -50,14 +57,23 @@ impl ResetCommand {
         if let Some(name) = &name {
             NodeFile::empty(home, name)?.save()?;
         }
-        Answer::of(output, &json!({ "node": name, "was_of": cluster }), || {
-            let left = match &cluster {
-                Some(cluster) => format!(
-                    "; cluster {cluster} may still count it as a member until it joins again, or `xmpp cluster remove {shown}` on another"
-                ),
-                None => String::new(),
-            };
-            format!("Success: {shown} is reset{left}\n")
-        })
+        let rescued = rescued.map(|file| file.display().to_string());
+        Answer::of(
+            output,
+            &json!({ "node": name, "was_of": cluster, "rescued": rescued }),
+            || {
+                let saved = rescued
+                    .as_ref()
+                    .map(|file| format!("; its stanzas are saved in {file}"));
+                let saved = saved.unwrap_or_default();
+                let left = match &cluster {
+                    Some(cluster) => format!(
+                        "; cluster {cluster} may still count it as a member until it joins again, or `xmpp cluster remove {shown}` on another"
+                    ),
+                    None => String::new(),
+                };
+                format!("Success: {shown} is reset{saved}{left}\n")
+            },
+        )
     }
 }

@@ -82,7 +82,7 @@ impl DomainCommand {
                     let known = known.unwrap_or_default();
                     return Err(Failure::refused(
                         format!("this node is {known} in cluster {cluster}, and keeps that name"),
-                        "xmpp reset makes it a new node",
+                        "xmpp rescue <file> saves its stanzas, then xmpp reset makes it a new node",
                     ));
                 }
                 file
@@ -93,7 +93,7 @@ impl DomainCommand {
         if changes && let Some(cluster) = home.cluster_id() {
             return Err(Failure::refused(
                 format!("this node belongs to cluster {cluster}, whose domain stays"),
-                "xmpp reset makes it a new node",
+                "xmpp rescue <file> saves its stanzas, then xmpp reset makes it a new node",
             ));
         }
         if let Some(name) = &self.name {

@@ -3,6 +3,7 @@
 mod bridges;
 mod disk;
 mod distance;
+pub(crate) mod divergence;
 mod readiness;
 
 use xmpp_node_api::status::{LinkCause, NodeStatus, PeerStatus};
@@ -17,6 +18,7 @@ pub fn findings(status: &NodeStatus, now: Timestamp) -> Vec<Finding> {
     let mut found: Vec<Finding> = quorum(status).into_iter().collect();
     found.extend(readiness::findings(status));
     found.extend(ledger(status));
+    found.extend(divergence::findings(status));
     found.extend(unreachable(status));
     found.extend(bridges::findings(status, now));
     found.extend(disk::findings(status));
@@ -127,7 +129,9 @@ pub(crate) fn reached_again(peer: &PeerStatus, status: &NodeStatus) -> String {
             // Without a quorum no member can be removed.
             let or = match status.has_quorum() {
                 false => String::new(),
-                true => format!("; if it is gone for good: xmpp cluster remove {to}"),
+                true => format!(
+                    "; xmpp rescue <file> there saves the stanzas in its directory; if it is gone for good: xmpp cluster remove {to}"
+                ),
             };
             let (host, port) = (at.host(), at.port());
             format!("start {to} (`xmpp enable` there), or open TCP port {port} to {host}{or}")

@@ -277,7 +277,7 @@ fn failure(node: &Node, error: ConsensusError) -> AdminError {
         ConsensusError::UnknownMember => ErrorCode::UnknownMember,
         ConsensusError::LastMember => {
             return AdminError::new(ErrorCode::Conflict, text).with_fix(
-                "`xmpp reset` on its host makes it a new node; in a pod, delete the XmppCluster",
+                "`xmpp rescue <file>` saves its stanzas, then `xmpp reset` on its host makes it a new node; in a pod, delete the XmppCluster",
             );
         }
         ConsensusError::TooManyMembers

@@ -4,7 +4,7 @@
 use std::io;
 
 /// Advice for a file whose content is not what the node wrote.
-pub(super) const DAMAGED: &str = "while a majority of the other members runs, delete log, snapshots and identity.json in \
+pub(super) const DAMAGED: &str = "while a majority of the other members runs, save what can be read with `xmpp rescue <file>`, delete log, snapshots and identity.json in \
     the directory that `node.dir` names, and start the node again: it joins as a new member by itself if it has \
     `cluster.seeds`, else by `xmpp cluster join`";
 

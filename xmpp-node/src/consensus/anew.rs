@@ -17,6 +17,7 @@ use xmpp_core::router::Router;
 use xmpp_node_api::time::Timestamp;
 
 use super::Local;
+use super::divergence::Record;
 use super::log::{LogOptions, SegmentLog};
 use super::runs::Runs;
 use super::snapshot::SnapshotStore;
@@ -117,6 +118,7 @@ pub(crate) async fn recover(
         "the cluster goes on with this node alone"
     );
     write(dir, local, first, router).await?;
+    Record::delete(dir)?;
     Ok(Runs::open(dir, local.id).acquit()?)
 }
 

@@ -52,6 +52,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
         }
         let work = replies.saturating_sub(at_snapshot.1) * REPLY_BYTES;
         if consensus.log.bytes_since(snapshot) + work > enough
+            && consensus.comparison.may_compact()
             && !consensus.lagging.needs_log(snapshot)
             && consensus.raft.trigger().snapshot().await.is_err()
         {

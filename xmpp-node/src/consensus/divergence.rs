@@ -1,37 +1,65 @@
-//! Notices a leader whose log lacks entries that this node knows to be committed.
+//! A node whose state differs from that of other members: what it keeps on disk about that, and the appends that it refuses.
 //!
-//! That happens only after an old copy of a directory has voted unnoticed; see [`super::standing`]. openraft would then replace
-//! committed entries, and the states of the members would differ for good. Instead the node ends and keeps its directory, which
-//! may hold the only copy of those entries.
+//! Such a node may hold the only copy of accepted stanzas. So it neither votes nor takes or sends entries, serves nobody, and
+//! leaves its log and its snapshot as they are, also after a restart. That ends when an administrator recovers the cluster
+//! with it, or when it is removed; it then saves its stanzas first ([`super::rescue`]). [`super::comparison`] decides which
+//! node stops.
+
+use std::fs;
+use std::path::Path;
 
 use openraft::raft::AppendEntriesRequest;
+use serde::{Deserialize, Serialize};
+use xmpp_node_api::status::Divergence;
 
 use super::Consensus;
 use super::types::{LogId, TypeConfig};
+use crate::identity::{self, DIVERGENCE, IdentityError};
+
+/// The content of `divergence.json`.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(super) struct Record {
+    /// The node's id. An older release leaves the file behind when the node gets a new one.
+    pub(super) node: u64,
+    /// The applied index at the last comparison that found nothing against the node.
+    pub(super) intact: u64,
+    pub(super) divergence: Divergence,
+}
+
+impl Record {
+    /// A file that cannot be read is as good as none: the next comparison finds the difference again.
+    pub(super) fn read(dir: &Path) -> Option<Self> {
+        serde_json::from_slice(&fs::read(dir.join(DIVERGENCE)).ok()?).ok()
+    }
+
+    pub(super) fn write(&self, dir: &Path) -> Result<(), IdentityError> {
+        let text = serde_json::to_vec_pretty(self).unwrap_or_default();
+        identity::write_atomically(dir, DIVERGENCE, &text)
+    }
+
+    pub(super) fn delete(dir: &Path) -> Result<(), IdentityError> {
+        identity::remove(&dir.join(DIVERGENCE))
+    }
+}
 
 impl Consensus {
-    /// Whether openraft may see this append. If not, the node ends.
+    /// Whether openraft may see this append. It would replace committed entries if the leader lacks them, which happens only
+    /// after an old copy of a directory has voted unnoticed; see [`super::standing`].
     pub(super) fn admits(&self, append: &AppendEntriesRequest<TypeConfig>) -> bool {
         let Some(committed) = self.log.committed() else {
             return true;
         };
         let entries = append.entries.iter().map(|entry| entry.log_id);
         let mut ids = append.prev_log_id.into_iter().chain(entries);
-        let Some(other) = ids.find(|id| replaces(*id, committed, || self.log.id_at(id.index)))
-        else {
+        if !ids.any(|id| replaces(id, committed, || self.log.id_at(id.index))) {
             return true;
-        };
+        }
         // A deposed leader may well have other entries, and openraft refuses them.
         let term = self.log.vote().map_or(0, |vote| vote.leader_id().term);
         if append.vote.leader_id().term < term {
             return true;
         }
-        self.diverged.send_replace(Some(format!(
-            "the cluster went on without accepted entries that this node has (at least {} to {}), because a member ran with an \
-             old copy of its directory; to keep them instead of what was accepted since, stop the other members, start this node \
-             and run `xmpp cluster recover` here; to give them up, run `xmpp reset` here and let this node join again",
-            other.index, committed.index
-        )));
+        self.comparison.refuse(append.vote.leader_id().voted_for);
         false
     }
 }

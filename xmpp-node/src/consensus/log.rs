@@ -86,6 +86,7 @@ use std::time::Duration;
 pub use error::{Damage, LogError};
 pub use reader::LogReader;
 pub use recovery::Recovery;
+pub(super) use recovery::read;
 
 use recovery::Recovered;
 use shared::Shared;

@@ -131,7 +131,7 @@ impl Consensus {
             // Only one of the two would answer at that address.
             let (peer, other) = (member.peer, &other.name);
             return Err(ConsensusError::Taken(format!(
-                "{peer} is the address of {other}: `xmpp listen` gives this node its own; if {other} is gone, `xmpp cluster remove {other}` on a member"
+                "{peer} is the address of {other}: `xmpp listen` gives this node its own; if {other} is gone, `xmpp rescue <file>` on its directory, then `xmpp cluster remove {other}` on a member"
             )));
         }
         if members.len() >= MAX_MEMBERS && !members.iter().any(|(known, _)| *known == id) {

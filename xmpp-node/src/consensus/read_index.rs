@@ -61,6 +61,8 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
 
 async fn read_index_applied(consensus: &Consensus) -> Option<()> {
     let (leader, times) = (consensus.leader()?, consensus.times());
+    // A state that differs is not up to date, whatever its index is.
+    consensus.divergence().is_none().then_some(())?;
     let index = if leader == consensus.local.id {
         read_index(consensus).await?
     } else {

@@ -44,6 +44,8 @@ pub(super) const END: u8 = 14;
 pub(super) const CHUNK: u8 = 16;
 /// Request: whether the other node hears a member, see [`super::failure_detector`].
 pub(super) const HEARS: u8 = 24;
+/// Request: a digest and a term of the other node, see [`super::comparison`].
+pub(super) const COMPARE: u8 = 27;
 /// Stream: appends in order, answered in order.
 pub(super) const APPENDS: u8 = 0x80;
 /// Stream: a heartbeat, as builds up to 0.1 send it.

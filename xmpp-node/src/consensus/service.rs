@@ -178,12 +178,15 @@ async fn answer(consensus: &Arc<Consensus>, from: &Hello, kind: u8, body: Bytes)
                 .ok()
                 .map(|response| rpc::encode_raft(&response))
         }
+        rpc::SNAPSHOT if !consensus.admits_snapshot(from.node_id).await => None,
         rpc::SNAPSHOT => Some(consensus.receiver.take(from.node_id, body, raft).await),
         rpc::READ_INDEX => super::read_index::answer(consensus, from.node_id).await,
         rpc::LOST => super::failover::answer(consensus, &body).await,
         rpc::HEARS => super::failure_detector::answer(consensus, &body),
         rpc::MEMBER => super::members::answer_member(consensus, &body),
         rpc::STANDING => super::standing::answer(consensus, from, &body).await,
+        rpc::COMPARE if left_behind(consensus, from) => None,
+        rpc::COMPARE => super::comparison::answer(consensus, &body),
         rpc::END => Some(super::survivors::answer(consensus)),
         rpc::PROCESS => Some(super::standing::answer_process(consensus)),
         rpc::JOIN => super::joining::answer_join(consensus, &body).await,

@@ -149,18 +149,23 @@ pub struct SnapshotStore {
 }
 
 impl SnapshotStore {
-    /// Opens the store in `dir`, creating it if need be, and deletes what an interrupted save left.
-    ///
-    /// # Errors
-    /// [`StoreError::Io`].
-    pub fn open(dir: &Path) -> Result<Self, StoreError> {
-        let store = Self {
+    /// The store in `dir`, without a change to that directory, which a running node may use.
+    pub(super) fn at(dir: &Path) -> Self {
+        Self {
             dir: dir.to_path_buf(),
             saving: Mutex::new(()),
             kept: Mutex::new(None),
             writing: Underway::default(),
             receiving: Underway::default(),
-        };
+        }
+    }
+
+    /// Opens the store in `dir`, creating it if need be, and deletes what an interrupted save left.
+    ///
+    /// # Errors
+    /// [`StoreError::Io`].
+    pub fn open(dir: &Path) -> Result<Self, StoreError> {
+        let store = Self::at(dir);
         let failed = |action| {
             move |source| StoreError::Io {
                 action,

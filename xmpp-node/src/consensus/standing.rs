@@ -19,6 +19,9 @@
 //! A member that was away for long may not know who votes by now. So it accepts entries as soon as
 //! the members that it reaches have no objection, and votes once a quorum has confirmed it.
 //!
+//! With each question the member also compares its state with the others' ([`super::comparison`]). What a member with another
+//! state knows is of no account: it concerns a history that does not go on.
+//!
 //! An answer covers only what happened before the question was asked, and the member compares it
 //! with its own state when the answer arrives. So commands and entries that are under way cannot
 //! make a member look outdated.
@@ -34,7 +37,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures::future::{join, join_all};
+use futures::future::{join_all, join3};
 use openraft::async_runtime::WatchReceiver as _;
 
 use self::memory::{Answer, LEFT_BEHIND, Memory, Question};
@@ -45,7 +48,7 @@ use super::{Consensus, rpc};
 use crate::peer::{Hello, Link};
 
 /// How long another member may take to answer.
-const PATIENCE: Duration = Duration::from_millis(500);
+pub(super) const PATIENCE: Duration = Duration::from_millis(500);
 /// How long a process may take to answer that seems to be the same member.
 const TWIN: Duration = Duration::from_millis(150);
 /// A member that starts waits so long for others that do not answer, since they may know more than those that do.
@@ -56,7 +59,7 @@ const ALONE: Duration = Duration::from_millis(1250);
 /// How far this node takes part.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Part {
-    /// It has not asked the others yet, or has an old copy of its directory.
+    /// It has not asked the others yet, has an old copy of its directory, or its state differs.
     Nothing,
     /// It takes entries. It may have to, before it knows who votes by now.
     Follows,
@@ -78,7 +81,7 @@ pub enum Standing {
         /// The address of a member that has a leader and a quorum.
         through: Option<String>,
     },
-    /// Too few voters answer.
+    /// Too few voters answer, or its state differs from theirs.
     Unknown,
 }
 
@@ -108,7 +111,9 @@ impl Consensus {
     fn take_part(&self, part: Part) {
         self.part.send_if_modified(|now| {
             let before = *now;
-            *now = before.max(part);
+            if !self.comparison.holds_back() {
+                *now = before.max(part);
+            }
             *now != before
         });
     }
@@ -167,18 +172,22 @@ impl Consensus {
             let reply = self.ask(self.peers.link(*id)?, &question).await?;
             Some((*id, member, reply))
         }));
-        let (replies, mut through) = join(replies, self.ask_witnesses(&question)).await;
+        let (replies, mut through, apart) =
+            join3(replies, self.ask_witnesses(&question), self.compare()).await;
         let replies: Vec<(u64, &Member, Reply)> = replies.into_iter().flatten().collect();
         if let Some(why) = self.own_evidence() {
             self.runs.condemn(&why);
         }
         let voters = self.voters();
         let mut yes = usize::from(voters.contains(&self.local.id));
-        let mut no = 0;
+        let (mut no, mut left_behind) = (0, false);
         for (id, member, reply) in &replies {
             let said = match reply {
                 Reply::Member(said) => *said,
+                Reply::Full(answer) if apart.contains(id) && answer.member => continue,
+                Reply::Full(answer) if apart.contains(id) => false,
                 Reply::Full(answer) => {
+                    left_behind |= answer.logged == Some(LEFT_BEHIND);
                     self.hear(*id, &member.name, answer);
                     if answer.settled {
                         through.get_or_insert_with(|| answer.said.address.clone());
@@ -207,6 +216,9 @@ impl Consensus {
         }
         if no >= needed {
             Standing::Removed
+        } else if self.comparison.holds_back() && !left_behind {
+            // It gives up its data only if an administrator has decided so.
+            Standing::Unknown
         } else if let Some(why) = why {
             Standing::Outdated { why, through }
         } else if voters.is_empty() || (yes >= needed && (complete || self.is_confirmed_member())) {

@@ -16,6 +16,7 @@ use openraft::{OptionalSend, RaftSnapshotBuilder};
 use tracing::info;
 use xmpp_core::router::Router;
 
+use super::comparison::Samples;
 use super::snapshot::{SnapshotData, SnapshotStore};
 use super::types::{LogId, Payload, SnapshotMeta, TypeConfig};
 use crate::applied_state::AppliedState;
@@ -24,6 +25,7 @@ use crate::proposals::Proposals;
 /// The state machine. Clones share one state.
 #[derive(Clone, Debug)]
 pub struct StateMachine {
+    samples: Arc<Samples>,
     applied: Arc<AppliedState>,
     proposals: Arc<Proposals>,
     store: Arc<SnapshotStore>,
@@ -41,7 +43,8 @@ impl StateMachine {
     ///
     /// # Errors
     /// The snapshot is damaged or cannot be read. The node must not start then.
-    pub fn open(
+    pub(super) fn open(
+        samples: Arc<Samples>,
         applied: Arc<AppliedState>,
         proposals: Arc<Proposals>,
         store: Arc<SnapshotStore>,
@@ -49,13 +52,14 @@ impl StateMachine {
         let mut last = Last::default();
         if let Some((meta, data)) = store.load()? {
             let router = Router::read_snapshot(&mut data.reader())?;
-            applied.install(router, meta.last_log_id.as_ref().map_or(0, |id| id.index));
+            samples.install(router, meta.last_log_id.map(Into::into));
             last = Last {
                 log_id: meta.last_log_id,
                 membership: meta.last_membership,
             };
         }
         Ok(Self {
+            samples,
             applied,
             proposals,
             store,
@@ -94,14 +98,8 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         let mut ready = entries.ready_chunks(64);
         while let Some(chunk) = ready.next().await {
             let chunk: Vec<_> = chunk.into_iter().collect::<io::Result<_>>()?;
-            let batches = chunk.iter().map(|(entry, _)| {
-                let batch = match &entry.payload {
-                    Payload::Normal(batch) => Some(&batch.0),
-                    Payload::Blank | Payload::Membership(_) => None,
-                };
-                (entry.log_id.index, batch)
-            });
-            let seen = self.applied.apply(batches).map_err(io::Error::other)?;
+            let entries = chunk.iter().map(|(entry, _)| entry);
+            let seen = self.samples.apply(entries).map_err(io::Error::other)?;
             self.proposals.applied(seen);
             self.set_last(|last| {
                 for (entry, _) in &chunk {
@@ -128,6 +126,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         let last = self.last();
         let router = self.applied.router().clone();
         Builder {
+            samples: Arc::clone(&self.samples),
             applied: Arc::clone(&self.applied),
             store: Arc::clone(&self.store),
             last,
@@ -141,8 +140,9 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         snapshot: SnapshotData,
     ) -> io::Result<()> {
         let (store, saved) = (Arc::clone(&self.store), meta.clone());
-        let bytes = snapshot.len();
+        let (bytes, samples) = (snapshot.len(), Arc::clone(&self.samples));
         let router = run_blocking(move || {
+            samples.save();
             let router = Router::read_snapshot(&mut snapshot.reader())?;
             store.save(&saved, |out| {
                 io::copy(&mut snapshot.reader(), out).map(drop)
@@ -151,7 +151,9 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         })
         .await?;
         let index = meta.last_log_id.as_ref().map_or(0, |id| id.index);
-        let seen = self.applied.install(router, index);
+        let seen = self
+            .samples
+            .install(router, meta.last_log_id.map(Into::into));
         info!(index, bytes, "caught up by a snapshot");
         self.proposals.applied(seen);
         self.set_last(|last| {
@@ -174,6 +176,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
 /// Writes one snapshot.
 #[derive(Debug)]
 pub struct Builder {
+    samples: Arc<Samples>,
     applied: Arc<AppliedState>,
     store: Arc<SnapshotStore>,
     last: Last,
@@ -190,7 +193,9 @@ impl RaftSnapshotBuilder<TypeConfig> for Builder {
         };
         let (router, saved) = (std::mem::take(&mut self.router), meta);
         let (applied, store) = (Arc::clone(&self.applied), Arc::clone(&self.store));
+        let samples = Arc::clone(&self.samples);
         let (meta, snapshot) = run_blocking(move || {
+            samples.save();
             let snapshot = store.save(&saved, |out| router.write_snapshot(out))?;
             // The log drops its entries up to here. Stanzas that still wait in queues would keep their memory alive.
             if let Some(log_id) = &saved.last_log_id {

@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use super::{Identity, IdentityError, MEMBERS, RUNS, at, locked, remove};
+use super::{DIVERGENCE, Identity, IdentityError, MEMBERS, RUNS, TERMS, at, locked, remove};
 
 impl Identity {
     /// Removes everything that a node keeps in the directory, and nothing else.
@@ -79,7 +79,8 @@ fn belongings(dir: &Path) -> Result<Vec<PathBuf>, IdentityError> {
             matches!(
                 name,
                 "log" | "snapshots" | "identity.json" | "sealing.key" | MEMBERS | RUNS
-            ) || name.starts_with("removed-")
+            ) || matches!(name, TERMS | DIVERGENCE)
+                || name.starts_with("removed-")
         })
     };
     let mut own: Vec<PathBuf> = paths.filter(own).collect();

@@ -210,6 +210,11 @@ impl Metrics {
             self.raft.ready.clone(),
         );
         r.register(
+            "state_differs",
+            "1 if this node has stopped because its state differs from that of other members",
+            self.raft.state_differs.clone(),
+        );
+        r.register(
             "raft_role",
             "1 for the role this node has",
             self.raft.role.clone(),

@@ -157,7 +157,7 @@ impl Node {
                 ErrorCode::AlreadyInitialized,
                 "this node has data, which is never overwritten",
             )
-            .with_fix("restore on an empty node; `xmpp reset` empties this one"));
+            .with_fix("restore on an empty node; `xmpp rescue <file>` saves the stanzas of this one, then `xmpp reset` empties it"));
         }
         let read = tokio::task::spawn_blocking(|| read(input)).await;
         let read = read.map_err(io::Error::other).and_then(|read| read);
@@ -190,7 +190,7 @@ impl Node {
         if self.streams.contact.is_open() {
             let text = "the cluster has a leader and a majority, so nothing is to be recovered";
             return Err(AdminError::new(ErrorCode::Conflict, text)
-                .with_fix("`xmpp cluster remove <name>` removes a member that is gone for good"));
+                .with_fix("for a member that is gone for good: `xmpp rescue <file>` on its directory, then `xmpp cluster remove <name>`"));
         }
         let survivors = self.consensus.survivors().await;
         let led = survivors.led && survivors.lacks == 0;

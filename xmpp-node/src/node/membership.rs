@@ -16,8 +16,8 @@ use xmpp_node_api::admin::KnownBridge;
 use super::Node;
 use super::anew::Anew;
 use super::parts::differing_limits;
-use crate::consensus::ConsensusError;
 use crate::consensus::standing::Standing;
+use crate::consensus::{ConsensusError, rescue};
 use crate::events::Event;
 use crate::identity::Identity;
 use crate::sealing::SealingKey;
@@ -107,6 +107,9 @@ impl Node {
                     return None;
                 }
                 Standing::Removed => return Some(Removed::Away),
+                Standing::Unknown if self.consensus.divergence().is_some() => {
+                    ticks::next(STAYING_PERIOD).await;
+                }
                 Standing::Unknown => sleep(STANDING_PERIOD).await,
                 Standing::Outdated { why, through } => {
                     if let Some(removed) = self.forget(why, through, &mut replaced) {
@@ -165,6 +168,24 @@ impl Node {
         *replaced = if through.is_some() { *replaced + 1 } else { 0 };
         let through = through.filter(|_| *replaced >= REPLACED)?;
         Some(Removed::Outdated { through })
+    }
+
+    /// Saves the stanzas that wait at this node, which has stopped and is about to delete its data. A node that was removed
+    /// while it ran had the same ones as the others, unless its state differed.
+    pub(super) fn rescue(&self, how: &Removed) -> anyhow::Result<()> {
+        let differs = self.consensus.divergence().is_some();
+        if matches!(how, Removed::Anew(_)) || (*how == Removed::Running && !differs) {
+            return Ok(());
+        }
+        match rescue::keep(&self.settings.dir, self.consensus.local.id) {
+            Err(error) if differs => anyhow::bail!(
+                "this node was removed, and keeps its data, since it cannot save the stanzas that only it may hold: {error}; \
+                 correct that, and start it again"
+            ),
+            Err(error) => warn!(%error, "the stanzas that waited at this node are not saved"),
+            Ok(_) => {}
+        }
+        Ok(())
     }
 
     /// Looks for members elsewhere as long as this node has no leader: all of them may have moved.

@@ -33,7 +33,10 @@ impl Node {
         let mut quorum_seen = Instant::now();
         let gone = async {
             loop {
-                if self.consensus.sees_quorum() && !self.outdated.load(Ordering::Acquire) {
+                if self.consensus.sees_quorum()
+                    && !self.outdated.load(Ordering::Acquire)
+                    && self.consensus.divergence().is_none()
+                {
                     quorum_seen = Instant::now();
                 }
                 // Without a quorum, or with an old copy, nothing is applied any more. No peer has been told that

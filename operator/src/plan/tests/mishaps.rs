@@ -103,3 +103,31 @@ fn a_member_whose_disk_hangs_counts_as_missing_and_is_restarted_first() {
         assert_eq!(step(&view), Step::Drain { pod: name, uid });
     }
 }
+
+#[test]
+fn a_member_whose_state_differs_counts_as_missing_and_keeps_its_volume_until_it_is_rescued() {
+    let differing = || {
+        let mut view = three();
+        let peer = &mut view.pods[0].node.as_mut().expect("it answers").peers[1];
+        (peer.differs, peer.caught_up) = (true, Some(false));
+        (view.pods[2].serving, view.pods[2].drained) = (false, true);
+        view
+    };
+    let mut view = differing();
+    (view.pods[1].outdated, view.pods[2].serving) = (true, true);
+    assert_eq!(step(&view), Step::Wait(Waiting::Members));
+
+    let mut replaced = differing();
+    replaced.pods[2].replace = true;
+    let mut surplus = differing();
+    surplus.wanted = 2;
+    let leader = surplus.pods[0].node.as_mut().expect("it answers");
+    leader.peers[1].role = xmpp_node_api::status::MemberRole::Learner;
+    for mut view in [replaced, surplus] {
+        let found = plan(&names(), &view);
+        assert_eq!(found.step, Step::Wait(Waiting::Members));
+        assert!(found.why.contains("xmpp rescue"), "{}", found.why);
+        (view.pods[2].replace, view.pods[2].rescued) = (true, true);
+        assert!(matches!(step(&view), Step::Remove { name, .. } if name == "xmpp-2"));
+    }
+}

@@ -23,8 +23,12 @@ pub struct PeerStatus {
     pub reachable: bool,
     /// When `reachable` last changed.
     pub since: Timestamp,
-    /// Whether it holds the log up to the last heartbeat or so. Only the leader knows; other nodes have `None` here.
+    /// Whether it holds the log up to the last heartbeat or so. Only the leader knows; other nodes have `None` here,
+    /// unless it `differs`.
     pub caught_up: Option<bool>,
+    /// Whether its state differs from this node's, or it says that it has stopped because states differ.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub differs: bool,
     /// Why the last attempt to reach it failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<LinkFailure>,

@@ -6,8 +6,13 @@
 //! [`super::checksum`]). A digest therefore costs about a microsecond a session, and each stanza
 //! pays for two short checksums of numbers.
 //!
+//! Members that compare their states all the time use [`Router::partial_digest`], whose cost hardly
+//! grows with the state.
+//!
 //! The functions below take each structure apart field by field. A new field that is not considered
 //! here does not compile.
+
+use std::collections::BTreeMap;
 
 use ring::digest::{Context, SHA256};
 use serde::Serialize;
@@ -17,12 +22,29 @@ use super::{Bridge, ClientOptions, Level, Router, Session};
 
 /// The encoded bytes that are gathered before they are hashed.
 const GATHERED: usize = 16 << 10;
+/// A partial digest reads at most so many bridges, so many sessions and so many rooms.
+const PART: usize = 256;
 
 impl Router {
+    /// Digests are compared only between builds with the same version. It must rise when a build computes another digest
+    /// for a state at a level that is released.
+    pub const DIGEST_VERSION: u32 = 1;
+
     /// SHA-256 over the whole state, as 64 hexadecimal digits. Queued stanzas are represented by
     /// their places in the log, because Raft makes the log the same everywhere.
     #[must_use]
     pub fn digest(&self) -> String {
+        self.digest_of(None)
+    }
+
+    /// Like [`Self::digest`], with only a part of the bridges, sessions and rooms if there are many. Consecutive values of
+    /// `turn` cover all of them. Everything else is in each: the ledger, and all users with what waits for them.
+    #[must_use]
+    pub fn partial_digest(&self, turn: u64) -> String {
+        self.digest_of(Some(turn))
+    }
+
+    fn digest_of(&self, turn: Option<u64>) -> String {
         let Self {
             level,
             cluster,
@@ -54,7 +76,7 @@ impl Router {
         ));
         digest.add(&(nodes, removed_nodes, ledger, queued_bytes, kept_bytes));
         digest.add(&(users.len(), users.checksums().state, bridges.len()));
-        for (domain, bridge) in bridges {
+        for (domain, bridge) in part(bridges, turn) {
             let Bridge {
                 secrets,
                 session,
@@ -65,7 +87,7 @@ impl Router {
             digest.add(&(domain, secrets, session, limits, others));
         }
         digest.add(&sessions.len());
-        for (id, session) in sessions {
+        for (id, session) in part(sessions, turn) {
             let Session {
                 name,
                 managed,
@@ -120,7 +142,7 @@ impl Router {
         if *level >= Level::ROOMS {
             let Rooms { service, map, .. } = rooms;
             digest.add(&(service, map.len()));
-            for (name, room) in map {
+            for (name, room) in part(map, turn) {
                 digest.add(&(name, room.checksum()));
             }
         }
@@ -146,6 +168,15 @@ impl Router {
         }
         digest.finish()
     }
+}
+
+/// The entries of a map whose turn it is; without a turn, all.
+fn part<K, V>(map: &BTreeMap<K, V>, turn: Option<u64>) -> impl Iterator<Item = (&K, &V)> {
+    let parts = map.len().div_ceil(PART).max(1) as u64;
+    let (before, most) = turn.map_or((0, usize::MAX), |turn| {
+        ((turn % parts) as usize * PART, PART)
+    });
+    map.iter().skip(before).take(most)
 }
 
 /// SHA-256 over values as postcard encodes them.

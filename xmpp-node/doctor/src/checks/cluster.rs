@@ -9,6 +9,7 @@ use xmpp_node_api::status::{LinkCause, MemberRole, NodeId, NodeRole, NodeStatus,
 use crate::code::Code;
 use crate::facts::Facts;
 use crate::finding::{Finding, Severity};
+use crate::status::divergence::replacement;
 use crate::status::{reached_again, reason, without_link};
 
 pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
@@ -120,7 +121,7 @@ fn duplicates(status: &NodeStatus) -> Vec<Finding> {
             let object = key.replace("name ", "node ");
             let finding = Finding::new(Code::DuplicateMember, Severity::Fault, object, what);
             finding.all_seen(members).mended_by(
-                "give each node a name and a peer.advertise of its own; a member that is gone: xmpp cluster remove <name>",
+                "give each node a name and a peer.advertise of its own; a member that is gone: xmpp rescue <file> on it, then xmpp cluster remove <name>",
             )
         })
         .collect()
@@ -152,7 +153,7 @@ fn learners(status: &NodeStatus) -> Vec<Finding> {
                 .seen(format!("{}: {name} is a learner at {}", status.name, peer.address))
                 .mended_by(format!(
                     "see the log of {name}, and its disk and link: it must take in more than comes anew; to begin again: \
-                     xmpp cluster remove {name}, then on it xmpp cluster join {}",
+                     xmpp rescue <file> on it, xmpp cluster remove {name}, then on it xmpp cluster join {}",
                     status.address
                 ))
         })
@@ -269,7 +270,7 @@ fn clusters(facts: &Facts, all: &[&NodeStatus]) -> Option<Finding> {
         ),
     );
     Some(finding.all_seen(clusters.iter().map(line)).mended_by(
-        "decide for one and take the records of the others out of DNS; to take their nodes in: `xmpp reset` on each, \
+        "decide for one and take the records of the others out of DNS; to take their nodes in: `xmpp rescue <file>` and `xmpp reset` on each, \
          then set it up again and `xmpp cluster join <a member>`",
     ))
 }
@@ -310,9 +311,10 @@ fn size(all: &[&NodeStatus]) -> Option<Finding> {
     )
 }
 
-/// Finds different states at the same index. Only a defect or a manipulated log can cause this.
+/// Finds different states at the same index. Members of earlier releases do not find that themselves.
 fn differences(all: &[&NodeStatus]) -> Vec<Finding> {
     let found = by_cluster(all).into_iter().flat_map(|mut nodes| {
+        nodes.retain(|node| node.divergence.is_none());
         nodes.sort_by_key(|node| node.applied);
         let comparable = nodes.chunk_by(|one, two| one.applied == two.applied);
         comparable.filter_map(difference).collect::<Vec<_>>()
@@ -337,9 +339,6 @@ fn difference(nodes: &[&NodeStatus]) -> Option<Finding> {
         same.count()
     };
     let most = nodes.iter().find(|node| 2 * same(node) > nodes.len());
-    let steps = |wrong: &str, member: &str| {
-        format!("xmpp cluster remove {wrong}; then on {wrong}: xmpp cluster join {member}")
-    };
     let mut fixes = vec!["report it, with an `xmpp support-bundle` of each".to_owned()];
     match most {
         // The states may differ by rule, and the odd node may be the first one that was upgraded.
@@ -350,11 +349,11 @@ fn difference(nodes: &[&NodeStatus]) -> Option<Finding> {
         Some(most) => {
             let wrong = nodes.iter().filter(|node| digest(node) != digest(most));
             let address = most.address.to_string();
-            fixes.extend(wrong.map(|node| steps(&node.name, &address)));
+            fixes.extend(wrong.map(|node| replacement(&node.name, &address)));
         }
         None => fixes.push(format!(
             "ask more members to learn which one is wrong, then: {}",
-            steps("<name>", "<a member>")
+            replacement("<name>", "<a member>")
         )),
     }
     let what = format!("nodes that applied the same log hold different {what}");

@@ -194,8 +194,7 @@ fn digests_are_compared_where_the_same_was_applied() {
     };
     let finding = only(&differing(9), Code::ConfigurationDiffers, "cluster c1");
     assert_eq!(finding.evidence[1], "xmpp2: other at 9");
-    let steps =
-        "xmpp cluster remove xmpp2; then on xmpp2: xmpp cluster join xmpp1.example.test:7222";
+    let steps = "on xmpp2: xmpp rescue <file>; then on another member: xmpp cluster remove xmpp2; then on xmpp2: xmpp cluster join xmpp1.example.test:7222";
     assert_eq!(finding.fix.lines().nth(1), Some(steps));
     assert_eq!(codes(&differing(8)), []);
     let state = with(2, |status| status.digest = "other".to_owned());

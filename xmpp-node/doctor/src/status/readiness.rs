@@ -11,7 +11,7 @@ pub(super) fn findings(status: &NodeStatus) -> impl Iterator<Item = Finding> {
 }
 
 fn own(status: &NodeStatus) -> Option<Finding> {
-    if status.ready.ok {
+    if status.ready.ok || status.divergence.is_some() {
         return None;
     }
     let what = format!("the node accepts no stanzas: {}", status.ready.reason);
@@ -56,7 +56,7 @@ fn advice(status: &NodeStatus) -> String {
         _ if why == reason::NO_PROGRESS => {
             "see the log and the load of the leader; xmpp cluster transfer-leader lets another member lead"
         }
-        _ if why == reason::NO_CONTACT => {
+        _ if why == reason::NO_CONTACT || why == reason::NOT_REACHED => {
             let (host, port) = (status.address.host(), status.address.port());
             return format!(
                 "it reaches a majority, so look again in some seconds; if it stays so, the others may not reach it: open TCP port \
@@ -76,7 +76,7 @@ fn others(status: &NodeStatus) -> impl Iterator<Item = Finding> {
         .filter(|it| it.role == MemberRole::Voter);
     voters.filter_map(|peer| {
         let health = peer.health.as_ref()?;
-        if health.ready.ok || health.hanging().is_some() || !status.has_quorum() {
+        if health.ready.ok || health.hanging().is_some() || peer.differs || !status.has_quorum() {
             return None;
         }
         let name = &peer.name;

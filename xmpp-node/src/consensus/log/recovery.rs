@@ -16,8 +16,9 @@ use super::format::{
     CLEAN_END, Fault, Group, HEAD_BYTES, Head, Record, SEAL, read_group, was_durable,
 };
 use super::memory::Memory;
-use super::segment::{Segment, list, path_of, remove, sync_dir};
+use super::segment::{Segment, list, list_with, path_of, remove, sync_dir};
 use super::state::State;
+use crate::consensus::types::Entry;
 
 /// The result of opening a log, for the caller to report.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -63,47 +64,8 @@ pub(super) fn recover(dir: &Path, must_exist: bool) -> Result<Recovered, LogErro
         }
         return create(dir, &mut group);
     };
-    // Purging deletes segments from the front. If a crash undoes some of the deletions, older segments
-    // remain in front of a gap. Whether the rest is complete shows when it has been read.
-    let leftover = numbers.windows(2).rposition(|pair| pair[0] + 1 != pair[1]);
-    let (leftovers, numbers) = numbers.split_at(leftover.map_or(0, |at| at + 1));
-
-    let mut replay = Replay::default();
-    let mut before: Option<Scan> = None;
-    let mut unsealed = None;
-    for &number in numbers {
-        let mut scan = Scan::load(path_of(dir, number), number)?;
-        if let Some(before) = before.take() {
-            let just_created = number == last && scan.holds_only_its_state();
-            if before.check_end(scan.head.previous_end, just_created)? {
-                unsealed = Some(before);
-            }
-        }
-        scan.run(&mut replay)?;
-        before = Some(scan);
-    }
-    // The loop ran at least once: `numbers` ends with `last`.
-    let Some(scan) = before else {
-        return Err(LogError::Missing {
-            path: path_of(dir, last),
-        });
-    };
-    if scan.sealed {
-        return Err(LogError::Missing {
-            path: path_of(dir, last + 1),
-        });
-    }
-    scan.check_tail()?;
-    if replay.lacks_entries() {
-        // Segments are deleted only after a durable purge mark. If it is missing, it was in the tail that looked
-        // unfinished.
-        return Err(match scan.fault {
-            Some(fault) => scan.damaged(fault.offset, fault.damage),
-            None => LogError::Missing {
-                path: path_of(dir, number_before(numbers)),
-            },
-        });
-    }
+    let (leftovers, numbers) = split(&numbers);
+    let (replay, scan, unsealed) = replay(dir, numbers, last)?;
 
     for &number in leftovers {
         remove(&path_of(dir, number))?;
@@ -135,6 +97,66 @@ pub(super) fn recover(dir: &Path, must_exist: bool) -> Result<Recovered, LogErro
         sealed,
         recovery,
     })
+}
+
+/// The entries of the log in `dir`, without a change to that directory, which a running node may use.
+pub(in crate::consensus) fn read(dir: &Path) -> Result<Vec<Entry>, LogError> {
+    let numbers = list_with(dir, |_| Ok(()))?;
+    let last = numbers.last().copied().unwrap_or(1);
+    let (replay, ..) = replay(dir, split(&numbers).1, last)?;
+    Ok(replay.memory.range(&(..)))
+}
+
+/// The segments in front of the last gap, and those behind it.
+fn split(numbers: &[u64]) -> (&[u64], &[u64]) {
+    // Purging deletes segments from the front. If a crash undoes some of the deletions, older segments
+    // remain in front of a gap. Whether the rest is complete shows when it has been read.
+    let leftover = numbers.windows(2).rposition(|pair| pair[0] + 1 != pair[1]);
+    numbers.split_at(leftover.map_or(0, |at| at + 1))
+}
+
+/// Reads and checks consecutive segments up to `last`. Returns their content, the last one, and one that lacks its seal.
+fn replay(
+    dir: &Path,
+    numbers: &[u64],
+    last: u64,
+) -> Result<(Replay, Scan, Option<Scan>), LogError> {
+    let mut replay = Replay::default();
+    let mut before: Option<Scan> = None;
+    let mut unsealed = None;
+    for &number in numbers {
+        let mut scan = Scan::load(path_of(dir, number), number)?;
+        if let Some(before) = before.take() {
+            let just_created = number == last && scan.holds_only_its_state();
+            if before.check_end(scan.head.previous_end, just_created)? {
+                unsealed = Some(before);
+            }
+        }
+        scan.run(&mut replay)?;
+        before = Some(scan);
+    }
+    let Some(scan) = before else {
+        return Err(LogError::Missing {
+            path: path_of(dir, last),
+        });
+    };
+    if scan.sealed {
+        return Err(LogError::Missing {
+            path: path_of(dir, last + 1),
+        });
+    }
+    scan.check_tail()?;
+    if replay.lacks_entries() {
+        // Segments are deleted only after a durable purge mark. If it is missing, it was in the tail that looked
+        // unfinished.
+        return Err(match scan.fault {
+            Some(fault) => scan.damaged(fault.offset, fault.damage),
+            None => LogError::Missing {
+                path: path_of(dir, number_before(numbers)),
+            },
+        });
+    }
+    Ok((replay, scan, unsealed))
 }
 
 /// The segment that should stand in front of those found.

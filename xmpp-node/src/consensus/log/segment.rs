@@ -28,6 +28,14 @@ pub(super) fn path_of(dir: &Path, number: u64) -> PathBuf {
 
 /// The numbers of all segments in `dir`, ascending. Unfinished segments are deleted on the way.
 pub(super) fn list(dir: &Path) -> Result<Vec<u64>, LogError> {
+    list_with(dir, remove)
+}
+
+/// As [`list`], and calls `unnamed` with each segment that never got its name.
+pub(super) fn list_with(
+    dir: &Path,
+    unnamed: fn(&Path) -> Result<(), LogError>,
+) -> Result<Vec<u64>, LogError> {
     let mut numbers = Vec::new();
     for item in fs::read_dir(dir).map_err(LogError::io("listing", dir))? {
         let path = item.map_err(LogError::io("listing", dir))?.path();
@@ -36,7 +44,7 @@ pub(super) fn list(dir: &Path) -> Result<Vec<u64>, LogError> {
             .and_then(|stem| stem.to_str()?.parse::<u64>().ok());
         match path.extension().and_then(|extension| extension.to_str()) {
             Some("seg") => numbers.extend(number.filter(|&number| path == path_of(dir, number))),
-            Some("tmp") if number.is_some() => remove(&path)?,
+            Some("tmp") if number.is_some() => unnamed(&path)?,
             _ => {}
         }
     }

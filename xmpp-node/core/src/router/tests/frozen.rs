@@ -33,6 +33,71 @@ fn a_snapshot_keeps_its_bytes() {
     }
 }
 
+/// Members stop if their digests differ. If this test fails, raise [`Router::DIGEST_VERSION`], so that this build is not
+/// compared with earlier ones.
+#[test]
+fn a_digest_keeps_its_value_within_its_version() {
+    let states = [
+        everything(),
+        with_rooms_and_devices(),
+        with_departures(),
+        crowd(600),
+    ];
+    let digests = states.map(|state| state.partial_digest(1)[..16].to_owned());
+    let expected = ["A", "B", "C", "D"];
+    assert_eq!(
+        (Router::DIGEST_VERSION, digests),
+        (1, expected.map(str::to_owned))
+    );
+}
+
+#[test]
+fn partial_digests_take_turns_until_they_have_covered_every_session() {
+    let state = crowd(600);
+    for (id, _) in state.sessions().step_by(17) {
+        let mut other = state.clone();
+        other.sessions.get_mut(&id).expect("it is there").epoch += 1;
+        let differs = |turn: &u64| state.partial_digest(*turn) != other.partial_digest(*turn);
+        assert_eq!((7..10).filter(differs).count(), 1);
+    }
+}
+
+#[test]
+fn zz_measure() {
+    for n in [100, 10_000, 100_000] {
+        let state = crowd(n);
+        let best = |f: &dyn Fn() -> String| {
+            (0..7)
+                .map(|_| {
+                    let t = std::time::Instant::now();
+                    f();
+                    t.elapsed()
+                })
+                .min()
+        };
+        println!(
+            "{n}: whole {:?} first {:?} last {:?}",
+            best(&|| state.digest()),
+            best(&|| state.partial_digest(0)),
+            best(&|| state.partial_digest((n as u64 / 256).saturating_sub(1)))
+        );
+    }
+}
+
+/// A state with so many further sessions.
+fn crowd(sessions: u128) -> Router {
+    let mut router = everything();
+    let session = router
+        .sessions
+        .values()
+        .next()
+        .expect("it has some")
+        .clone();
+    let further = (0..sessions).map(|number| (SessionId(number + 1000), session.clone()));
+    router.sessions.extend(further);
+    router
+}
+
 /// Like [`everything`], with what version 7 adds.
 fn with_rooms_and_devices() -> Router {
     let (mut router, other) = (everything(), rooms());

@@ -1,0 +1,34 @@
+//! A node that has stopped because its state differs from that of other members.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use crate::time::Timestamp;
+
+/// Why a node neither serves nor votes, and keeps its data as it is.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Divergence {
+    /// Names of the members whose states differ from this node's.
+    pub from: Vec<String>,
+    /// Index of the last entry that this node had applied when it found that.
+    pub index: u64,
+    /// When it stopped.
+    pub since: Timestamp,
+    /// No majority of the voters can have its state, so it has stopped for good. Otherwise it waits for further voters.
+    pub decided: bool,
+}
+
+impl fmt::Display for Divergence {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (from, index) = (self.from.join(", "), self.index);
+        write!(f, "its state differs from that of {from} at entry {index}")?;
+        match self.decided {
+            true => Ok(()),
+            false => f.write_str(", and no majority has either state"),
+        }
+    }
+}
+
+/// The reason of a member that is not ready because of a [`Divergence`].
+pub const DIFFERS: &str = "its state differs from that of other members";

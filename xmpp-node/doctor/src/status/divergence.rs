@@ -1,0 +1,95 @@
+//! Findings about members that have stopped because their states differ. The members find that out themselves, so the
+//! status of any one of them is enough.
+
+use xmpp_node_api::status::NodeStatus;
+
+use crate::code::Code;
+use crate::finding::{Finding, Severity};
+
+/// This node, if it has stopped; otherwise the members that it knows to differ.
+pub(super) fn findings(status: &NodeStatus) -> Vec<Finding> {
+    let finding = |name: &str| {
+        let what = format!(
+            "the state of {name} differs from that of other members, and it may hold the only copy of accepted stanzas"
+        );
+        Finding::new(
+            Code::StateDiffers,
+            Severity::Fault,
+            format!("node {name}"),
+            what,
+        )
+    };
+    let Some(divergence) = &status.divergence else {
+        let differing = status.peers.iter().filter(|peer| peer.differs);
+        let found = differing.map(|peer| {
+            finding(&peer.name)
+                .seen(format!("{}: {} counts as missing", status.name, peer.name))
+                .mended_by(match status.ready.ok {
+                    true => replacement(&peer.name, &status.address.to_string()),
+                    false => format!("`xmpp doctor` on {} says what to do", peer.name),
+                })
+        });
+        return found.collect();
+    };
+    let name = &status.name;
+    let fix = match divergence.decided {
+        true => format!(
+            "on {name}: {RESCUE}\n\
+             if the others serve, on one of them: xmpp cluster remove {name}; then on {name}: xmpp cluster join <a member>\n\
+             if no member serves, choose one state, and on the member that has it: xmpp cluster recover --discard"
+        ),
+        false => format!(
+            "on {name}: {RESCUE}\n\
+             start the members that are away, so that a majority decides\n\
+             if they do not, choose one state, and on the member that has it: xmpp cluster recover --discard"
+        ),
+    };
+    let found = finding(name).seen(format!("{name}: {divergence}"));
+    vec![Finding {
+        since: Some(divergence.since),
+        ..found.mended_by(fix)
+    }]
+}
+
+/// The steps by which a member gives up its state, and joins again through the member at this address.
+pub(crate) fn replacement(name: &str, address: &str) -> String {
+    format!(
+        "on {name}: {RESCUE}; then on another member: xmpp cluster remove {name}; then on {name}: xmpp cluster join {address}"
+    )
+}
+
+const RESCUE: &str = "xmpp rescue <file>";
+
+#[cfg(test)]
+mod tests {
+    use xmpp_node_api::status::Divergence;
+    use xmpp_node_api::testing::sample;
+    use xmpp_node_api::time::Timestamp;
+
+    use super::*;
+
+    #[test]
+    fn each_advice_saves_the_stanzas_before_it_gives_a_state_up() {
+        let mut healthy = sample(1);
+        assert_eq!(findings(&healthy), []);
+        healthy.peers[0].differs = true;
+        let mut statuses = vec![(healthy.peers[0].name.clone(), healthy.clone())];
+        for decided in [true, false] {
+            let mut stopped = healthy.clone();
+            stopped.divergence = Some(Divergence {
+                from: vec![stopped.peers[0].name.clone()],
+                index: 9,
+                since: Timestamp::from_unix_ms(0),
+                decided,
+            });
+            statuses.push((stopped.name.clone(), stopped));
+        }
+        for (name, status) in statuses {
+            let found = findings(&status);
+            assert_eq!(found.len(), 1, "{found:?}");
+            assert_eq!(found[0].object, format!("node {name}"));
+            let first = format!("on {name}: xmpp rescue <file>");
+            assert!(found[0].fix.starts_with(&first), "{}", found[0].fix);
+        }
+    }
+}
