@@ -3,12 +3,16 @@
 //!
 //! | File | Contents |
 //! |---|---|
-//! | `network` | the sockets between nodes |
+//! | `network`, `ways` | the sockets between nodes; distance, lost packets and firewalls |
 //! | `host` | a machine: its directory, its node, its clock |
 //! | `bridge` | the traffic: bridges that send each other stanzas through any node |
-//! | `oracle` | the invariants of ARCHITECTURE.md, checked all the time |
+//! | `client`, `visitor` | clients, which nodes serve by their real code |
+//! | `oracle` | safety: the invariants of ARCHITECTURE.md, checked all the time |
+//! | `liveness`, `health` | liveness: who must serve, and how soon |
 //! | `world` | the cluster, and how it comes to rest at the end |
-//! | `faults` | what goes wrong |
+//! | `faults` | short faults in quick succession |
+//! | `silent`, `scenarios` | long faults that close no socket: as a seed chooses them, and one case of each kind |
+//! | `histories` | two histories that part in one term |
 //! | `slow` | a member that receives entries too slowly |
 //! | `cost` | the heartbeats that a cluster saves at rest, and the packets under load |
 //! | `phone` | phones that sleep, with sessions that were recorded from real apps |
@@ -21,9 +25,11 @@
 //! rest: members that vote or lead although their disks lack what they have confirmed, changes of
 //! members that stay half done, members that are not found again, commands that are lost or have
 //! two effects, also those that arrive after their sender has died, states that differ, levels that
-//! rise too early. The simulation rarely reaches one case: a member skips a snapshot because it has
+//! rise too early. And faults that break a rule of `liveness`: nodes that say "ready" and serve nobody, a majority that
+//! does not serve, streams of healthy nodes that end. The simulation rarely reaches one case: a member skips a snapshot because it has
 //! all entries in memory, while its disk still lacks some of them. It does not simulate TLS
-//! failures, damaged disks, or several old copies at the same time.
+//! failures, damaged disks, or several old copies at the same time. Computing takes no simulated time, so a flood of
+//! log-ins tests their way through the cluster, and not what their handshakes and passwords cost.
 //!
 //! To test the simulation itself, put one of these faults into the node:
 //!
@@ -35,23 +41,42 @@
 //! | `levels` raises the level although a member does not support it | seed 8 |
 //! | `lagging` keeps the log for a slow member without a bound | `slow` |
 //!
+//! With the nodes of release 0.2.0 (bd8e0ee) it finds these faults. "Silent" seeds are those of
+//! `whole_clusters_serve_through_silent_faults`.
+//!
+//! | Fault | Found by |
+//! |---|---|
+//! | at a distance, the cluster stops at rest, or takes no members | `a_cluster_founded_at_a_distance…`, `a_distan…` |
+//! | a deposed leader's `NodeDown` ends the streams of healthy nodes | `a_leader_that_returns…`, `a_flapping_leader…`, silent seed 1 |
+//! | followers say "ready" although they cannot reach the leader | `a_leader_whose_port…`, silent seed 2 |
+//! | nodes say "ready" although a hanging disk lets nothing commit | `nobody_says_ready…` |
+//! | nodes with different states say "ready" | `histories`, seed 1 |
+//!
 //! # What a seed repeats
 //! The seed decides which faults happen and when, how long bytes and syncs take, and what bridges
 //! send. It does not decide openraft's election timeouts, the order in which `tokio::select!` and
 //! hash maps look at things, the threads that write snapshots, or TLS. So a failure may need
 //! several runs of its seed to come back.
 //!
-//! `XMPP_SIM_SEEDS=n` runs n seeds, beginning with `XMPP_SIM_SEED` (by default 1). `XMPP_SIM_LOG=info` prints what the
-//! nodes log, with the simulated time; it takes any filter of `RUST_LOG`.
+//! `XMPP_SIM_SEEDS=n` runs n seeds, beginning with `XMPP_SIM_SEED` (by default 1), which is also the seed of the
+//! scenarios. `XMPP_SIM_LOG=info` prints what the nodes log, with the simulated time; it takes any filter of `RUST_LOG`.
 
 mod bridge;
+mod client;
 mod cost;
 mod faults;
+mod health;
+mod histories;
 mod host;
+mod liveness;
 pub(crate) mod network;
 mod oracle;
 mod phone;
+mod scenarios;
+mod silent;
 mod slow;
+mod visitor;
+mod ways;
 mod world;
 
 use std::cell::RefCell;
@@ -66,9 +91,12 @@ use xmpp_core::router::Level;
 
 use crate::node::Node;
 use network::Network;
+use ways::Distances;
 
 /// The number of seeds that always run.
 const SEEDS: u64 = 6;
+/// The same for silent faults, whose seeds take longer.
+const SILENT_SEEDS: u64 = 3;
 
 thread_local! {
     /// The node that runs now on this thread.
@@ -123,9 +151,10 @@ struct Announce(u64);
 impl Drop for Announce {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            let seed = self.0;
+            let (seed, thread) = (self.0, std::thread::current());
+            let test = thread.name().unwrap_or("simulation");
             eprintln!(
-                "seed {seed} failed: XMPP_SIM_SEED={seed} XMPP_SIM_SEEDS=1 cargo test --workspace --lib whole_clusters"
+                "seed {seed} failed: XMPP_SIM_SEED={seed} XMPP_SIM_SEEDS=1 cargo test --workspace --lib {test}"
             );
         }
     }
@@ -143,19 +172,45 @@ impl FormatTime for SimulatedTime {
     }
 }
 
-#[test]
-fn whole_clusters_keep_every_invariant() {
-    let number = |name| std::env::var(name).ok()?.parse::<u64>().ok();
-    let first = number("XMPP_SIM_SEED").unwrap_or(1);
-    let count = number("XMPP_SIM_SEEDS").unwrap_or(SEEDS);
+/// The number in a variable of the environment.
+fn number(name: &str) -> Option<u64> {
+    std::env::var(name).ok()?.parse().ok()
+}
+
+/// Prints what the nodes log, if that is asked for.
+fn log() {
     if let Ok(filter) = std::env::var("XMPP_SIM_LOG") {
         let log = tracing_subscriber::fmt()
             .with_env_filter(EnvFilter::new(filter))
             .with_timer(SimulatedTime);
         let _ = log.with_ansi(false).try_init();
     }
-    for seed in first..first + count {
+}
+
+/// Runs the seeds that are asked for, or else so many.
+fn seeds(usual: u64, run: impl Fn(u64) -> String) {
+    let first = number("XMPP_SIM_SEED").unwrap_or(1);
+    log();
+    for seed in first..first + number("XMPP_SIM_SEEDS").unwrap_or(usual) {
         let _announce = Announce(seed);
-        println!("seed {seed}: {}", world::World::new(seed).run());
+        println!("seed {seed}: {}", run(seed));
     }
+}
+
+#[test]
+fn whole_clusters_keep_every_invariant() {
+    seeds(SEEDS, |seed| {
+        let world = world::World::new(seed);
+        if seed.is_multiple_of(3) {
+            let distances = Distances::any(&mut fastrand::Rng::with_seed(seed));
+            println!("{distances:?}");
+            world.network.spread(distances);
+        }
+        world.run()
+    });
+}
+
+#[test]
+fn whole_clusters_serve_through_silent_faults() {
+    seeds(SILENT_SEEDS, silent::Trial::run);
 }

@@ -180,6 +180,9 @@ impl Bridge {
         let Some(stream) = &mut self.stream else {
             return false;
         };
+        if *node.streams.welcome.borrow() == Welcome::Shut {
+            return false;
+        }
         let (applied, proposals) = (&node.streams.applied, &node.streams.proposals);
         let router = applied.router();
         let found = router.session(stream.session);

@@ -16,7 +16,7 @@ use xmpp_node_api::admin::{Member, Request};
 use xmpp_node_api::status::NodeId;
 
 use super::host::{Host, copy};
-use super::network::Way;
+use super::ways::{Firewall, Way};
 use super::world::World;
 use crate::admin::Control as _;
 
@@ -202,6 +202,14 @@ impl Faults {
                 late: random.u64(5..300),
                 ..Way::default()
             },
+            3 => Way {
+                loss: 100,
+                ..Way::default()
+            },
+            4 => Way {
+                firewall: Firewall::Drops,
+                ..Way::default()
+            },
             _ => Way {
                 blocked: true,
                 ..Way::default()
@@ -224,7 +232,12 @@ impl Faults {
     }
 
     /// An administrator removes a member, and the leader may die meanwhile. The removed node joins again after a restart.
-    fn remove(&mut self, world: &World, random: &mut fastrand::Rng, host: usize) -> &'static str {
+    fn remove(
+        &mut self,
+        world: &mut World,
+        random: &mut fastrand::Rng,
+        host: usize,
+    ) -> &'static str {
         let now = world.now;
         let leader = world.leader();
         let Some(id) = world.hosts[host].node().map(|node| node.consensus.local.id) else {
@@ -238,6 +251,7 @@ impl Faults {
                 let _ = node.call(Request::RemoveMember { member }).await;
             });
         }
+        world.hosts[host].excused = world.hosts[host].excused.max(now + 4000);
         self.later.push((now + 4000, Later::Restart(host)));
         if let Some(leader) = leader.filter(|leader| *leader != host && random.bool()) {
             self.later
@@ -260,6 +274,7 @@ impl Faults {
                 };
                 if random.bool() {
                     world.start_twin(host, dir);
+                    world.hosts[host].excused = now + CALM;
                     self.story = Story::Twin { until: now + CALM };
                     *self.counts.entry("twins").or_default() += 1;
                     return;
@@ -269,6 +284,7 @@ impl Faults {
                 fs::remove_dir_all(&host_dir).expect("the directory is ours");
                 fs::rename(dir, host_dir).expect("the directory is ours");
                 world.start(host);
+                world.hosts[host].excused = u64::MAX;
                 self.story = Story::Restored { host, id };
                 *self.counts.entry("old copies").or_default() += 1;
             }
@@ -278,6 +294,7 @@ impl Faults {
                     node.is_some_and(|node| node.consensus.local.id != id)
                 };
                 if replaced(&world.hosts[host]) && world.hosts[host].is_member() {
+                    world.hosts[host].excused = now;
                     self.story = Story::Untold;
                 }
             }

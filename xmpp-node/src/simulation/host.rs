@@ -15,6 +15,7 @@ use xmpp_core::router::Level;
 use xmpp_node_api::config::{Clients, Limits, Timing};
 
 use super::network::Network;
+use super::ways::Distances;
 use super::{HERE, Here};
 use crate::node::{self, Node};
 use crate::settings::{Listen, Settings};
@@ -29,6 +30,8 @@ pub(super) struct Setup {
     pub(super) clients: Clients,
     /// Milliseconds for which each node runs in turn. All timeouts must be much longer.
     pub(super) pace: u64,
+    /// How far the machines are apart at the start.
+    pub(super) distances: Distances,
 }
 
 impl Default for Setup {
@@ -38,8 +41,14 @@ impl Default for Setup {
                 raise_level_after: Duration::from_secs(2),
                 ..Timing::default()
             },
-            clients: Clients::default(),
+            clients: Clients {
+                plain: true,
+                // All clients of a flood belong to one user.
+                resources: 1000,
+                ..Clients::default()
+            },
             pace: 1,
+            distances: Distances::default(),
         }
     }
 }
@@ -48,6 +57,7 @@ impl Default for Setup {
 pub(super) struct Host {
     pub(super) name: String,
     pub(super) address: IpAddr,
+    pub(super) region: usize,
     pub(super) dir: PathBuf,
     /// The highest level that its build supports.
     pub(super) newest: Level,
@@ -59,6 +69,8 @@ pub(super) struct Host {
     pub(super) frozen: Option<(u64, u64)>,
     /// Until then, its disk finishes nothing.
     pub(super) disk_stalls: u64,
+    /// Until then, it need not serve although it runs: it is being removed, or there is a copy of its directory in use.
+    pub(super) excused: u64,
 }
 
 /// A process.
@@ -81,6 +93,7 @@ impl Host {
         Self {
             name: name.to_owned(),
             address,
+            region: 0,
             dir,
             newest: Level::NEWEST,
             tls,
@@ -89,6 +102,7 @@ impl Host {
             running: None,
             frozen: None,
             disk_stalls: 0,
+            excused: 0,
         }
     }
 
@@ -113,9 +127,32 @@ impl Host {
             .is_some_and(|node| node.consensus.votes() && node.consensus.is_confirmed_member())
     }
 
+    /// Whether the node says that it is ready.
+    pub(super) fn is_ready(&self) -> bool {
+        let (Some(node), Some(clock)) = (self.node(), self.handle()) else {
+            return false;
+        };
+        let _its_time = clock.enter();
+        node.readiness().is_ok()
+    }
+
+    /// Whether the node takes itself for the leader.
+    pub(super) fn leads(&self) -> bool {
+        self.node()
+            .is_some_and(|node| node.consensus.leader() == Some(node.consensus.local.id))
+    }
+
+    /// Whether nothing is wrong with the machine itself, and its node is a voter that is meant to run.
+    pub(super) fn is_sound(&self, now: u64) -> bool {
+        let stays = |running: &Running| !running.stop.is_cancelled();
+        self.running.as_ref().is_some_and(stays)
+            && self.node().is_some_and(|node| node.consensus.votes())
+            && self.disk_stalls.max(self.excused) <= now
+    }
+
     /// Starts the node's process.
     pub(super) fn start(&mut self, setup: &Setup, seeds: &[SocketAddr]) {
-        self.network.lighten(self.address);
+        self.network.lighten(self.address, self.region);
         self.name_node();
         let settings = self.settings(setup, seeds);
         let runtime = Builder::new_current_thread()

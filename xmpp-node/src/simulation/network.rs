@@ -1,10 +1,10 @@
 //! The simulated network: the sockets of [`crate::peer`], and what becomes of their bytes.
 //!
-//! Bytes take one to a few milliseconds, in order. A blocked path keeps them until it is open
-//! again, as TCP does by retransmission. A machine without power neither answers nor closes its
-//! connections; once it runs again, it resets the connections that it no longer knows.
+//! Bytes take one to a few milliseconds and the time for their distance, in order; [`super::ways`] has what else can happen
+//! to them. A machine without power neither answers nor closes its connections; once it runs again, it resets the
+//! connections that it no longer knows.
 //!
-//! Length: sockets, ways and machines change together.
+//! Length: sockets and machines change together.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
@@ -18,6 +18,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::sync::{mpsc, oneshot};
 
 use super::here;
+use super::ways::{Distances, Firewall, Packet, RTO_INITIAL, Retransmission, Way};
 
 /// Bytes of one direction of a connection that are under way or unread, at most.
 const BUFFER_BYTES: usize = 256 * 1024;
@@ -36,26 +37,21 @@ struct Inner {
     connections: BTreeMap<u64, Connection>,
     connections_ever: u64,
     ways: BTreeMap<(IpAddr, IpAddr), Way>,
+    distances: Distances,
+    /// The region of each machine.
+    regions: BTreeMap<IpAddr, usize>,
     /// Machines without power.
     dark: BTreeSet<IpAddr>,
     /// The number of writes of each machine.
     packets: BTreeMap<IpAddr, u64>,
 }
 
-/// The way from one machine to another.
-#[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Way {
-    pub(super) blocked: bool,
-    /// Milliseconds that all bytes take more than usual.
-    pub(super) late: u64,
-    /// Bytes for each millisecond; 0: any number.
-    pub(super) rate: usize,
-}
-
 /// An attempt to connect.
 #[derive(Debug)]
 struct Call {
     due: u64,
+    /// Milliseconds until the next attempt, if this one is lost.
+    again: u64,
     from: IpAddr,
     to: SocketAddr,
     answer: oneshot::Sender<io::Result<TcpStream>>,
@@ -78,6 +74,7 @@ struct End {
     /// With the times at which they arrive; empty bytes are the end.
     under_way: VecDeque<(u64, Bytes)>,
     under_way_bytes: usize,
+    retransmission: Retransmission,
     unread: BytesMut,
     ended: bool,
     reset: bool,
@@ -93,6 +90,7 @@ impl End {
             open: true,
             under_way: VecDeque::new(),
             under_way_bytes: 0,
+            retransmission: Retransmission::default(),
             unread: BytesMut::new(),
             ended: false,
             reset: false,
@@ -106,6 +104,11 @@ impl End {
         let before = self.under_way.back().map_or(0, |(due, _)| *due);
         self.under_way_bytes += bytes.len();
         self.under_way.push_back((due.max(before), bytes));
+    }
+
+    /// Whether the oldest bytes arrive.
+    fn is_due(&self, now: u64) -> bool {
+        self.under_way.front().is_some_and(|(due, _)| *due <= now)
     }
 
     fn wake(&mut self) {
@@ -124,6 +127,8 @@ impl Network {
             connections: BTreeMap::new(),
             connections_ever: 0,
             ways: BTreeMap::new(),
+            distances: Distances::default(),
+            regions: BTreeMap::new(),
             dark: BTreeSet::new(),
             packets: BTreeMap::new(),
         })))
@@ -132,6 +137,23 @@ impl Network {
     /// Changes the way from one machine to another.
     pub(super) fn way(&self, from: IpAddr, to: IpAddr, change: impl FnOnce(&mut Way)) {
         change(self.lock().ways.entry((from, to)).or_default());
+    }
+
+    /// The ways from one machine to another, and back.
+    pub(super) fn ways(&self, one: IpAddr, other: IpAddr) -> [Way; 2] {
+        let inner = self.lock();
+        let way = |ends| inner.ways.get(&ends).copied().unwrap_or_default();
+        [way((one, other)), way((other, one))]
+    }
+
+    /// How far the regions are apart.
+    pub(super) fn distances(&self) -> Distances {
+        self.lock().distances
+    }
+
+    /// The regions are so far apart from now on.
+    pub(super) fn spread(&self, distances: Distances) {
+        self.lock().distances = distances;
     }
 
     /// The packets that a machine has sent so far.
@@ -153,9 +175,11 @@ impl Network {
         }
     }
 
-    /// A machine has power again.
-    pub(super) fn lighten(&self, machine: IpAddr) {
-        self.lock().dark.remove(&machine);
+    /// A machine in this region has power.
+    pub(super) fn lighten(&self, machine: IpAddr, region: usize) {
+        let mut inner = self.lock();
+        inner.dark.remove(&machine);
+        inner.regions.insert(machine, region);
     }
 
     /// Delivers what arrives in the next milliseconds.
@@ -186,20 +210,61 @@ impl Inner {
 
     /// When something arrives that is sent now.
     fn arrival(&mut self, from: IpAddr, to: IpAddr) -> u64 {
-        self.now + self.random.u64(1..=3) + self.way_between(from, to).late
+        let mut far = self.round_trip(from, to) / 2;
+        far -= self.random.u64(0..=far * self.distances.jitter / 100);
+        self.now + self.random.u64(1..=3) + far + self.way_between(from, to).late
+    }
+
+    /// The milliseconds that the distance adds to a round trip.
+    fn round_trip(&self, one: IpAddr, other: IpAddr) -> u64 {
+        let region = |machine| self.regions.get(&machine).copied().unwrap_or(0);
+        self.distances.between(region(one), region(other))
+    }
+
+    /// Whether a packet is lost on a way that loses so many percent.
+    fn loses(&mut self, percent: u8) -> bool {
+        percent > 0 && self.random.u8(0..100) < percent
+    }
+
+    /// The oldest bytes for this end are due. Holds them back if their packet is lost.
+    fn retransmit(&mut self, id: u64, end: usize, from: IpAddr, to: IpAddr) {
+        let now = self.now;
+        let loss = self.way_between(from, to).loss(end == 1);
+        let mut packet = Packet {
+            now,
+            round_trip: self.round_trip(from, to) + 4,
+            is_lost: self.loses(loss),
+            is_overtaken: !self.loses(loss),
+            is_acknowledged: self.way_between(to, from).loss(end == 0) < 100,
+        };
+        let Some(connection) = self.connections.get_mut(&id) else {
+            return;
+        };
+        let end = &mut connection.ends[end];
+        packet.is_overtaken &= packet.is_acknowledged && end.under_way.len() > 1;
+        if let Some(delay) = end.retransmission.delay(&packet)
+            && let Some((due, _)) = end.under_way.front_mut()
+        {
+            *due = now + delay;
+        }
     }
 
     /// Returns the sockets that nobody takes.
     fn answer_calls(&mut self, network: &Arc<Network>) -> Vec<TcpStream> {
         let mut unwanted = Vec::new();
-        for call in std::mem::take(&mut self.calls) {
+        for mut call in std::mem::take(&mut self.calls) {
             let Call { due, from, to, .. } = call;
-            let blocked =
-                self.way_between(from, to.ip()).blocked || self.way_between(to.ip(), from).blocked;
+            let there = self.way_between(from, to.ip());
+            let back = self.way_between(to.ip(), from);
             if call.answer.is_closed() {
                 continue;
             }
-            if due > self.now || blocked {
+            if due > self.now || there.blocked || back.blocked {
+                self.calls.push(call);
+                continue;
+            }
+            if self.loses(there.loss(true)) || self.loses(back.loss(false)) {
+                (call.due, call.again) = (self.now + call.again, 2 * call.again);
                 self.calls.push(call);
                 continue;
             }
@@ -211,7 +276,9 @@ impl Inner {
                 end,
             };
             let caller = SocketAddr::new(from, 50_000);
-            let accepted = self.listeners.get(&to).map(|listener| {
+            let listener = self.listeners.get(&to);
+            let listener = listener.filter(|_| there.firewall != Firewall::Rejects);
+            let accepted = listener.map(|listener| {
                 let ends = [End::new(from), End::new(to.ip())];
                 (listener.clone(), Connection { ends, lost: false })
             });
@@ -243,15 +310,16 @@ impl Inner {
                 let (from, to) = (connection.ends[1 - end].at, connection.ends[end].at);
                 let way = self.way_between(from, to);
                 let now = self.now;
+                if way.blocked || !self.connections[&id].ends[end].is_due(now) {
+                    continue;
+                }
+                self.retransmit(id, end, from, to);
                 let Some(connection) = self.connections.get_mut(&id) else {
                     break;
                 };
-                if way.blocked {
-                    continue;
-                }
-                let due = |end: &End| end.under_way.front().is_some_and(|(due, _)| *due <= now);
-                if connection.lost || !connection.ends[end].open {
-                    if due(&connection.ends[end]) {
+                let rejected = end == 1 && way.firewall == Firewall::Rejects;
+                if connection.lost || !connection.ends[end].open || rejected {
+                    if connection.ends[end].is_due(now) {
                         for end in &mut connection.ends {
                             end.reset = true;
                             end.wake();
@@ -265,7 +333,7 @@ impl Inner {
                 });
                 let end = &mut connection.ends[end];
                 let mut arrived = false;
-                while due(end)
+                while end.is_due(now)
                     && *room > 0
                     && let Some((_, bytes)) = end.under_way.front_mut()
                 {
@@ -316,9 +384,11 @@ impl TcpStream {
         let (answer, answered) = oneshot::channel();
         {
             let mut inner = network.lock();
-            let due = inner.arrival(from, to.ip());
+            // The answer has to come back.
+            let due = inner.arrival(from, to.ip()) + inner.round_trip(from, to.ip()) / 2;
             inner.calls.push(Call {
                 due,
+                again: RTO_INITIAL,
                 from,
                 to,
                 answer,

@@ -15,30 +15,19 @@
 
 mod node_failure;
 
-use std::collections::VecDeque;
 use std::fs;
-use std::net::{IpAddr, Ipv4Addr};
-use std::sync::Arc;
+use std::net::Ipv4Addr;
 use std::time::Duration;
 
-use base64::prelude::{BASE64_STANDARD, Engine as _};
-use futures::FutureExt as _;
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, DuplexStream, duplex};
-use tokio::time::Instant;
-use xmpp_core::framer::{Element, Frame, Framer, Limits};
 use xmpp_core::ns;
 use xmpp_core::router::Level;
-use xmpp_core::scram::Channel;
-use xmpp_node_api::admin::{Request, Secret};
 use xmpp_node_api::config::{Clients, Timing};
 
+use super::client::{Client, add_user, plain};
 use super::host::Setup;
 use super::world::World;
-use crate::admin::Control as _;
-use crate::connection::{self, Identification};
 
 const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/src/simulation/phone");
-const PASSWORD: &str = "correct horse";
 /// Milliseconds in which everything that was sent must arrive.
 const PATIENCE: u64 = 30_000;
 /// The host whose node is killed while the phones sleep.
@@ -122,7 +111,6 @@ fn night(world: &mut World, romeo: &mut Client, users: &[&str]) {
 
 /// A file of `phone/`, with this user in place of juliet.
 fn script(name: &str, user: &str) -> String {
-    let plain = |user: &str| BASE64_STANDARD.encode(format!("\0{user}\0{PASSWORD}"));
     let text = fs::read_to_string(format!("{FOLDER}/{name}.txt")).expect("it is there");
     text.replace("juliet", user)
         .replace(&plain("juliet"), &plain(user))
@@ -149,95 +137,23 @@ fn setup() -> Setup {
             ..Clients::default()
         },
         pace: 50,
+        ..Setup::default()
     }
 }
 
 /// Adds a user, who logs in at a desk.
 fn at_desk(world: &mut World, user: &str) -> Client {
-    let node = Arc::clone(world.hosts[OTHER].node().expect("it runs"));
-    let applied = Arc::clone(&node);
-    let users = move || applied.streams.applied.router().users().count();
-    let before = users();
-    let put = Request::PutUser {
-        name: user.to_owned(),
-        password: Secret::new(PASSWORD.to_owned()),
-        replace: false,
-    };
-    world.hosts[OTHER].run(async move {
-        node.call(put).await.expect("a new user");
-    });
-    world.until("the node knows the user", PATIENCE, |_| users() > before);
+    add_user(world, OTHER, user);
     let mut desk = Client::new();
     desk.play(&script("desk", user), world, OTHER, &mut Client::new());
     desk
 }
 
-/// A client, and what it knows of its session.
-struct Client {
-    connection: DuplexStream,
-    framer: Framer,
-    came: VecDeque<Element>,
-    id: String,
-    /// Stanzas received since XEP-0198 was enabled.
-    handled: Option<u32>,
-    /// The bodies of all messages that came.
-    bodies: Vec<String>,
-    /// The texts of all presences that came.
-    statuses: Vec<String>,
-}
-
-/// Opens a connection that a node serves as it serves those of clients inside TLS.
-fn connect(world: &World, host: usize) -> DuplexStream {
-    let host = &world.hosts[host];
-    let node = host.node().expect("it runs");
-    let (near, far) = duplex(1 << 20);
-    let source = IpAddr::from(Ipv4Addr::new(192, 0, 2, 7)).into();
-    let (place, unauthenticated) = node.admission.admit(source).expect("there is room");
-    let context = Arc::clone(&node.streams);
-    host.run(async move {
-        let _place = place;
-        let authenticate_by = Instant::now() + Duration::from_secs(10);
-        let channel = Channel::default();
-        connection::serve_client(
-            near,
-            channel,
-            Identification::default(),
-            context,
-            unauthenticated,
-            authenticate_by,
-        )
-        .await;
-    });
-    far
-}
-
 impl Client {
-    fn new() -> Self {
-        Self {
-            connection: duplex(1).0,
-            framer: Framer::new(Limits::default()),
-            came: VecDeque::new(),
-            id: String::new(),
-            handled: None,
-            bodies: Vec::new(),
-            statuses: Vec::new(),
-        }
-    }
-
-    fn send(&mut self, text: &str) {
-        let handled = self.handled.unwrap_or_default().to_string();
-        let text = text.replace("{id}", &self.id).replace("{h}", &handled);
-        let written = self.connection.write_all(text.as_bytes()).now_or_never();
-        written.expect("there is room").expect("the node reads");
-    }
-
     fn play(&mut self, script: &str, world: &mut World, host: usize, romeo: &mut Self) {
         for line in script.lines() {
             match line.split_once(' ').unwrap_or((line, "")) {
-                ("connect", _) => {
-                    self.connection = connect(world, host);
-                    self.framer = Framer::new(Limits::default());
-                }
+                ("connect", _) => self.connect(&world.hosts[host], Ipv4Addr::new(192, 0, 2, 7)),
                 (">", xml) => self.send(xml),
                 ("<", text) => self.wait_for(world, text),
                 ("romeo", xml) => romeo.send(xml),
@@ -249,11 +165,9 @@ impl Client {
 
     fn wait_for(&mut self, world: &mut World, text: &str) {
         let end = world.now + PATIENCE;
-        let has = |element: &Element| String::from_utf8_lossy(element.bytes()).contains(text);
         loop {
             self.read();
-            if let Some(at) = self.came.iter().position(has) {
-                self.came.drain(..=at);
+            if self.got(text) {
                 return;
             }
             assert!(world.now < end, "{text} is not in {:?}", self.came);
@@ -267,45 +181,5 @@ impl Client {
             world.step(false);
             self.read();
         }
-    }
-
-    /// Reads what has come, and does what a client does by itself.
-    fn read(&mut self) {
-        loop {
-            match self.framer.next_frame().expect("XML") {
-                Some(Frame::Element(element)) => self.take(element),
-                Some(_) => {}
-                None => match self
-                    .connection
-                    .read_buf(self.framer.buffer())
-                    .now_or_never()
-                {
-                    Some(Ok(1..)) => {}
-                    _ => return,
-                },
-            }
-        }
-    }
-
-    fn take(&mut self, element: Element) {
-        match element.name() {
-            "success" => self.framer.reset(),
-            "enabled" => {
-                self.id = element.attribute("id").unwrap_or_default().into_owned();
-                self.handled = Some(0);
-            }
-            "r" => {
-                let handled = self.handled.unwrap_or_default();
-                self.send(&format!("<a xmlns='{}' h='{handled}'/>", ns::SM));
-                return;
-            }
-            "iq" | "message" | "presence" => self.handled = self.handled.map(|count| count + 1),
-            _ => {}
-        }
-        self.bodies
-            .extend(element.text_at(&["body"]).map(String::from));
-        self.statuses
-            .extend(element.text_at(&["status"]).map(String::from));
-        self.came.push_back(element);
     }
 }

@@ -66,8 +66,7 @@ fn a_member_that_is_a_little_faster_than_the_traffic_catches_up_after_a_snapshot
     world.start(slow);
     let caught_up = (0..30_000).any(|_| {
         world.step(true);
-        let node = world.hosts[slow].node();
-        node.is_some_and(|node| node.readiness().is_ok())
+        world.hosts[slow].is_ready()
     });
     assert!(caught_up, "it gets one snapshot after the other");
 }

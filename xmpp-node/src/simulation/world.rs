@@ -7,14 +7,18 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use tempfile::TempDir;
+use tokio::runtime::Handle;
 use xmpp_core::router::{Command, Level};
 use xmpp_node_api::admin::Request;
 
 use super::bridge::{Bridge, Surroundings, domain};
+use super::client::add_user;
 use super::faults::Faults;
 use super::host::{DOMAIN, Host, Setup};
+use super::liveness::Liveness;
 use super::network::Network;
 use super::oracle::Oracle;
+use super::ways::REGIONS;
 use crate::admin::Control as _;
 use crate::node::Node;
 use crate::tls::Tls;
@@ -43,6 +47,10 @@ pub(super) struct World {
     twin: Option<Host>,
     pub(super) bridges: Vec<Bridge>,
     oracle: Oracle,
+    /// Whether members have forgotten what they had confirmed, so that Raft promises nothing.
+    pub(super) has_forgotten: bool,
+    /// It is checked from [`Self::watch`] on.
+    pub(super) liveness: Option<Liveness>,
     setup: Setup,
     addresses: u8,
 }
@@ -70,10 +78,13 @@ impl World {
             twin: None,
             bridges: BRIDGES.map(Bridge::new).into(),
             oracle: Oracle::default(),
+            has_forgotten: false,
+            liveness: None,
             setup,
             addresses: 0,
             random,
         };
+        world.network.spread(world.setup.distances);
         let old = world.random.u8(..) < 80 && nodes.is_none();
         let any = world.random.usize(3..=5);
         for _ in 0..nodes.unwrap_or(any) {
@@ -124,7 +135,8 @@ impl World {
         let dir = self.dir.path().join(&name);
         let address = self.new_address();
         let random = self.random.fork();
-        let host = Host::new(&name, address, dir, tls, &self.network, random);
+        let mut host = Host::new(&name, address, dir, tls, &self.network, random);
+        host.region = self.hosts.len() % REGIONS;
         self.hosts.push(host);
         self.hosts.len() - 1
     }
@@ -148,7 +160,7 @@ impl World {
         let original = &self.hosts[host];
         let tls = Arc::clone(&original.tls);
         let mut twin = Host::new(&original.name, address, dir, tls, &self.network, random);
-        twin.newest = original.newest;
+        (twin.newest, twin.region) = (original.newest, original.region);
         let seeds: Vec<SocketAddr> = self.hosts.iter().map(Host::peer).collect();
         twin.start(&self.setup, &seeds);
         self.twin = Some(twin);
@@ -164,11 +176,20 @@ impl World {
 
     /// The machine of the leader, as most nodes see it.
     pub(super) fn leader(&self) -> Option<usize> {
-        let leads = |host: &Host| {
-            let node = host.node()?;
-            Some(node.consensus.leader()? == node.consensus.local.id)
-        };
-        self.hosts.iter().position(|host| leads(host) == Some(true))
+        self.hosts.iter().position(Host::leads)
+    }
+
+    /// Waits until each node serves a client, and checks liveness from then on.
+    pub(super) fn watch(&mut self) {
+        add_user(self, 0, Liveness::USER);
+        self.liveness = Some(Liveness::default());
+        self.until("each node serves a client", REST, Self::serves);
+    }
+
+    /// Whether each node is ready and serves a client.
+    pub(super) fn serves(&self) -> bool {
+        let serves = |liveness: &Liveness| liveness.clients() >= self.hosts.len();
+        self.liveness.as_ref().is_some_and(serves) && self.hosts.iter().all(Host::is_ready)
     }
 
     /// An administrator restarts nodes that were removed and wait, and lets those vote that were left behind.
@@ -205,6 +226,7 @@ impl World {
     /// Causes faults for a while, and then waits until everything is in order. Returns a summary.
     pub(super) fn run(mut self) -> String {
         let mut faults = self.faults.take().expect("it runs once");
+        self.watch();
         let end = self.now + ROUGH;
         while self.now < end {
             faults.step(&mut self);
@@ -220,12 +242,17 @@ impl World {
         }
         self.until("all are members again", REST / 2, Self::is_complete);
         let settled = self.now - began;
+        format!("{}, in order after {settled} ms; {faults}", self.end())
+    }
+
+    /// Waits until all nodes serve and nothing is under way, and checks that nothing is lost. Returns a summary.
+    pub(super) fn end(&mut self) -> String {
+        self.until("each node serves a client again", REST, Self::serves);
+        if let Some(liveness) = &mut self.liveness {
+            liveness.probes = false;
+        }
         self.until("everything is at rest", REST, Self::rests);
-        format!(
-            "{} nodes, {}, in order after {settled} ms; {faults}",
-            self.hosts.len(),
-            self.oracle.end()
-        )
+        format!("{} nodes, {}", self.hosts.len(), self.oracle.end())
     }
 
     /// Stanzas that were read.
@@ -238,12 +265,21 @@ impl World {
         self.now += self.setup.pace;
         self.network.step(self.setup.pace);
         for host in self.hosts.iter_mut().chain(&mut self.twin) {
-            if let Some(Err(error)) = host.step(self.now, self.setup.pace) {
+            let ended = host.step(self.now, self.setup.pace);
+            if self.has_forgotten {
+                continue;
+            }
+            if let Some(Err(error)) = ended {
                 panic!("{} ended at {}: {error:#}", host.name, self.now);
             }
             if let Some(node) = host.node() {
                 self.oracle.look(host, node);
             }
+        }
+        if let Some(liveness) = &mut self.liveness
+            && let Err(broken) = liveness.look(self.now, &self.hosts, &self.network)
+        {
+            panic!("at {}: {broken}{}", self.now, self.shown());
         }
         if self.now.is_multiple_of(4) {
             for bridge in &mut self.bridges {
@@ -309,16 +345,19 @@ impl World {
         let shown = self.hosts.iter().map(|host| match host.node() {
             Some(node) => {
                 let consensus = &node.consensus;
+                let clock = host.handle();
+                let _its_time = clock.as_ref().map(Handle::enter);
                 format!(
-                    "\n{} {:?} id {:x}, votes {}, confirmed {}, {:?}, applied {}, members {:?}, voters {:x?}",
+                    "\n{} {:?} id {:x}, {:?}, votes {}, confirmed {}, {:?}, applied {}, members {:x?}, voters {:x?}",
                     host.name,
                     host.address,
                     consensus.local.id,
+                    node.readiness(),
                     consensus.votes(),
                     consensus.is_confirmed_member(),
                     *consensus.leadership().borrow(),
                     *node.streams.applied.index().borrow(),
-                    consensus.members(),
+                    consensus.members().iter().map(|(id, _)| id).collect::<Vec<_>>(),
                     consensus.voters(),
                 )
             }

@@ -3,12 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use base64::prelude::{BASE64_STANDARD, Engine as _};
 use xmpp_core::ns;
 use xmpp_core::router::{Command, Level, Limits};
 use xmpp_node_api::config::{Clients, Timing};
 
-use super::{Client, DIES, LIVES, OTHER, PASSWORD, PATIENCE, at_desk};
+use super::{Client, DIES, LIVES, OTHER, PATIENCE, at_desk, plain};
 use crate::connection::Welcome;
 use crate::simulation::host::{DOMAIN, Setup};
 use crate::simulation::world::World;
@@ -140,7 +139,7 @@ fn log_in(client: &mut Client, world: &mut World, host: usize, then: &str) {
     let header = format!(
         "> <stream:stream xmlns='jabber:client' xmlns:stream='http://etherx.jabber.org/streams' to='{DOMAIN}' version='1.0'>"
     );
-    let secret = BASE64_STANDARD.encode(format!("\0juliet\0{PASSWORD}"));
+    let secret = plain("juliet");
     let sasl = ns::SASL;
     let script = format!(
         "connect\n{header}\n< PLAIN\n> <auth xmlns='{sasl}' mechanism='PLAIN'>{secret}</auth>\n< <success\n{header}\n< <bind\n{then}"

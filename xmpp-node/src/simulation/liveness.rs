@@ -1,0 +1,310 @@
+//! Knows what must happen in time. It sees only what a user can see: whether a node says that it is ready, its status, its
+//! streams, and whether a command takes effect.
+//!
+//! | Rule | Holds for |
+//! |---|---|
+//! | A node that says "ready" gets a command applied, and lets a client in. | all nodes, always |
+//! | A node that gets nothing applied closes its streams after `timing.quorum_grace`. | all nodes, always |
+//! | Two nodes that say "ready" have the same state at the same index. | all nodes, always |
+//! | Some node serves. | a majority that can talk |
+//! | The node serves, and none of its streams ends. | healthy nodes |
+//! | All nodes stay ready, and the leader stays. | a cluster without a fault |
+//!
+//! [`super::health`] says who can talk and who is healthy. Distance and floods of log-ins are no excuse for anything. A
+//! [`Bound`] grows with the longest round trip that there has been.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Weak};
+
+use anyhow::{Result, ensure};
+use xmpp_core::router::Command;
+
+use super::health::{Health, Verdict};
+use super::host::Host;
+use super::network::Network;
+use super::visitor::Visitor;
+use crate::node::Node;
+
+/// Milliseconds between two looks.
+const LOOK: u64 = 10;
+/// Milliseconds between two commands of each node, and between two comparisons of states.
+const PERIOD: u64 = 250;
+
+/// For so long a node may say "ready" without getting a command applied, or with a state that differs.
+const READY: Bound = Bound(3000, 10);
+/// For so long it may say "ready" while a client logs in, which takes three steps through the leader.
+const LOG_IN: Bound = Bound(4000, 20);
+/// For so long healthy nodes may be without service: they notice a fault, elect a leader, and catch up.
+pub(super) const SERVICE: Bound = Bound(4000, 20);
+/// For so long a fault still counts after its end: nodes dial each other again, and are confirmed.
+pub(super) const RECOVERY: Bound = Bound(2500, 15);
+
+/// Milliseconds, and round trips.
+#[derive(Clone, Copy)]
+pub(super) struct Bound(u64, u64);
+
+/// See the module documentation.
+pub(super) struct Liveness {
+    /// Whether nodes get commands and clients. Without them, the cluster can rest.
+    pub(super) probes: bool,
+    health: Health,
+    round_trip: u64,
+    nodes: BTreeMap<usize, Watched>,
+    visitors: Vec<Visitor>,
+    visitors_ever: u16,
+    /// Milliseconds for which a majority could talk and no node served.
+    outage: u64,
+    /// Since when there is no fault and all nodes are ready, and the term then.
+    calm: Option<(u64, u64)>,
+    /// For two machines whose states differ, the milliseconds for which both have said "ready" since.
+    differing: BTreeMap<(usize, usize), u64>,
+}
+
+/// One run of a node.
+#[derive(Default)]
+struct Watched {
+    node: Weak<Node>,
+    probe: Option<Probe>,
+    /// Milliseconds for which it has been healthy, and has not served.
+    outage: u64,
+}
+
+/// A command that is not applied yet.
+struct Probe {
+    request: u64,
+    /// Milliseconds for which the node has run since.
+    age: u64,
+    /// Those of them in which it said "ready".
+    ready: u64,
+}
+
+impl Default for Liveness {
+    fn default() -> Self {
+        Self {
+            probes: true,
+            health: Health::default(),
+            round_trip: 0,
+            nodes: BTreeMap::new(),
+            visitors: Vec::new(),
+            visitors_ever: 0,
+            outage: 0,
+            calm: None,
+            differing: BTreeMap::new(),
+        }
+    }
+}
+
+impl Liveness {
+    /// The user of all its clients.
+    pub(super) const USER: &str = "visitor";
+
+    /// A bound in milliseconds.
+    pub(super) const fn limit(&self, Bound(time, round_trips): Bound) -> u64 {
+        time + round_trips * self.round_trip
+    }
+
+    /// The nodes that serve a client, once no client is logging in.
+    pub(super) fn clients(&self) -> usize {
+        match self.visitors.iter().all(Visitor::is_in) {
+            true => self.visitors.len(),
+            false => 0,
+        }
+    }
+
+    /// So many clients log in at once at a node that is ready, and leave again.
+    pub(super) fn flood(&mut self, hosts: &[Host], host: usize, clients: usize) {
+        for _ in (0..clients).filter(|_| hosts[host].is_ready()) {
+            self.visit(hosts, host).leaves = true;
+        }
+    }
+
+    fn visit(&mut self, hosts: &[Host], host: usize) -> &mut Visitor {
+        self.visitors_ever += 1;
+        let visitor = Visitor::new(hosts, host, Self::USER, self.visitors_ever);
+        self.visitors.push(visitor);
+        self.visitors.last_mut().expect("it was just added")
+    }
+
+    /// Checks all rules.
+    pub(super) fn look(&mut self, now: u64, hosts: &[Host], network: &Network) -> Result<()> {
+        if !now.is_multiple_of(LOOK) {
+            return Ok(());
+        }
+        self.round_trip = self.round_trip.max(network.distances().longest());
+        let verdict = self.health.look(now, hosts, network, self.limit(RECOVERY));
+        let ready: Vec<bool> = hosts.iter().map(Host::is_ready).collect();
+        self.streams(hosts, &ready, &verdict)?;
+        let mut served = false;
+        for (at, host) in hosts.iter().enumerate() {
+            served |= self.commands(now, at, host, ready[at], verdict.healthy[at])?;
+        }
+        self.outage = if served || !verdict.majority {
+            0
+        } else {
+            self.outage + LOOK
+        };
+        ensure!(
+            self.outage <= self.limit(SERVICE),
+            "a majority can talk, and no node has served for {} ms",
+            self.outage
+        );
+        self.stability(now, hosts, &ready, verdict.all)?;
+        match now.is_multiple_of(PERIOD) {
+            true => self.states(hosts, &ready),
+            false => Ok(()),
+        }
+    }
+
+    /// Keeps a client at each node, and checks that clients get in and may stay.
+    fn streams(&mut self, hosts: &[Host], ready: &[bool], verdict: &Verdict) -> Result<()> {
+        for mut visitor in std::mem::take(&mut self.visitors) {
+            let (at, name) = (visitor.host, &hosts[visitor.host].name);
+            if let Some(end) = visitor.step() {
+                ensure!(
+                    !verdict.healthy[at],
+                    "{name} is healthy, and has ended a stream: {end}"
+                );
+                continue;
+            }
+            visitor.waited += LOOK * u64::from(ready[at] && !visitor.is_in());
+            ensure!(
+                visitor.waited <= self.limit(LOG_IN),
+                "{name} has said \"ready\" for {} ms, and has not let a client in",
+                visitor.waited
+            );
+            match visitor.leaves && visitor.is_in() {
+                true => visitor.leave(),
+                false => self.visitors.push(visitor),
+            }
+        }
+        for at in 0..hosts.len() {
+            let stays = |visitor: &Visitor| visitor.host == at && !visitor.leaves;
+            if self.probes && ready[at] && !self.visitors.iter().any(stays) {
+                self.visit(hosts, at);
+            }
+        }
+        Ok(())
+    }
+
+    /// Gives a node commands, and checks what becomes of them. Returns whether the node serves.
+    fn commands(
+        &mut self,
+        now: u64,
+        at: usize,
+        host: &Host,
+        ready: bool,
+        healthy: bool,
+    ) -> Result<bool> {
+        let Some(node) = host.node() else {
+            return Ok(false);
+        };
+        let (name, most, longest) = (&host.name, self.limit(READY), self.limit(SERVICE));
+        let watched = self.nodes.entry(at).or_default();
+        if !watched.node.ptr_eq(&Arc::downgrade(node)) {
+            *watched = Watched {
+                node: Arc::downgrade(node),
+                ..Watched::default()
+            };
+        }
+        let applied = node.streams.applied.last_request();
+        watched.probe.take_if(|probe| probe.request <= applied);
+        let serves = ready && watched.probe.is_none();
+        watched.outage = if serves || !healthy {
+            0
+        } else {
+            watched.outage + LOOK
+        };
+        ensure!(
+            watched.outage <= longest,
+            "{name} is healthy, and has not served for {} ms",
+            watched.outage
+        );
+        if let Some(probe) = &mut watched.probe {
+            probe.age += LOOK;
+            probe.ready += LOOK * u64::from(ready);
+            ensure!(
+                probe.ready <= most,
+                "{name} has said \"ready\" for {} ms, and has got no command applied",
+                probe.ready
+            );
+            let grace = node.settings.timing.quorum_grace.as_millis();
+            let keeps = |visitor: &Visitor| visitor.host == at && visitor.is_in();
+            ensure!(
+                u128::from(probe.age) <= grace + u128::from(most)
+                    || !self.visitors.iter().any(keeps),
+                "{name} has got no command applied for {} ms, and keeps its streams",
+                probe.age
+            );
+        } else if self.probes && ready && now.is_multiple_of(PERIOD) {
+            watched.probe = Some(Probe {
+                request: node.streams.proposals.propose(&Command::NodeUp),
+                age: 0,
+                ready: 0,
+            });
+        }
+        Ok(serves)
+    }
+
+    /// Checks that nothing happens to a cluster that has got over its last fault.
+    fn stability(
+        &mut self,
+        now: u64,
+        hosts: &[Host],
+        ready: &[bool],
+        faultless: bool,
+    ) -> Result<()> {
+        let terms = hosts
+            .iter()
+            .filter_map(Host::node)
+            .map(|node| node.consensus.term());
+        let term = terms.max().unwrap_or(0);
+        let unready = ready.iter().position(|ready| !ready);
+        if let Some((since, before)) = self.calm.filter(|_| faultless) {
+            let calm = now - since;
+            ensure!(
+                term == before,
+                "an election after {calm} ms without a fault"
+            );
+            let name = unready.map_or("", |at| &hosts[at].name);
+            ensure!(
+                unready.is_none(),
+                "{name} is not ready after {calm} ms without a fault"
+            );
+        } else {
+            self.calm = (faultless && unready.is_none()).then_some((now, term));
+        }
+        Ok(())
+    }
+
+    /// Compares the states of nodes that are at the same index.
+    fn states(&mut self, hosts: &[Host], ready: &[bool]) -> Result<()> {
+        let state = |host: &Host| {
+            let applied = &host.node()?.streams.applied;
+            let index = *applied.index().borrow();
+            Some((index, applied.router().digest()))
+        };
+        let states: Vec<_> = hosts.iter().map(state).collect();
+        let most = self.limit(READY);
+        for pair @ (one, other) in
+            (0..hosts.len()).flat_map(|other| (0..other).map(move |one| (one, other)))
+        {
+            let (Some(first), Some(second)) = (&states[one], &states[other]) else {
+                continue;
+            };
+            if first == second {
+                self.differing.remove(&pair);
+            } else if first.0 == second.0 {
+                self.differing.entry(pair).or_default();
+            }
+            if let Some(time) = self.differing.get_mut(&pair) {
+                *time += PERIOD * u64::from(ready[one] && ready[other]);
+                let (one, other) = (&hosts[one].name, &hosts[other].name);
+                ensure!(
+                    *time <= most,
+                    "{one} and {other} have said \"ready\" for {time} ms with different states"
+                );
+            }
+        }
+        Ok(())
+    }
+}

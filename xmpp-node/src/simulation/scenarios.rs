@@ -1,0 +1,182 @@
+//! One short case for each kind of silent fault. [`super::liveness`] has the rules that judge them all.
+
+use super::liveness::{RECOVERY, SERVICE};
+use super::silent::{CUT, Fault, Traffic, Trial};
+use super::ways::{Distances, Firewall};
+use super::{log, number};
+
+/// Three nodes at these distances.
+fn cluster(distances: Distances) -> Trial {
+    log();
+    Trial::new(number("XMPP_SIM_SEED").unwrap_or(1), 3, distances)
+}
+
+/// Three nodes side by side.
+fn near() -> Trial {
+    cluster(Distances::default())
+}
+
+impl Trial {
+    /// A fault lasts for longer than the cluster may take to serve again. Then the cluster gets over it.
+    fn endure(mut self, fault: Fault, host: fn(&Self) -> usize) {
+        self.cause(fault, host(&self), self.limit(SERVICE) + 1000);
+        self.finish();
+    }
+
+    /// The cluster rests, and then gets commands again.
+    fn pause(&mut self) {
+        self.traffic = Traffic::None;
+        self.pass(5000);
+        self.traffic = Traffic::Light;
+        self.pass(2000);
+    }
+
+    fn finish(mut self) {
+        self.outlast();
+        self.pass(2000);
+        self.world.end();
+    }
+}
+
+#[test]
+fn a_cluster_founded_at_a_distance_serves_after_a_pause() {
+    for round_trip in [70, 300] {
+        let mut trial = cluster(Distances::equal(round_trip));
+        trial.pause();
+        trial.finish();
+    }
+}
+
+#[test]
+fn a_distance_may_begin_and_end_at_rest_and_under_traffic() {
+    let mut trial = near();
+    for traffic in [Traffic::None, Traffic::Dense] {
+        for round_trip in [300, 0] {
+            trial.traffic = traffic;
+            trial.pass(1000);
+            trial.world.network.spread(Distances::equal(round_trip));
+            trial.pass(2000);
+        }
+    }
+    trial.traffic = Traffic::Light;
+    trial.finish();
+}
+
+#[test]
+fn a_distant_cluster_replaces_a_leader_that_is_killed() {
+    cluster(Distances::equal(150)).endure(Fault::Killed, Trial::leader);
+}
+
+#[test]
+fn a_distant_cluster_replaces_a_leader_that_loses_power() {
+    cluster(Distances::equal(300)).endure(Fault::PowerCut, Trial::leader);
+}
+
+#[test]
+fn a_distant_member_with_jitter_takes_the_place_of_a_near_one() {
+    let mut trial = cluster(Distances {
+        round_trips: [0, 300, 200],
+        jitter: 40,
+    });
+    trial.pause();
+    trial.endure(CUT, Trial::leader);
+}
+
+#[test]
+fn a_leader_that_returns_from_a_short_cut_ends_no_stream_of_another_node() {
+    let mut trial = near();
+    for time in [1000, 150, 250, 350, 500] {
+        trial.cause(CUT, trial.leader(), time);
+        trial.pass(time + trial.limit(RECOVERY));
+    }
+    trial.finish();
+}
+
+#[test]
+fn a_leader_that_returns_from_a_long_cut_ends_no_stream_of_another_node() {
+    let mut trial = near();
+    trial.cause(CUT, trial.leader(), 9000);
+    trial.finish();
+}
+
+#[test]
+fn a_leader_that_is_not_heard_is_replaced() {
+    near().endure(Fault::Mute, Trial::leader);
+}
+
+#[test]
+fn a_leader_that_hears_nothing_is_replaced() {
+    near().endure(Fault::Deaf, Trial::leader);
+}
+
+#[test]
+fn a_flapping_leader_ends_no_stream_of_another_node() {
+    near().endure(Fault::Flapping(700), Trial::leader);
+}
+
+#[test]
+fn a_flapping_follower_disturbs_nobody() {
+    near().endure(Fault::Flapping(700), Trial::follower);
+}
+
+#[test]
+fn one_broken_link_leaves_a_majority_that_serves() {
+    near().endure(Fault::OneLink, Trial::leader);
+}
+
+#[test]
+fn a_leader_whose_port_drops_packets_is_replaced() {
+    near().endure(Fault::Port(Firewall::Drops), Trial::leader);
+}
+
+#[test]
+fn a_leader_whose_port_rejects_packets_is_replaced() {
+    near().endure(Fault::Port(Firewall::Rejects), Trial::leader);
+}
+
+#[test]
+fn a_follower_whose_port_is_closed_disturbs_nobody() {
+    near().endure(Fault::Port(Firewall::Drops), Trial::follower);
+}
+
+#[test]
+fn a_cluster_serves_while_packets_are_lost() {
+    let mut trial = near();
+    trial.traffic = Traffic::Dense;
+    trial.endure(Fault::Loss(5), Trial::leader);
+}
+
+#[test]
+fn a_follower_whose_disk_hangs_disturbs_nobody() {
+    near().endure(Fault::DiskHangs, Trial::follower);
+}
+
+#[test]
+fn nobody_says_ready_while_a_hanging_disk_is_needed_for_the_majority() {
+    let mut trial = near();
+    let follower = trial.follower();
+    trial.cause(Fault::DiskHangs, trial.leader(), 11_000);
+    trial.pass(2000);
+    trial.cause(Fault::Killed, follower, 9000);
+    trial.finish();
+}
+
+#[test]
+fn a_flood_of_log_ins_causes_no_election() {
+    let mut trial = near();
+    trial.pass(500);
+    for host in [trial.leader(), trial.follower()] {
+        trial.cause(Fault::Flood, host, 0);
+    }
+    trial.finish();
+}
+
+#[test]
+fn a_flood_of_log_ins_gets_in_while_the_leader_is_replaced() {
+    let mut trial = cluster(Distances::equal(40));
+    let (leader, follower) = (trial.leader(), trial.follower());
+    trial.cause(Fault::Flood, follower, 0);
+    trial.pass(50);
+    trial.cause(Fault::PowerCut, leader, 3000);
+    trial.finish();
+}
