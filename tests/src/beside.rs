@@ -175,6 +175,7 @@ fn program(path: &Path) -> Result<PathBuf> {
 async fn kill_leaders(kills: u32, record: &mut Record, say: &dyn Fn(&str)) -> Result<()> {
     let plan = failover::Plan {
         kinds: vec![failover::Kind::Leader],
+        round_trip: None,
         each: kills,
         rate: 1000,
         freeze: Duration::ZERO,

@@ -12,6 +12,8 @@
 //! pair has deliveries. Then the bridges return to their home nodes ([`callbridge::Bridge::reconnect`]), which does not
 //! count for the fault. The next fault comes once each pair has deliveries there and each stream has lasted for
 //! [`STOOD`], since bridges back off if they lose streams faster. Each of these waits has a timeout of [`PATIENCE`].
+//!
+//! With a round trip, the nodes reach each other through [`Links`] from the start.
 
 mod figures;
 
@@ -28,12 +30,16 @@ use xmpp_demo::traffic::Run;
 pub use self::figures::{Group, Report};
 use self::figures::{Sample, Where};
 use crate::lab::{Lab, PATIENCE, until};
+use crate::links::Links;
+use crate::report::milliseconds;
 
 /// The faults to make.
 #[derive(Debug, Clone)]
 pub struct Plan {
     /// Kinds of faults, used in turn.
     pub kinds: Vec<Kind>,
+    /// The round trip between the nodes; without one, they talk directly.
+    pub round_trip: Option<Duration>,
     /// Number of faults of each kind.
     pub each: u32,
     /// Messages per second over all pairs.
@@ -53,6 +59,8 @@ pub enum Kind {
     Follower,
     /// A node is frozen (SIGSTOP) and continued later (SIGCONT); the leader and followers in turn.
     Freeze,
+    /// The leader falls silent (SIGSTOP) until all pairs are served without it.
+    Silent,
 }
 
 /// The kinds of faults as the command line names them.
@@ -64,8 +72,10 @@ pub enum Selection {
     Follower,
     /// A node is frozen, leader and followers in turn.
     Freeze,
-    /// All of these in turn.
+    /// These three in turn.
     All,
+    /// The leader is frozen until all bridges are served without it.
+    Silent,
 }
 
 impl Selection {
@@ -76,6 +86,7 @@ impl Selection {
             Self::Leader => vec![Kind::Leader],
             Self::Follower => vec![Kind::Follower],
             Self::Freeze => vec![Kind::Freeze],
+            Self::Silent => vec![Kind::Silent],
             Self::All => vec![Kind::Leader, Kind::Follower, Kind::Freeze],
         }
     }
@@ -88,7 +99,11 @@ impl Selection {
 pub async fn run(plan: &Plan, mut say: impl FnMut(&str)) -> Result<Report> {
     say("starting three nodes and twelve bridges");
     let begin = Instant::now();
-    let stage = Stage::start(plan.rate).await?;
+    let stage = Stage::start(plan).await?;
+    let latency = match plan.round_trip {
+        Some(_) => Some(stage.latency().await),
+        None => None,
+    };
     let kinds = plan.kinds.iter().copied();
     let all = plan.each as usize * kinds.len();
     let mut samples = Vec::new();
@@ -117,6 +132,7 @@ pub async fn run(plan: &Plan, mut say: impl FnMut(&str)) -> Result<Report> {
             .complaints
             .push(format!("only {made} of {all} faults within {limit:?}"));
     }
+    report.latency_ms = latency;
     report.faults = made;
     report.seconds = begin.elapsed().as_secs_f64();
     Ok(report)
@@ -128,6 +144,7 @@ impl std::fmt::Display for Kind {
             Self::Leader => "leader killed",
             Self::Follower => "follower killed",
             Self::Freeze => "node frozen",
+            Self::Silent => "leader silent",
         })
     }
 }
@@ -136,13 +153,21 @@ impl std::fmt::Display for Kind {
 struct Stage {
     lab: Lab,
     run: Run,
+    _links: Links,
 }
 
 impl Stage {
-    async fn start(rate: u32) -> Result<Self> {
+    async fn start(plan: &Plan) -> Result<Self> {
         let names: Vec<String> = (1..=BRIDGES).map(|number| format!("cb{number}")).collect();
         let names: Vec<&str> = names.iter().map(String::as_str).collect();
-        let lab = Lab::of(NODES, &names, |_| ()).await?;
+        let links = Links::default();
+        let lab = match plan.round_trip {
+            Some(round_trip) => {
+                links.delay(round_trip);
+                Lab::of(NODES, &names, links.tune()).await?
+            }
+            None => Lab::of(NODES, &names, |_| ()).await?,
+        };
         let configs = names.iter().map(|name| lab.cluster.bridge_config(name));
         let mut partners = vec![Vec::new(); BRIDGES];
         for (one, other) in PAIRS {
@@ -150,10 +175,22 @@ impl Stage {
             partners[other].push(one);
         }
         let mut run = Run::between(configs.collect(), partners, PATIENCE).await?;
-        run.offer(rate);
-        let stage = Self { lab, run };
+        run.offer(plan.rate);
+        let stage = Self {
+            lab,
+            run,
+            _links: links,
+        };
         stage.go_home().await?;
         Ok(stage)
+    }
+
+    /// Lets the traffic flow, and returns median and 99th percentile of its latency so far, in milliseconds.
+    async fn latency(&self) -> [f64; 2] {
+        sleep(UNDISTURBED).await;
+        let totals = self.run.totals();
+        [totals.latency_p50_us, totals.latency_p99_us]
+            .map(|time| milliseconds(Duration::from_micros(time)))
     }
 
     /// Makes one fault and waits for the recovery. Returns the node and the gap of each pair.
@@ -167,7 +204,7 @@ impl Stage {
         let leader = self.lab.leader().await?;
         let follower = (leader + 1 + round % 2) % usize::from(NODES);
         let victim = match kind {
-            Kind::Leader => leader,
+            Kind::Leader | Kind::Silent => leader,
             Kind::Follower => follower,
             Kind::Freeze if round.is_multiple_of(2) => leader,
             Kind::Freeze => (leader + 1 + round / 2 % 2) % usize::from(NODES),
@@ -183,6 +220,11 @@ impl Stage {
             Kind::Freeze => {
                 cluster.stop(victim).await;
                 sleep(freeze).await;
+                cluster.cont(victim).await;
+            }
+            Kind::Silent => {
+                cluster.stop(victim).await;
+                self.served().await?;
                 cluster.cont(victim).await;
             }
         }
@@ -292,6 +334,9 @@ impl Stage {
 
 /// A bridge retries at once only if its last stream lasted longer than a second.
 pub(crate) const STOOD: Duration = Duration::from_millis(1100);
+
+/// How long the latency is measured.
+const UNDISTURBED: Duration = Duration::from_secs(5);
 
 const NODES: u8 = 3;
 

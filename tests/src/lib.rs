@@ -2,6 +2,7 @@
 //!
 //! - [`lab`]: a cluster of real processes in a temporary directory, with checks for the end of a test.
 //! - [`proxy`]: a TCP proxy between a bridge and a node that can cut connections.
+//! - [`links`]: proxies between nodes, for distance and for faults that close no socket.
 //! - [`measure`]: CPU time and memory of processes.
 //! - [`load`], [`mod@bench`]: pairs of bridges whose throughput and latency are measured; `xmpp-bench`.
 //! - [`peers`], [`beside`]: other XMPP servers, and how this one compares with them; `xmpp-bench --beside`.
@@ -23,6 +24,7 @@ pub mod crowd;
 pub mod failover;
 pub mod fuzz;
 pub mod lab;
+pub mod links;
 pub mod load;
 pub mod measure;
 pub mod peers;

@@ -16,9 +16,13 @@ use xmpp_tests::report::{Output, conclude, time};
 #[derive(Debug, Parser)]
 #[command(version)]
 struct Arguments {
-    /// Kind of the faults.
-    #[arg(long, value_enum, default_value = "all")]
-    kind: Selection,
+    /// Kinds of the faults, separated by commas.
+    #[arg(long, value_enum, default_value = "all", value_delimiter = ',')]
+    kind: Vec<Selection>,
+    /// Delay the bytes between nodes by this round trip, and measure the latency before the first fault. Bridges stay
+    /// near all nodes.
+    #[arg(long, value_name = "TIME", value_parser = time)]
+    round_trip: Option<Duration>,
     /// Number of faults of each kind.
     #[arg(long, value_name = "N", default_value = "50", value_parser = clap::value_parser!(u32).range(1..))]
     kills: u32,
@@ -41,7 +45,12 @@ async fn main() -> ExitCode {
     xmpp_node::tls::install_provider();
     let arguments = Arguments::parse();
     let plan = Plan {
-        kinds: arguments.kind.kinds(),
+        kinds: arguments
+            .kind
+            .into_iter()
+            .flat_map(Selection::kinds)
+            .collect(),
+        round_trip: arguments.round_trip,
         each: arguments.kills,
         rate: arguments.rate,
         freeze: arguments.freeze,

@@ -40,6 +40,12 @@ impl Where {
 pub struct Report {
     /// Messages a second over all pairs.
     pub rate: u32,
+    /// The round trip that was added between the nodes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub round_trip_ms: Option<f64>,
+    /// With a round trip: median and 99th percentile of the latency before the first fault.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub latency_ms: Option<[f64; 2]>,
     /// Number of faults.
     pub faults: usize,
     /// Duration of all faults in seconds.
@@ -100,7 +106,10 @@ impl Report {
                 let mut gaps: Vec<Duration> = alike.map(|sample| sample.gap).collect();
                 gaps.sort_unstable();
                 let group = Group::new(kind, place, &gaps);
-                aims.extend(judge(kind, place, &group));
+                // The aims are for nodes side by side.
+                if plan.round_trip.is_none() {
+                    aims.extend(judge(kind, place, &group));
+                }
                 groups.push(group);
             }
         }
@@ -111,6 +120,8 @@ impl Report {
         longest.sort_unstable();
         Self {
             rate: plan.rate,
+            round_trip_ms: plan.round_trip.map(milliseconds),
+            latency_ms: None,
             faults: 0,
             seconds: 0.0,
             groups,
@@ -138,6 +149,11 @@ impl Findings for Report {
             "{} messages/s over 6 pairs of bridges, {} faults in {:.0} s, load average {:.2}\n\n",
             self.rate, self.faults, self.seconds, self.load_average
         );
+        if let (Some(round_trip), Some([p50, p99])) = (self.round_trip_ms, self.latency_ms) {
+            text.push_str(&format!(
+                "round trip {round_trip} ms; latency without a fault: p50 {p50:.1} ms, p99 {p99:.1} ms\n\n"
+            ));
+        }
         let head = ["gaps of pairs with", "count", "p50 ms", "p99 ms", "max ms"];
         let mut rows = vec![head.map(str::to_owned)];
         rows.extend(self.groups.iter().map(|group| {
@@ -186,8 +202,8 @@ fn judge(kind: Kind, place: Where, group: &Group) -> Vec<Aim> {
         _ if group.gaps == 0 => vec![],
         (Kind::Leader, _) => vec![median(100.0), p99(400.0)],
         (Kind::Follower, _) => vec![median(80.0)],
-        (Kind::Freeze, Where::On) => vec![p99(2500.0)],
-        (Kind::Freeze, Where::Elsewhere) => vec![p99(1000.0)],
+        (Kind::Freeze | Kind::Silent, Where::On) => vec![p99(2500.0)],
+        (Kind::Freeze | Kind::Silent, Where::Elsewhere) => vec![p99(1000.0)],
     };
     let aim = |(figure, seen, below)| {
         let what = format!("{kind}, {}: {figure} ms", place.text());
@@ -234,6 +250,7 @@ mod tests {
         ];
         let plan = Plan {
             kinds: vec![Leader, Follower, Freeze],
+            round_trip: None,
             each: 1,
             rate: 1000,
             freeze: Duration::ZERO,
