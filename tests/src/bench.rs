@@ -36,6 +36,8 @@ pub struct Plan {
     pub clients: usize,
     /// Clients whose node is killed; 0 skips this.
     pub returning: usize,
+    /// Bits of an RSA key for the certificate that these clients are shown, in place of a key on P-256.
+    pub rsa: Option<u32>,
     /// What is said in chat rooms.
     pub talks: Vec<Talk>,
 }
@@ -151,10 +153,15 @@ impl Findings for Report {
                 max_ms,
                 sent,
                 wrong,
+                retries,
+                elections,
+                not_ready,
+                probe_ms,
             } = returned;
             text.push_str(&format!(
                 "{clients} clients of a killed node had their sessions back after {p50_ms:.0} ms (p50), {max_ms:.0} ms (max); \
-                 {sent} messages to them meanwhile, {wrong} clients missed some\n"
+                 {sent} messages to them meanwhile, {wrong} clients missed some; {retries} attempts were repeated, \
+                 {elections} election(s), {not_ready} times not ready, /readyz answered within {probe_ms:.0} ms\n"
             ));
         }
         if !self.talks.is_empty() {
@@ -268,7 +275,11 @@ pub async fn run(plan: &Plan, mut say: impl FnMut(&str)) -> Result<Report> {
             "three nodes, {clients} clients of one that is killed"
         ));
         let lab = Lab::of(3, &[], move |config| crowd::room(config, clients)).await?;
-        report.returned = Some(crowd::back(&lab, clients, MESSAGES).await?);
+        if let Some(bits) = plan.rsa {
+            crowd::show_rsa(&lab, bits).await?;
+        }
+        let messages = (ALL_MESSAGES / clients).min(MESSAGES);
+        report.returned = Some(crowd::back(&lab, clients, messages).await?);
     }
     for talks in plan.talks.chunk_by(|one, next| one.has_rooms_of(*next)) {
         let server = Server::ours(&binary, 3, 0).await?;
@@ -311,6 +322,8 @@ fn talks(talks: &[rooms::Figures]) -> Vec<[String; 7]> {
 
 /// Number of messages to each client whose node is killed.
 const MESSAGES: usize = 50;
+/// The most messages to all of them, so that a large crowd measures its return and not the throughput of one bridge.
+const ALL_MESSAGES: usize = 40_000;
 
 async fn measure(server: &Server, plan: &Plan, mode: Mode) -> Result<Figures> {
     let (ends, bytes) = (server.bridge_pairs(Transport::Tls).await?, plan.bytes);

@@ -105,6 +105,14 @@ impl Clients {
                 socket.connect(to).await?
             }
         };
+        self.open(socket).await
+    }
+
+    /// The same on a connection that the caller has made.
+    ///
+    /// # Errors
+    /// If the stream fails.
+    pub async fn open(self: &Arc<Self>, socket: TcpStream) -> Result<Client> {
         socket.set_nodelay(true)?;
         let name = ServerName::try_from(DOMAIN)?;
         let mut client = Client {
@@ -141,6 +149,18 @@ impl Clients {
         Ok(salted)
     }
 }
+
+/// The server has no such session any more.
+#[derive(Debug)]
+pub struct Expired;
+
+impl std::fmt::Display for Expired {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("the session has expired")
+    }
+}
+
+impl std::error::Error for Expired {}
 
 /// One stream.
 pub struct Client {
@@ -254,6 +274,9 @@ impl Client {
         ))
         .await?;
         let resumed = self.element().await?;
+        if resumed.is("failed", sm) {
+            return Err(Expired.into());
+        }
         ensure!(resumed.is("resumed", sm), "{resumed:?}");
         self.handled = handled;
         Ok(resumed.attribute("h").context("no count")?.parse()?)

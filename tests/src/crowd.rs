@@ -2,24 +2,28 @@
 //! soon clients resume their sessions at another node after theirs was killed.
 
 pub mod processes;
+mod returning;
 
+use std::process::Command;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::Result;
+use anyhow::{Context as _, Result, ensure};
 use bytes::Bytes;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use serde::Serialize;
 use tokio::sync::mpsc;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::sleep;
+use xmpp_demo::site::DOMAIN;
 use xmpp_node_api::admin::{Request, Secret};
 use xmpp_node_api::config::Config;
 
-use crate::client::{Client, Clients};
-use crate::lab::{Lab, PATIENCE};
+use crate::client::Clients;
+use crate::lab::Lab;
 use crate::measure::Threads;
 use crate::report::milliseconds;
 use crate::server::Server;
+pub use returning::{Return, back};
 
 /// The most resources of one user.
 const RESOURCES: usize = 1000;
@@ -45,21 +49,6 @@ pub struct Idle {
     pub login_ms: f64,
 }
 
-/// Recovery of clients after the end of their node.
-#[derive(Debug, Clone, Serialize)]
-pub struct Return {
-    /// Clients.
-    pub clients: usize,
-    /// Median time from the first attempt to reconnect to the resumed session, in milliseconds.
-    pub p50_ms: f64,
-    /// The longest of these times.
-    pub max_ms: f64,
-    /// Messages sent to them meanwhile.
-    pub sent: usize,
-    /// Of these, messages that were lost, duplicated or out of order.
-    pub wrong: usize,
-}
-
 /// Allows that many clients from one address.
 pub fn room(config: &mut Config, clients: usize) {
     config.limits.connections = clients + 2_000;
@@ -67,16 +56,6 @@ pub fn room(config: &mut Config, clients: usize) {
     if let Some(section) = &mut config.clients {
         section.resources = RESOURCES as u32;
     }
-}
-
-async fn users(lab: &Lab, clients: usize) -> Result<Vec<String>> {
-    let names: Vec<String> = (0..clients.div_ceil(RESOURCES))
-        .map(|number| format!("user{number}"))
-        .collect();
-    for name in &names {
-        put_user(lab, name).await?;
-    }
-    Ok(names)
 }
 
 /// Adds a user.
@@ -102,6 +81,33 @@ pub fn trusting(lab: &Lab) -> Result<Arc<Clients>> {
         anyhow::bail!("bridges of the lab use TLS");
     };
     Ok(Arc::new(Clients::new(&ca, PASSWORD)?))
+}
+
+/// Lets all nodes show a self-signed certificate with an RSA key, which [`trusting`] and new bridges then trust.
+///
+/// # Errors
+/// If the program `openssl` is missing, or a node refuses the certificate.
+pub async fn show_rsa(lab: &Lab, bits: u32) -> Result<()> {
+    let pki = lab.cluster.dir().join("pki");
+    // ring makes no RSA keys.
+    let words = format!(
+        "req -x509 -newkey rsa:{bits} -noenc -days 2 -subj /CN={DOMAIN} -addext subjectAltName=DNS:{DOMAIN} \
+         -addext basicConstraints=critical,CA:FALSE -keyout rsa.key -out public-ca.crt"
+    );
+    let mut openssl = Command::new("openssl");
+    let made = openssl.args(words.split(' ')).current_dir(&pki).output();
+    let made = made.context("cannot run openssl")?;
+    let said = String::from_utf8_lossy(&made.stderr);
+    ensure!(made.status.success(), "openssl: {said}");
+    std::fs::rename(pki.join("rsa.key"), pki.join("component.key"))?;
+    std::fs::write(
+        pki.join("component.crt"),
+        std::fs::read(pki.join("public-ca.crt"))?,
+    )?;
+    for node in 0..lab.cluster.sites().len() {
+        lab.cluster.call(node, &Request::Reload {}).await?;
+    }
+    Ok(())
 }
 
 /// Connects clients to all nodes and measures their cost, the memory after a `rest`. They stay until they are dropped.
@@ -138,104 +144,6 @@ pub async fn idle(
         },
         all_in,
     ))
-}
-
-/// Kills the node of the clients while each receives messages, and measures how they resume at the next node.
-///
-/// # Errors
-/// If a session is not resumed.
-pub async fn back(lab: &Lab, clients: usize, messages: usize) -> Result<Return> {
-    let names = users(lab, clients).await?;
-    let all = trusting(lab)?;
-    let victim = lab.leader().await?;
-    let other = (victim + 1) % lab.cluster.sites().len();
-    let at = |node: usize| lab.cluster.sites()[node].addresses.client_direct;
-    let home = at(victim);
-    let crowd: Vec<(String, Client)> = crowd(clients, async |number| {
-        let mut client = all.connect(home).await?;
-        client.log_in(&names[number / RESOURCES]).await?;
-        let id = client.bind(&format!("r{number}")).await?;
-        Ok((id, client))
-    })
-    .await?;
-    let (sender, _receiver) = lab.bridge("spare1").await?;
-    let listening: Vec<_> = crowd
-        .into_iter()
-        .enumerate()
-        .map(|(number, (id, client))| {
-            let (all, user, to) = (
-                Arc::clone(&all),
-                names[number / RESOURCES].clone(),
-                at(other),
-            );
-            tokio::spawn(listen(client, all, id, user, to, messages))
-        })
-        .collect();
-    for message in 0..messages {
-        for number in 0..clients {
-            let (user, domain) = (&names[number / RESOURCES], xmpp_demo::site::DOMAIN);
-            let from = format!("spare1.{domain}");
-            let text = format!(
-                "<message from='{from}' to='{user}@{domain}/r{number}'><body>{message}</body></message>"
-            );
-            sender.send(text.into()).await?;
-        }
-        if message == messages / 2 {
-            lab.cluster.kill(victim).await;
-        }
-    }
-    let (mut times, mut wrong) = (Vec::new(), 0);
-    for one in listening {
-        let (heard, took) = timeout(6 * PATIENCE, one).await???;
-        let right: Vec<String> = (0..messages).map(|number| number.to_string()).collect();
-        wrong += usize::from(heard != right);
-        times.push(took);
-    }
-    times.sort_unstable();
-    let ms = |took: Duration| took.as_secs_f64() * 1000.0;
-    sender.stop().await;
-    Ok(Return {
-        clients,
-        p50_ms: ms(crate::report::quantile(&times, 0.5)),
-        max_ms: ms(crate::report::quantile(&times, 1.0)),
-        sent: clients * messages,
-        wrong,
-    })
-}
-
-/// Receives the messages of one client on both streams, and measures the time until its session is resumed.
-async fn listen(
-    mut client: Client,
-    all: Arc<Clients>,
-    id: String,
-    user: String,
-    to: std::net::SocketAddr,
-    messages: usize,
-) -> Result<(Vec<String>, Duration)> {
-    let (mut heard, mut took) = (Vec::new(), Duration::ZERO);
-    while heard.len() < messages {
-        match client.body().await {
-            Ok(body) => heard.push(body),
-            Err(_) => {
-                let (handled, began) = (client.handled, Instant::now());
-                client = loop {
-                    let back = async {
-                        let mut client = all.connect(to).await?;
-                        client.log_in(&user).await?;
-                        client.resume(&id, handled).await?;
-                        anyhow::Ok(client)
-                    };
-                    match back.await {
-                        Ok(client) => break client,
-                        Err(error) if began.elapsed() > PATIENCE => return Err(error),
-                        Err(_) => sleep(Duration::from_millis(20)).await,
-                    }
-                };
-                took = began.elapsed();
-            }
-        }
-    }
-    Ok((heard, took))
 }
 
 /// Runs `make` `count` times, a few at once, and returns the results in order.

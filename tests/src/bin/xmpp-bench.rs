@@ -49,6 +49,9 @@ struct Arguments {
     /// Number of clients whose node is killed while they receive messages.
     #[arg(long, value_name = "N", default_value = "200", value_parser = clap::value_parser!(u32).range(0..=10_000))]
     returning: u32,
+    /// Show these clients a certificate with an RSA key of so many bits, which `openssl` makes [default: a key on P-256].
+    #[arg(long, value_name = "BITS", value_parser = clap::value_parser!(u32).range(2048..=4096))]
+    rsa: Option<u32>,
     /// Compare three nodes with these servers, which Debian has as packages; without a name, with all.
     #[arg(long, value_name = "SERVER", value_delimiter = ',', num_args = 0.., group = "comparison")]
     beside: Option<Vec<Peer>>,
@@ -202,6 +205,7 @@ async fn main() -> ExitCode {
         bytes: arguments.bytes as usize,
         clients: arguments.clients.unwrap_or(10_000) as usize,
         returning: arguments.returning as usize,
+        rsa: arguments.rsa,
         talks,
     };
     let bench = run(&plan, say);
