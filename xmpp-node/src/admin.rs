@@ -39,6 +39,7 @@ use xmpp_node_api::admin::{AdminError, Request, Response};
 use self::http::{Caller, Plain};
 pub use self::routes::parse;
 use crate::tls::Tls;
+use crate::workers::OnWorkers;
 
 /// Writes a backup, and blocks on its output.
 pub type WriteBackup = Box<dyn FnOnce(&mut dyn Write) -> io::Result<()> + Send>;
@@ -68,7 +69,7 @@ pub async fn serve_tls<L: Listener>(
 ) {
     http::serve(
         listener,
-        http::MutualTls(tls),
+        OnWorkers(Arc::new(http::MutualTls(tls))),
         routes::router(control),
         stop,
     )

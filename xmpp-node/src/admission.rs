@@ -2,31 +2,37 @@
 //! authenticated yet, in all and from one address.
 //!
 //! This module knows no socket. A *source*, which stands for an address, asks for a [`Place`], and gives it back by
-//! dropping it.
+//! dropping it. Until it has authenticated, a connection needs a second place. Bridges and clients each have
+//! `limits.unauthenticated` of those, so no crowd of clients keeps a bridge out.
 //!
 //! | bound | setting | past it |
 //! |---|---|---|
-//! | connections | `limits.connections` | closed at once |
+//! | connections | `limits.connections` | closed at once, unless a client that waits can be closed instead |
 //! | connections of a source | `limits.connections_per_address` | closed at once |
 //! | unauthenticated connections of a source | `limits.unauthenticated_per_address` | closed at once |
-//! | unauthenticated connections | `limits.unauthenticated` | the source that has the most of them loses its oldest |
-//!
-//! So a source with few unauthenticated connections is admitted at once, whatever others do. A new
-//! connection waits for a place only if each place belongs to a different source. Later connections
-//! then wait in the kernel's bounded backlog. Many bridges behind one address need few places: a
-//! handshake takes milliseconds, and a bridge whose connection is closed tries again, at another
-//! node first.
+//! | bridges that authenticate | `limits.unauthenticated` | the source that has the most loses its oldest, see `bridges` |
+//! | clients that authenticate | `limits.unauthenticated` | the next ones wait, see `clients` |
 
-use std::collections::{BTreeMap, HashMap};
+mod bridges;
+mod clients;
+
+use std::collections::HashMap;
 use std::net::{IpAddr, Ipv6Addr};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use tokio::sync::Notify;
+use tokio::sync::{Notify, Semaphore};
+use tokio::task::yield_now;
+use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
+use xmpp_node_api::config::Limits;
+
+use crate::workers::{Rank, Requester};
+use bridges::Bridges;
+use clients::{Client, Clients, SLOW};
 
 /// What counts as one address. It is an IPv4 address, also if a socket for both families shows it as IPv6; or an IPv6
 /// network of 64 bits, since a host with one address in it can have all others.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Source(IpAddr);
 
 impl std::fmt::Display for Source {
@@ -54,9 +60,10 @@ pub struct Bounds {
     pub connections: usize,
     /// Connections of a source.
     pub connections_per_source: usize,
-    /// Unauthenticated connections, at least 1.
+    /// Bridges that authenticate at once, and as many clients; at least 1.
     pub unauthenticated: usize,
-    /// Unauthenticated connections of a source.
+    /// Unauthenticated connections of a source, also those that wait. With 0, a source may have
+    /// [`Limits::BRIDGES_OF_ADDRESS`] bridges, and any number of clients.
     pub unauthenticated_per_source: usize,
 }
 
@@ -75,16 +82,16 @@ pub struct Admission {
     bounds: Bounds,
     table: Mutex<Table>,
     freed: Notify,
+    queued: Notify,
+    steps: Semaphore,
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct Table {
     connections: usize,
     per_source: HashMap<Source, usize>,
-    unauthenticated: usize,
-    /// The unauthenticated connections of each source in order of arrival. A token tells a connection that it has lost
-    /// its place.
-    places: HashMap<Source, BTreeMap<u64, CancellationToken>>,
+    bridges: Bridges,
+    clients: Clients,
     next: u64,
 }
 
@@ -92,19 +99,107 @@ impl Admission {
     /// An admission control with these bounds.
     #[must_use]
     pub fn new(bounds: Bounds) -> Arc<Self> {
+        let table = Table {
+            connections: 0,
+            per_source: HashMap::new(),
+            bridges: Bridges::default(),
+            clients: Clients::new(bounds.unauthenticated),
+            next: 0,
+        };
         Arc::new(Self {
             bounds,
-            table: Mutex::default(),
+            table: Mutex::new(table),
             freed: Notify::new(),
+            queued: Notify::new(),
+            steps: Semaphore::new(STEPS),
         })
     }
 
-    /// Admits a connection.
+    /// Admits the connection of a bridge.
     ///
     /// # Errors
     /// [`Refused`].
     pub fn admit(self: &Arc<Self>, source: Source) -> Result<(Place, Unauthenticated), Refused> {
-        let (number, displaced) = self.table().admit(source, &self.bounds)?;
+        let mut table = self.table();
+        table.check_source(source, &self.bounds)?;
+        if self.bounds.unauthenticated_per_source == 0
+            && table.bridges.of(source) >= Limits::BRIDGES_OF_ADDRESS
+        {
+            return Err(Refused::Limit("unauthenticated_per_address"));
+        }
+        if table.connections >= self.bounds.connections && !table.clients.shorten_queue(None) {
+            return Err(Refused::Limit("connections"));
+        }
+        if table.bridges.len() >= self.bounds.unauthenticated {
+            table.bridges.displace(source)?;
+        }
+        let (place, new) = self.enter(&mut table, source, Rank::Bridge);
+        let displaced = new.displaced.clone();
+        table.bridges.insert(source, new.number, displaced);
+        new.placed.cancel();
+        Ok((place, new))
+    }
+
+    /// Admits the connection of a client, which must then wait until it is [placed](Unauthenticated::placed).
+    ///
+    /// # Errors
+    /// [`Refused::Limit`].
+    pub fn admit_client(
+        self: &Arc<Self>,
+        source: Source,
+    ) -> Result<(Place, Unauthenticated), Refused> {
+        let mut table = self.table();
+        table.check_source(source, &self.bounds)?;
+        if table.connections >= self.bounds.connections
+            && !table.clients.shorten_queue(Some(source))
+        {
+            return Err(Refused::Limit("connections"));
+        }
+        let (place, new) = self.enter(&mut table, source, Rank::Client);
+        let client = Client {
+            placed: new.placed.clone(),
+            displaced: new.displaced.clone(),
+            stopwatch: new.requester.stopwatch.clone(),
+        };
+        table.clients.insert(source, new.number, client);
+        if table.clients.has_queue() {
+            self.queued.notify_one();
+        }
+        Ok((place, new))
+    }
+
+    /// Gives the places of slow clients to others while clients wait, for ever.
+    pub async fn displace_slow(&self) {
+        loop {
+            self.queued.notified().await;
+            while self.table().clients.has_queue() {
+                self.table().clients.displace_slow();
+                sleep(SLOW / 10).await;
+            }
+        }
+    }
+
+    /// Waits until an unauthenticated bridge is gone. Cancel-safe.
+    pub async fn freed(&self) {
+        self.freed.notified().await;
+    }
+
+    /// Connections that have not authenticated, also those that wait.
+    #[must_use]
+    pub fn unauthenticated(&self) -> usize {
+        let table = self.table();
+        table.bridges.len() + table.clients.len()
+    }
+
+    fn enter(
+        self: &Arc<Self>,
+        table: &mut Table,
+        source: Source,
+        rank: Rank,
+    ) -> (Place, Unauthenticated) {
+        table.connections += 1;
+        *table.per_source.entry(source).or_default() += 1;
+        table.next += 1;
         let place = Place {
             admission: Arc::clone(self),
             source,
@@ -112,21 +207,13 @@ impl Admission {
         let unauthenticated = Unauthenticated {
             admission: Arc::clone(self),
             source,
-            number,
-            displaced,
+            number: table.next,
+            is_client: rank == Rank::Client,
+            placed: CancellationToken::new(),
+            displaced: CancellationToken::new(),
+            requester: Requester::new(rank, Some(source)),
         };
-        Ok((place, unauthenticated))
-    }
-
-    /// Waits until an unauthenticated connection is gone. Cancel-safe.
-    pub async fn freed(&self) {
-        self.freed.notified().await;
-    }
-
-    /// Connections that have not authenticated.
-    #[must_use]
-    pub fn unauthenticated(&self) -> usize {
-        self.table().unauthenticated
+        (place, unauthenticated)
     }
 
     fn table(&self) -> MutexGuard<'_, Table> {
@@ -135,60 +222,19 @@ impl Admission {
 }
 
 impl Table {
-    fn admit(
-        &mut self,
-        source: Source,
-        bounds: &Bounds,
-    ) -> Result<(u64, CancellationToken), Refused> {
-        if self.connections >= bounds.connections {
-            return Err(Refused::Limit("connections"));
-        }
+    fn check_source(&self, source: Source, bounds: &Bounds) -> Result<(), Refused> {
         let connections = self.per_source.get(&source).copied().unwrap_or_default();
         if connections >= bounds.connections_per_source {
-            return Err(Refused::Limit("connections_per_address"));
+            return Err(Refused::Limit(match connections >= bounds.connections {
+                true => "connections",
+                false => "connections_per_address",
+            }));
         }
-        let own = self.places.get(&source).map_or(0, BTreeMap::len);
-        if own >= bounds.unauthenticated_per_source {
+        let most = bounds.unauthenticated_per_source;
+        if most > 0 && self.bridges.of(source) + self.clients.of(source) >= most {
             return Err(Refused::Limit("unauthenticated_per_address"));
         }
-        if self.unauthenticated >= bounds.unauthenticated {
-            self.displace(own)?;
-        }
-        self.connections += 1;
-        *self.per_source.entry(source).or_default() += 1;
-        self.next += 1;
-        let displaced = CancellationToken::new();
-        let places = self.places.entry(source).or_default();
-        places.insert(self.next, displaced.clone());
-        self.unauthenticated += 1;
-        Ok((self.next, displaced))
-    }
-
-    /// Makes room for a source that has `own` places.
-    fn displace(&mut self, own: usize) -> Result<(), Refused> {
-        let fullest = self.places.iter().max_by_key(|(_, places)| places.len());
-        let oldest = fullest
-            .filter(|(_, places)| places.len() > own + 1)
-            .and_then(|(source, places)| Some((*source, *places.keys().next()?)));
-        match oldest {
-            Some((source, number)) => {
-                self.remove(source, number)
-                    .inspect(CancellationToken::cancel);
-                Ok(())
-            }
-            None if own == 0 => Err(Refused::Wait),
-            None => Err(Refused::Limit("unauthenticated")),
-        }
-    }
-
-    fn remove(&mut self, source: Source, number: u64) -> Option<CancellationToken> {
-        let places = self.places.get_mut(&source)?;
-        let removed = places.remove(&number)?;
-        if places.is_empty() {
-            self.places.remove(&source);
-        }
-        self.unauthenticated -= 1;
-        Some(removed)
+        Ok(())
     }
 }
 
@@ -218,7 +264,10 @@ pub struct Unauthenticated {
     admission: Arc<Admission>,
     source: Source,
     number: u64,
+    is_client: bool,
+    placed: CancellationToken,
     displaced: CancellationToken,
+    requester: Requester,
 }
 
 impl Unauthenticated {
@@ -228,20 +277,44 @@ impl Unauthenticated {
         self.source
     }
 
+    /// Waits until the connection may begin to authenticate. Cancel-safe.
+    pub async fn placed(&self) {
+        let _paused = self.requester.stopwatch.pause();
+        self.placed.cancelled().await;
+    }
+
     /// Waits until another source needs the place. The connection must end then. Cancel-safe.
     pub async fn displaced(&self) {
         self.displaced.cancelled().await;
+    }
+
+    /// Waits until the serving thread may answer what a client has sent. [`STEPS`] clients pass at a time, and then all
+    /// other tasks that are ready run.
+    pub(crate) async fn step(&self) {
+        if self.is_client {
+            let _step = self.admission.steps.acquire().await;
+            yield_now().await;
+        }
+    }
+
+    pub(crate) fn requester(&self) -> &Requester {
+        &self.requester
     }
 }
 
 impl Drop for Unauthenticated {
     fn drop(&mut self) {
-        let removed = self.admission.table().remove(self.source, self.number);
-        if removed.is_some() {
+        let mut table = self.admission.table();
+        if self.is_client {
+            table.clients.remove(self.source, self.number);
+        } else if table.bridges.remove(self.source, self.number).is_some() {
             self.admission.freed.notify_one();
         }
     }
 }
+
+/// Steps of log-ins between two turns of consensus. Each takes some tens of microseconds.
+const STEPS: usize = 64;
 
 #[cfg(test)]
 mod tests;

@@ -42,7 +42,7 @@ use xmpp_core::router::{Refusal, Visitor};
 use xmpp_core::scram::Channel;
 use xmpp_core::stream::client::ClientStream;
 use xmpp_core::stream::component::ComponentStream;
-use xmpp_core::stream::{Action, Input, Server, handled_too_high};
+use xmpp_core::stream::{Action, Anonymous, Input, Server, handled_too_high};
 use xmpp_node_api::status::RefusalReason;
 
 use crate::admission::{Source, Unauthenticated};
@@ -52,7 +52,8 @@ use crate::sealing;
 use crate::tls::{addresses, validity};
 use crate::tokens::Permit;
 use crate::trace::{self, Step};
-pub use authentication::PASSWORDS_AT_ONCE;
+use crate::workers::Requester;
+pub(crate) use authentication::anonymous::judge_on_worker;
 use authentication::{Pending, Question, anonymous};
 pub use context::{Resources, StreamContext, StreamLimits, Welcome};
 use delivery::FILL_BYTES;
@@ -87,8 +88,7 @@ pub fn serve_component<S: AsyncRead + AsyncWrite + Unpin>(
     let connection = stream_id().ok().map(|id| {
         let machine = ComponentStream::new(context.server.clone(), id);
         let machine = Machine::Component(Box::new(machine));
-        let mut connection =
-            Connection::new(context, machine, unauthenticated.source(), authenticate_by);
+        let mut connection = Connection::new(context, machine, &unauthenticated, authenticate_by);
         connection.expires = certificate.as_ref().map(expiry);
         connection.certificate = certificate;
         Box::new(connection)
@@ -116,9 +116,30 @@ pub fn serve_client<S: AsyncRead + AsyncWrite + Unpin>(
     authenticate_by: Instant,
 ) -> impl Future<Output = ()> {
     let Identification { certificate, token } = identification;
+    let judged = anonymous::judge(&context, token.as_deref());
+    serve_judged(
+        socket,
+        channel,
+        certificate,
+        judged,
+        context,
+        unauthenticated,
+        authenticate_by,
+    )
+}
+
+/// Serves a client whose token was already checked, like [`serve_client`].
+pub(crate) fn serve_judged<S: AsyncRead + AsyncWrite + Unpin>(
+    socket: S,
+    channel: Channel,
+    certificate: Option<CertificateDer<'static>>,
+    (anonymous, permit): (Anonymous, Permit),
+    context: Arc<StreamContext>,
+    unauthenticated: Unauthenticated,
+    authenticate_by: Instant,
+) -> impl Future<Output = ()> {
     let connection = sealing::random().ok().map(|entropy| {
         let certified = certificate.as_ref().map(addresses).unwrap_or_default();
-        let (anonymous, permit) = anonymous::judge(&context, token.as_deref());
         let server = Server {
             anonymous,
             idle_seconds: context.client_timing.idle.as_secs(),
@@ -127,8 +148,7 @@ pub fn serve_client<S: AsyncRead + AsyncWrite + Unpin>(
         };
         let machine = ClientStream::new(server, entropy, channel, &certified);
         let machine = Machine::Client(Box::new(machine));
-        let mut connection =
-            Connection::new(context, machine, unauthenticated.source(), authenticate_by);
+        let mut connection = Connection::new(context, machine, &unauthenticated, authenticate_by);
         connection.expires = certificate.as_ref().map(expiry);
         connection.permit = permit;
         Box::new(connection)
@@ -215,6 +235,9 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
         }
         if heard {
             connection.heard();
+            if let Some(unauthenticated) = &unauthenticated {
+                unauthenticated.step().await;
+            }
         }
     }
     let share = match &mut connection.session {
@@ -258,6 +281,7 @@ fn expiry(certificate: &CertificateDer<'_>) -> Instant {
 struct Connection {
     context: Arc<StreamContext>,
     source: Source,
+    requester: Requester,
     /// The certificate that a component showed, verified.
     certificate: Option<CertificateDer<'static>>,
     pending: Pending,
@@ -288,7 +312,7 @@ impl Connection {
     fn new(
         context: Arc<StreamContext>,
         machine: Machine,
-        source: Source,
+        unauthenticated: &Unauthenticated,
         authenticate_by: Instant,
     ) -> Self {
         let now = Instant::now();
@@ -306,7 +330,8 @@ impl Connection {
             registered: None,
             permit: Permit::default(),
             context,
-            source,
+            source: unauthenticated.source(),
+            requester: unauthenticated.requester().clone(),
             certificate: None,
             pending: Pending::default(),
             expires: None,

@@ -7,6 +7,7 @@
 //! | [`settings`], [`tls`], [`identity`], [`sealing`], [`passwords`] | the configuration, certificates, the node's id, encrypted secrets |
 //! | [`node`], `ticks` | builds all parts, starts and stops them; the moments of their periodic work |
 //! | [`listener`], [`admission`], [`throttle`] | accept connections, bound their number, delay attempts after failures |
+//! | `workers` | the threads for TLS handshakes, passwords and tokens |
 //! | [`connection`] | one task for each stream |
 //! | [`tokens`], [`relays`], `reread` | what web apps need: tokens of clients without a password, passwords for relays, and the files with their keys |
 //! | [`proposals`], [`consensus`], [`applied_state`] | the way of a command into the replicated log, and its effect |
@@ -30,6 +31,7 @@ pub mod admission;
 pub mod listener;
 pub mod throttle;
 mod websocket;
+mod workers;
 
 pub mod connection;
 pub mod detach_times;

@@ -1,8 +1,10 @@
 //! The ports of components and clients: accepts connections within the bounds of [`crate::admission`], does the TLS
 //! handshake, and starts a task of [`connection`] for each stream.
 //!
-//! A peer must authenticate within `limits.handshake_timeout` after its connection was accepted, TLS included.
+//! The handshake itself runs on the threads of `workers`. A peer must authenticate within `limits.handshake_timeout` after
+//! its connection was accepted, TLS included. The time in which it waits for a place or a worker does not count.
 
+use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,9 +12,12 @@ use std::time::Duration;
 use rustls::pki_types::CertificateDer;
 use rustls::{ProtocolVersion, ServerConfig, ServerConnection};
 use socket2::{SockRef, TcpKeepalive};
+use tokio::io::Interest;
 use tokio::net::{TcpListener, TcpStream};
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::task::yield_now;
+use tokio::time::sleep;
 use tokio_rustls::TlsAcceptor;
+use tokio_rustls::server::TlsStream;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::{debug, warn};
@@ -20,7 +25,7 @@ use xmpp_core::scram::Channel;
 use xmpp_web::log::Repeats;
 
 use crate::admission::{Admission, Place, Refused, Source, Unauthenticated};
-use crate::connection::{self, Identification, StreamContext};
+use crate::connection::{self, Identification, StreamContext, Welcome};
 use crate::metrics::{Metrics, Named};
 use crate::tls::Swapped;
 use crate::websocket;
@@ -29,6 +34,8 @@ use crate::websocket;
 const KEEPALIVE: Duration = Duration::from_secs(15);
 /// Pause after a failed accept, for example if there are no file descriptors left.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
+/// Connections that a port accepts before all other tasks that are ready run.
+const ACCEPTS: u64 = 32;
 
 /// The parts of the node that all ports share.
 #[derive(Debug, Clone)]
@@ -70,7 +77,10 @@ impl Port {
 pub async fn accept(listener: TcpListener, port: Port, shared: Shared, stop: CancellationToken) {
     let metrics = &shared.context.metrics;
     let mut failures = Repeats::default();
-    loop {
+    for count in 1_u64.. {
+        if count.is_multiple_of(ACCEPTS) {
+            yield_now().await;
+        }
         let (socket, address) = match stop.run_until_cancelled(listener.accept()).await {
             Some(Ok(accepted)) => accepted,
             Some(Err(error)) => {
@@ -82,8 +92,12 @@ pub async fn accept(listener: TcpListener, port: Port, shared: Shared, stop: Can
             }
             None => return,
         };
-        let authenticate_by = Instant::now() + shared.handshake;
-        let admitting = admit(&shared.admission, Source::from(address.ip()), metrics);
+        let admitting = admit(
+            &shared.admission,
+            &port,
+            Source::from(address.ip()),
+            metrics,
+        );
         let Some(admitted) = stop.run_until_cancelled(admitting).await else {
             return;
         };
@@ -107,7 +121,7 @@ pub async fn accept(listener: TcpListener, port: Port, shared: Shared, stop: Can
             shown: Arc::clone(&shared.shown),
             place,
             unauthenticated,
-            authenticate_by,
+            handshake: shared.handshake,
         };
         let (port, tasks) = (port.clone(), shared.tasks.clone());
         shared
@@ -122,11 +136,18 @@ pub async fn accept(listener: TcpListener, port: Port, shared: Shared, stop: Can
 /// The limit that is reached.
 async fn admit(
     admission: &Arc<Admission>,
+    port: &Port,
     source: Source,
     metrics: &Metrics,
 ) -> Result<(Place, Unauthenticated), &'static str> {
     loop {
-        match admission.admit(source) {
+        let admitted = match port {
+            Port::Component(_) => admission.admit(source),
+            Port::Client(_) | Port::StartTls(_) | Port::WebSocket(_) => {
+                admission.admit_client(source)
+            }
+        };
+        match admitted {
             Ok(admitted) => return Ok(admitted),
             // Waiting here leaves the next ones in the kernel's bounded backlog.
             Err(Refused::Wait) => admission.freed().await,
@@ -145,23 +166,26 @@ struct Newcomer {
     shown: Arc<Swapped>,
     place: Place,
     unauthenticated: Unauthenticated,
-    authenticate_by: Instant,
+    /// Its time to authenticate.
+    handshake: Duration,
 }
 
 /// Does the TLS handshake. The stream after it is a task of its own, so that it does not keep the memory that a
 /// handshake needs.
-async fn secure(newcomer: Newcomer, mut socket: TcpStream, port: &Port, tasks: &TaskTracker) {
+async fn secure(newcomer: Newcomer, socket: TcpStream, port: &Port, tasks: &TaskTracker) {
     let Newcomer {
         address,
         context,
         shown,
         place,
         unauthenticated,
-        authenticate_by,
+        handshake,
     } = newcomer;
+    let stopwatch = &unauthenticated.requester().stopwatch;
     let before = shown.in_force();
     let acceptor = match port {
         Port::Component(None) => {
+            let authenticate_by = stopwatch.deadline(handshake);
             tasks.spawn(async move {
                 connection::serve_component(
                     socket,
@@ -181,21 +205,22 @@ async fn secure(newcomer: Newcomer, mut socket: TcpStream, port: &Port, tasks: &
         | Port::WebSocket(acceptor) => acceptor,
     };
     let securing = async {
-        if matches!(port, Port::StartTls(_)) && !connection::starttls(&mut socket, &context).await {
-            return None;
-        }
-        Some(acceptor.accept(socket).await)
+        wait_for_place(&socket, &unauthenticated, &context).await?;
+        // In a box, since thousands of clients may wait for a place.
+        let starttls = matches!(port, Port::StartTls(_)).then_some(&*context);
+        Box::pin(negotiate(socket, acceptor, starttls, &unauthenticated)).await
     };
     let secured = tokio::select! {
-        secured = timeout_at(authenticate_by, securing) => secured,
+        secured = securing => secured,
+        () = stopwatch.reaches(handshake) => return debug!(%address, "TLS took too long"),
         () = unauthenticated.displaced() => return context.metrics.displaced(),
     };
     let stream = match secured {
-        Ok(Some(Ok(stream))) => stream,
-        Ok(Some(Err(error))) => return debug!(%address, %error, "TLS handshake failed"),
-        Ok(None) => return debug!(%address, "ended before TLS"),
-        Err(_) => return debug!(%address, "TLS took too long"),
+        Some(Ok(stream)) => *stream,
+        Some(Err(error)) => return debug!(%address, %error, "TLS handshake failed"),
+        None => return debug!(%address, "ended before TLS"),
     };
+    let authenticate_by = stopwatch.deadline(handshake);
     let (tls, certificate) = (stream.get_ref().1, certificate(stream.get_ref().1));
     if matches!(port, Port::Component(_)) {
         tasks.spawn(async move {
@@ -245,6 +270,57 @@ async fn secure(newcomer: Newcomer, mut socket: TcpStream, port: &Port, tasks: &
     });
 }
 
+/// Waits until the peer has sent something and has a place. `None`: it has gone meanwhile, or should try another node.
+async fn wait_for_place(
+    socket: &TcpStream,
+    unauthenticated: &Unauthenticated,
+    context: &StreamContext,
+) -> Option<()> {
+    // The peer speaks first at all ports. While it is silent, its time runs, also if it has no place.
+    socket.readable().await.ok()?;
+    let mut welcome = context.welcome.subscribe();
+    tokio::select! {
+        biased;
+        () = unauthenticated.placed() => Some(()),
+        () = closed(socket) => None,
+        _ = welcome.wait_for(|now| *now == Welcome::Shut) => None,
+    }
+}
+
+/// Waits until the peer has closed its side, without reading what it sent before.
+async fn closed(socket: &TcpStream) {
+    // The socket is not registered for urgent data, so only its end satisfies this interest.
+    #[cfg(target_os = "linux")]
+    let interest = Interest::PRIORITY;
+    #[cfg(not(target_os = "linux"))]
+    let interest = Interest::ERROR;
+    let _ = socket.ready(interest).await;
+}
+
+/// Negotiates TLS, after `<starttls/>` if there is a context for that. `None`: the peer has ended before TLS.
+async fn negotiate(
+    mut socket: TcpStream,
+    acceptor: &TlsAcceptor,
+    starttls: Option<&StreamContext>,
+    unauthenticated: &Unauthenticated,
+) -> Option<io::Result<Box<TlsStream<TcpStream>>>> {
+    if let Some(context) = starttls {
+        unauthenticated.step().await;
+        connection::starttls(&mut socket, context)
+            .await
+            .then_some(())?;
+        socket.readable().await.ok()?;
+    }
+    let acceptor = acceptor.clone();
+    let handshake = async move {
+        // A peer that has given up while its job was in the queue is not worth a signature.
+        let ready = socket.ready(Interest::READABLE).await.ok()?;
+        (!ready.is_read_closed()).then_some(())?;
+        Some(acceptor.accept(socket).await.map(Box::new))
+    };
+    unauthenticated.requester().drive(handshake).await
+}
+
 /// The peer's certificate, verified.
 fn certificate(tls: &ServerConnection) -> Option<CertificateDer<'static>> {
     let chain = tls.peer_certificates()?;
@@ -261,7 +337,7 @@ fn exported(tls: &ServerConnection) -> Option<Vec<u8>> {
 
 /// Sets options of the socket: small writes are sent at once, and a peer whose machine is gone is noticed within twice the
 /// time `keepalive`.
-fn prepare(socket: &TcpStream, keepalive: Duration) -> std::io::Result<()> {
+fn prepare(socket: &TcpStream, keepalive: Duration) -> io::Result<()> {
     socket.set_nodelay(true)?;
     let keepalive = TcpKeepalive::new()
         .with_time(keepalive)

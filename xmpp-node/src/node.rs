@@ -40,7 +40,7 @@ use crate::admin;
 use crate::admin::requests::forwarding::Answers;
 use crate::admission::Admission;
 use crate::applied_state::AppliedState;
-use crate::connection::{PASSWORDS_AT_ONCE, StreamContext, Welcome};
+use crate::connection::{StreamContext, Welcome};
 use crate::consensus::{Consensus, Lasting, Parts};
 use crate::detach_times::DetachTimes;
 use crate::events::Event;
@@ -227,7 +227,6 @@ impl Node {
             tokens: settings.tokens.clone(),
             relays: Arc::clone(&settings.relays),
             fan_out: Arc::new(Semaphore::new(FAN_OUT)),
-            password_comparisons: Arc::new(Semaphore::new(PASSWORDS_AT_ONCE)),
             welcome: watch::Sender::new(Welcome::Open),
             throttle: Mutex::new(Throttle::new(throttle_policy(&settings))),
             refusals,
@@ -311,6 +310,7 @@ impl Node {
                 self.stop.clone(),
             ));
         }
+        self.spawn(tasks, async |node| node.admission.displace_slow().await);
         let socket = admin::listen::socket(&listen.socket)
             .await
             .with_context(|| {

@@ -158,7 +158,8 @@ impl Tokens {
     /// Why it allows nothing.
     pub fn check(&self, token: Option<&str>, now: SystemTime) -> Result<Permit, TokenError> {
         let token = token.filter(|token| !token.is_empty());
-        let claims = verified(&self.keys.current(), token.ok_or(TokenError::Missing)?)?;
+        let token = token.ok_or(TokenError::Missing)?;
+        let claims = verified(&self.keys.current(), token)?;
         let now = now.duration_since(SystemTime::UNIX_EPOCH);
         let now = now.unwrap_or_default().as_secs_f64();
         let leeway = LEEWAY.as_secs_f64();

@@ -47,7 +47,7 @@ use xmpp_core::scram::Channel;
 use xmpp_core::stream::websocket::{from_stream, to_stream};
 
 use crate::admission::Unauthenticated;
-use crate::connection::{self, Identification, StreamContext};
+use crate::connection::{self, StreamContext};
 use discovery::{found, host_meta, host_meta_json};
 use gauge::{Gauge, Most, TooLong};
 
@@ -96,6 +96,12 @@ pub(crate) async fn serve<S>(
     let Ok(Some((upgraded, token))) = upgraded else {
         return;
     };
+    let left = authenticate_by.saturating_duration_since(Instant::now());
+    let judged = tokio::select! {
+        judged = connection::judge_on_worker(&context, token, unauthenticated.requester()) => judged,
+        () = unauthenticated.displaced() => return context.metrics.displaced(),
+    };
+    let authenticate_by = Instant::now() + left;
     let most = context.limits.framer.max_stanza_bytes + SLACK;
     let at_first = context.limits.before_authentication().max_stanza_bytes + SLACK;
     let now: Most = Arc::new(AtomicUsize::new(at_first));
@@ -109,14 +115,11 @@ pub(crate) async fn serve<S>(
     let (near, far) = duplex(ROOM);
     // A proxy may end TLS, so the channel says nothing about the client.
     let channel = Channel::default();
-    let identification = Identification {
-        certificate: None,
-        token,
-    };
-    let stream = connection::serve_client(
+    let stream = connection::serve_judged(
         near,
         channel,
-        identification,
+        None,
+        judged,
         context,
         unauthenticated,
         authenticate_by,

@@ -14,3 +14,4 @@ mod phones;
 mod pinned;
 mod restarts;
 mod shared;
+mod storms;

@@ -117,6 +117,8 @@ fn the_page_has_every_key_and_no_other() -> Result<()> {
     full.web.key = Some("web.key".into());
     full.web.passwords = Some("passwords".into());
     full.cluster.id = Some("c".to_owned());
+    full.limits.connections_per_address = 1000;
+    full.limits.unauthenticated_per_address = 256;
     full.timing.raise_level_after = std::time::Duration::from_secs(60);
     full.cluster.seeds = vec!["xmpp2:7222".parse()?];
     full.cluster.sealing_key = Some("key".into());

@@ -125,3 +125,108 @@ fn connections_of_a_source_are_bounded_whether_proved_or_not() {
     let refused = admission.admit(source(1)).err();
     assert_eq!(refused, Some(Refused::Limit("connections_per_address")));
 }
+
+/// As without settings for addresses.
+const USUAL: Bounds = Bounds {
+    connections_per_source: 100,
+    unauthenticated_per_source: 0,
+    ..BOUNDS
+};
+
+fn clients(
+    admission: &Arc<Admission>,
+    source: Source,
+    count: usize,
+) -> Vec<(Place, Unauthenticated)> {
+    (0..count)
+        .map(|_| admission.admit_client(source).expect("there is room"))
+        .collect()
+}
+
+/// A letter for each client: it has a **p**lace, **w**aits, or was **d**isplaced.
+fn states(held: &[(Place, Unauthenticated)]) -> String {
+    let state = |one: &Unauthenticated| match (&one.displaced, &one.placed) {
+        (displaced, _) if displaced.is_cancelled() => 'd',
+        (_, placed) if placed.is_cancelled() => 'p',
+        _ => 'w',
+    };
+    held.iter().map(|(_, one)| state(one)).collect()
+}
+
+#[test]
+fn the_clients_of_one_source_wait_in_order_and_leave_places_to_others() {
+    let admission = Admission::new(USUAL);
+    let mut crowd = clients(&admission, source(1), 8);
+    assert_eq!(states(&crowd), "ppppwwww");
+    assert_eq!(states(&clients(&admission, source(2), 3)), "ppw");
+    // One has authenticated, and one has gone while it waited.
+    crowd.remove(4);
+    crowd.remove(0);
+    assert_eq!(states(&crowd), "ppppww");
+    assert_eq!(admission.unauthenticated(), 6);
+    drop(crowd);
+    assert_eq!(admission.unauthenticated(), 0);
+}
+
+#[test]
+fn the_next_place_goes_to_the_source_with_the_fewest() {
+    let admission = Admission::new(USUAL);
+    let mut one = clients(&admission, source(1), 8);
+    let two = clients(&admission, source(2), 4);
+    assert_eq!(states(&two), "ppww");
+    one.remove(0);
+    assert_eq!(states(&one), "pppwwww");
+    assert_eq!(states(&two), "pppw");
+}
+
+#[test]
+fn bridges_need_no_place_that_clients_have() {
+    let admission = Admission::new(USUAL);
+    let crowd: Vec<_> = (1..=10)
+        .flat_map(|number| clients(&admission, source(number), 1))
+        .collect();
+    assert_eq!(states(&admitted(&admission, source(1), 8)), "pppppppp");
+    assert_eq!(states(&crowd), "ppppppppww");
+}
+
+#[test]
+fn a_limit_that_is_set_for_addresses_closes_clients_also_if_they_could_wait() {
+    let admission = Admission::new(BOUNDS);
+    let _held = clients(&admission, source(1), 5);
+    let limit = Some(Refused::Limit("unauthenticated_per_address"));
+    assert_eq!(admission.admit_client(source(1)).err(), limit);
+    assert_eq!(admission.admit(source(1)).err(), limit);
+}
+
+#[test]
+fn clients_that_wait_keep_nobody_from_connecting() {
+    let admission = Admission::new(Bounds {
+        connections: 8,
+        ..USUAL
+    });
+    let crowd = clients(&admission, source(1), 8);
+    let refused = admission.admit_client(source(1)).err();
+    assert_eq!(refused, Some(Refused::Limit("connections")));
+    let others = [
+        clients(&admission, source(2), 1),
+        admitted(&admission, source(1), 1),
+    ];
+    assert_eq!(others.each_ref().map(|one| states(one)), ["p", "p"]);
+    assert_eq!(states(&crowd), "ppppwwdd");
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_a_client_that_is_slow_by_itself_loses_its_place() {
+    let admission = Admission::new(USUAL);
+    let held = [(1, 4), (2, 2), (3, 1), (4, 1), (5, 1)];
+    let held = held.map(|(number, count)| clients(&admission, source(number), count));
+    let all = || held.each_ref().map(|one| states(one)).join(" ");
+    let _in_our_queue = held[0][0].1.requester.stopwatch.pause();
+    let displacing = tokio::time::timeout(SLOW * 2, admission.displace_slow());
+    let early = async {
+        sleep(SLOW / 2).await;
+        all()
+    };
+    assert_eq!(tokio::join!(displacing, early).1, "pppp pp p p w");
+    assert_eq!(all(), "pdpp pp p p p");
+}

@@ -27,10 +27,11 @@ use xmpp_core::stream::Input;
 
 use super::Connection;
 use handshake::{Handshake, Proof};
-pub use password::AT_ONCE as PASSWORDS_AT_ONCE;
 
 /// Longer than an election, and shorter than peers wait for an answer.
 const PATIENCE: Duration = Duration::from_secs(2);
+/// How long a password may wait for a worker. The queue is bounded, so it takes much less.
+const QUEUED: Duration = Duration::from_secs(600);
 
 /// A question that a state must answer which is as new as the question.
 #[derive(Debug)]
@@ -58,8 +59,13 @@ pub(super) enum Question {
 pub(super) enum Done {
     /// The state is as new as this question.
     UpToDate(Question),
-    /// The password was compared. If it was right, this is the generation of the user's credentials.
-    Compared(Option<u32>),
+    /// The password was compared.
+    Compared {
+        /// The generation of the user's credentials, if it was right.
+        generation: Option<u32>,
+        /// What was left of the client's time to authenticate when the wait began.
+        left: Duration,
+    },
 }
 
 /// The wait of a stream before it can answer its peer, if there is one.
@@ -111,15 +117,22 @@ impl Connection {
             Done::UpToDate(Question::Password { user, password }) => {
                 match credentials::find(&self.context, self.source, &user) {
                     Ok(found) => {
-                        let places = Arc::clone(&self.context.password_comparisons);
+                        let (requester, now) = (self.requester.clone(), Instant::now());
+                        let left = self.negotiate_by.saturating_duration_since(now);
+                        self.negotiate_by = now + QUEUED;
                         self.pending = Pending::new(async move {
-                            Done::Compared(password::compare(found, password, places).await)
+                            let compare = move || password::compare(&found, &password);
+                            let generation = requester.run(compare).await;
+                            Done::Compared { generation, left }
                         });
                     }
                     Err(wait) => self.too_early(wait),
                 }
             }
-            Done::Compared(generation) => self.input(Input::PasswordChecked(generation)),
+            Done::Compared { generation, left } => {
+                self.negotiate_by = Instant::now() + left;
+                self.input(Input::PasswordChecked(generation));
+            }
         }
     }
 

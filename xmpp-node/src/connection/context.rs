@@ -119,8 +119,6 @@ pub struct StreamContext {
     pub tokens: Option<Arc<Tokens>>,
     /// The relays that clients are told of.
     pub relays: Arc<Relays>,
-    /// Places for passwords that are compared at the same time.
-    pub password_comparisons: Arc<Semaphore>,
     /// What is left of [`FAN_OUT`](crate::proposals::FAN_OUT).
     pub fan_out: Arc<Semaphore>,
     /// Whether this node serves streams.

@@ -9,6 +9,7 @@ use xmpp_web::{Passwords, Site};
 use super::Node;
 use crate::admin;
 use crate::web;
+use crate::workers::OnWorkers;
 
 impl Node {
     /// Serves the pages until the node stops. If their address cannot be used, the node runs without them: several
@@ -37,7 +38,7 @@ impl Node {
         let pages = web::Pages::new(Arc::clone(self));
         let router = pages.router();
         self.spawn(tasks, |_| pages.follow());
-        let certificate = asked.certificate.clone();
+        let certificate = OnWorkers(Arc::new(asked.certificate.clone()));
         tasks.spawn(xmpp_web::serve(listener, certificate, site, router));
     }
 }

@@ -28,9 +28,9 @@ const ANSWER: Duration = Duration::from_secs(1);
 /// Time from the handshake to `<enable/>`, or to the decision on a bind.
 const ENABLE: Duration = Duration::from_secs(5);
 
-/// Connections that wait in the kernel to be accepted. The 128 of `TcpListener::bind` are too few if a node dies and
-/// all its bridges connect here at once: the kernel drops the rest, and they try again only after a second.
-const BACKLOG: u32 = 1024;
+/// Connections that wait in the kernel to be accepted. If a node dies, all its peers connect here at once. The kernel drops
+/// those beyond this number or `net.core.somaxconn`, and they try again only after a second.
+const BACKLOG: u32 = 16_384;
 /// Files that a node has open besides its connections: log, snapshots, links, listeners.
 const OTHER_FILES: u64 = 128;
 
@@ -190,11 +190,13 @@ pub(super) fn differing_limits(
         .collect()
 }
 
-/// Bounds on connections.
+/// Bounds on connections. Everybody can open connections that wait, so they must not use up the open files.
 pub(super) fn admission_bounds(limits: &Limits) -> Bounds {
+    let files = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
+    let files = usize::try_from(files - OTHER_FILES.min(files / 2)).unwrap_or(usize::MAX);
     Bounds {
-        connections: limits.connections,
-        connections_per_source: limits.connections_per_address,
+        connections: limits.connections.min(files),
+        connections_per_source: limits.connections_of_address(),
         unauthenticated: limits.unauthenticated,
         unauthenticated_per_source: limits.unauthenticated_per_address,
     }

@@ -21,6 +21,7 @@ use super::hello::{Hello, Refusal};
 use super::identity::{Certified, PeerTls};
 use super::outbox::WRITE_BYTES;
 use super::socket::TcpStream;
+use crate::workers::{Rank, Requester};
 
 /// Why there is no connection to a node.
 #[derive(Debug, thiserror::Error)]
@@ -215,7 +216,8 @@ pub(super) async fn receive(
 ) -> Result<Guest, DialError> {
     let ours = local.borrow_and_update().clone();
     tcp.set_nodelay(true)?;
-    let mut stream = TlsAcceptor::from(tls.server()).accept(tcp).await?;
+    let handshake = TlsAcceptor::from(tls.server()).accept(tcp);
+    let mut stream = Requester::new(Rank::Node, None).drive(handshake).await?;
     stream.get_mut().1.set_buffer_limit(Some(WRITE_BYTES));
     let certified = certified(stream.get_ref().1, tls);
     let mut stream = TlsStream::from(stream);

@@ -26,10 +26,10 @@ use tokio::sync::Semaphore;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-use crate::certificate::Certificate;
+use crate::certificate::CameFrom;
 use crate::logs;
 use crate::passwords::Passwords;
-use crate::server;
+use crate::server::{self, Welcome};
 use crate::sessions::{Sessions, Visitor};
 use crate::throttle::Throttle;
 
@@ -91,10 +91,10 @@ enum Refused {
 /// Reasons in [`Counts::refused`]: a wrong name or password, an attempt that came too early, a form of another site.
 pub const REFUSED: [&str; 3] = ["password", "throttled", "forged"];
 
-/// Serves a site's pages until `stop` of the site.
+/// Serves a site's pages until `stop` of the site. `certificate` is a [`Certificate`](crate::Certificate), or wraps one.
 pub async fn serve<L: Listener<Addr = std::net::SocketAddr>>(
     listener: L,
-    certificate: Certificate,
+    certificate: impl Welcome<L::Io, L::Addr, Caller = CameFrom>,
     site: Site,
     pages: Router,
 ) {

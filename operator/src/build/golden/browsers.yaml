@@ -26,7 +26,6 @@ data:
 
     [limits]
     connections = 10000
-    connections_per_address = 1000
     failed_handshakes = 5
     failed_handshakes_per_address = 100
     failed_handshakes_per_bridge = 20
@@ -40,7 +39,6 @@ data:
     snapshot_log_bytes = 8388608
     state_bytes = 268435456
     unauthenticated = 512
-    unauthenticated_per_address = 256
 
     [metrics]
     listen = "[::]:9090"
@@ -113,7 +111,6 @@ data:
 
     [limits]
     connections = 10000
-    connections_per_address = 1000
     failed_handshakes = 5
     failed_handshakes_per_address = 100
     failed_handshakes_per_bridge = 20
@@ -127,7 +124,6 @@ data:
     snapshot_log_bytes = 8388608
     state_bytes = 268435456
     unauthenticated = 512
-    unauthenticated_per_address = 256
 
     [metrics]
     listen = "[::]:9090"
@@ -200,7 +196,6 @@ data:
 
     [limits]
     connections = 10000
-    connections_per_address = 1000
     failed_handshakes = 5
     failed_handshakes_per_address = 100
     failed_handshakes_per_bridge = 20
@@ -214,7 +209,6 @@ data:
     snapshot_log_bytes = 8388608
     state_bytes = 268435456
     unauthenticated = 512
-    unauthenticated_per_address = 256
 
     [metrics]
     listen = "[::]:9090"
@@ -287,7 +281,6 @@ data:
 
     [limits]
     connections = 10000
-    connections_per_address = 1000
     failed_handshakes = 5
     failed_handshakes_per_address = 100
     failed_handshakes_per_bridge = 20
@@ -301,7 +294,6 @@ data:
     snapshot_log_bytes = 8388608
     state_bytes = 268435456
     unauthenticated = 512
-    unauthenticated_per_address = 256
 
     [metrics]
     listen = "[::]:9090"
@@ -374,7 +366,6 @@ data:
 
     [limits]
     connections = 10000
-    connections_per_address = 1000
     failed_handshakes = 5
     failed_handshakes_per_address = 100
     failed_handshakes_per_bridge = 20
@@ -388,7 +379,6 @@ data:
     snapshot_log_bytes = 8388608
     state_bytes = 268435456
     unauthenticated = 512
-    unauthenticated_per_address = 256
 
     [metrics]
     listen = "[::]:9090"
@@ -461,7 +451,6 @@ data:
 
     [limits]
     connections = 10000
-    connections_per_address = 1000
     failed_handshakes = 5
     failed_handshakes_per_address = 100
     failed_handshakes_per_bridge = 20
@@ -475,7 +464,6 @@ data:
     snapshot_log_bytes = 8388608
     state_bytes = 268435456
     unauthenticated = 512
-    unauthenticated_per_address = 256
 
     [metrics]
     listen = "[::]:9090"
@@ -548,7 +536,6 @@ data:
 
     [limits]
     connections = 10000
-    connections_per_address = 1000
     failed_handshakes = 5
     failed_handshakes_per_address = 100
     failed_handshakes_per_bridge = 20
@@ -562,7 +549,6 @@ data:
     snapshot_log_bytes = 8388608
     state_bytes = 268435456
     unauthenticated = 512
-    unauthenticated_per_address = 256
 
     [metrics]
     listen = "[::]:9090"
@@ -894,7 +880,7 @@ spec:
     metadata:
       annotations:
         kubectl.kubernetes.io/default-container: xmpp-node
-        xmppcluster.dev/configuration: e9c102dd442a3514a4df873bca078a70
+        xmppcluster.dev/configuration: 141eb4e6a369351e3b0c0643f7a89c69
       labels:
         app.kubernetes.io/component: member
         app.kubernetes.io/instance: xmpp

@@ -50,9 +50,7 @@ data:
     max_stanza_bytes = 131072
     max_depth = 64
     connections = 5000
-    connections_per_address = 1000
     unauthenticated = 512
-    unauthenticated_per_address = 256
     failed_handshakes = 5
     failed_handshakes_per_address = 100
     failed_handshakes_per_bridge = 20
@@ -121,9 +119,7 @@ data:
     max_stanza_bytes = 131072
     max_depth = 64
     connections = 5000
-    connections_per_address = 1000
     unauthenticated = 512
-    unauthenticated_per_address = 256
     failed_handshakes = 5
     failed_handshakes_per_address = 100
     failed_handshakes_per_bridge = 20
@@ -192,9 +188,7 @@ data:
     max_stanza_bytes = 131072
     max_depth = 64
     connections = 5000
-    connections_per_address = 1000
     unauthenticated = 512
-    unauthenticated_per_address = 256
     failed_handshakes = 5
     failed_handshakes_per_address = 100
     failed_handshakes_per_bridge = 20
@@ -263,9 +257,7 @@ data:
     max_stanza_bytes = 131072
     max_depth = 64
     connections = 5000
-    connections_per_address = 1000
     unauthenticated = 512
-    unauthenticated_per_address = 256
     failed_handshakes = 5
     failed_handshakes_per_address = 100
     failed_handshakes_per_bridge = 20
@@ -334,9 +326,7 @@ data:
     max_stanza_bytes = 131072
     max_depth = 64
     connections = 5000
-    connections_per_address = 1000
     unauthenticated = 512
-    unauthenticated_per_address = 256
     failed_handshakes = 5
     failed_handshakes_per_address = 100
     failed_handshakes_per_bridge = 20
@@ -405,9 +395,7 @@ data:
     max_stanza_bytes = 131072
     max_depth = 64
     connections = 5000
-    connections_per_address = 1000
     unauthenticated = 512
-    unauthenticated_per_address = 256
     failed_handshakes = 5
     failed_handshakes_per_address = 100
     failed_handshakes_per_bridge = 20
@@ -476,9 +464,7 @@ data:
     max_stanza_bytes = 131072
     max_depth = 64
     connections = 5000
-    connections_per_address = 1000
     unauthenticated = 512
-    unauthenticated_per_address = 256
     failed_handshakes = 5
     failed_handshakes_per_address = 100
     failed_handshakes_per_bridge = 20
@@ -965,7 +951,7 @@ spec:
     metadata:
       annotations:
         kubectl.kubernetes.io/default-container: xmpp-node
-        xmppcluster.dev/configuration: fbe28d6b6e5f4202b2a89880b705cc19
+        xmppcluster.dev/configuration: 99646c29a8016c00c0d98d11c75eb6ed
       labels:
         app.kubernetes.io/component: member
         app.kubernetes.io/instance: xmpp

@@ -36,9 +36,7 @@ data:
     max_stanza_bytes = 262144
     max_depth = 64
     connections = 10000
-    connections_per_address = 1000
     unauthenticated = 512
-    unauthenticated_per_address = 256
     failed_handshakes = 5
     failed_handshakes_per_address = 100
     failed_handshakes_per_bridge = 20
@@ -97,9 +95,7 @@ data:
     max_stanza_bytes = 262144
     max_depth = 64
     connections = 10000
-    connections_per_address = 1000
     unauthenticated = 512
-    unauthenticated_per_address = 256
     failed_handshakes = 5
     failed_handshakes_per_address = 100
     failed_handshakes_per_bridge = 20
@@ -158,9 +154,7 @@ data:
     max_stanza_bytes = 262144
     max_depth = 64
     connections = 10000
-    connections_per_address = 1000
     unauthenticated = 512
-    unauthenticated_per_address = 256
     failed_handshakes = 5
     failed_handshakes_per_address = 100
     failed_handshakes_per_bridge = 20
@@ -219,9 +213,7 @@ data:
     max_stanza_bytes = 262144
     max_depth = 64
     connections = 10000
-    connections_per_address = 1000
     unauthenticated = 512
-    unauthenticated_per_address = 256
     failed_handshakes = 5
     failed_handshakes_per_address = 100
     failed_handshakes_per_bridge = 20
@@ -280,9 +272,7 @@ data:
     max_stanza_bytes = 262144
     max_depth = 64
     connections = 10000
-    connections_per_address = 1000
     unauthenticated = 512
-    unauthenticated_per_address = 256
     failed_handshakes = 5
     failed_handshakes_per_address = 100
     failed_handshakes_per_bridge = 20
@@ -341,9 +331,7 @@ data:
     max_stanza_bytes = 262144
     max_depth = 64
     connections = 10000
-    connections_per_address = 1000
     unauthenticated = 512
-    unauthenticated_per_address = 256
     failed_handshakes = 5
     failed_handshakes_per_address = 100
     failed_handshakes_per_bridge = 20
@@ -402,9 +390,7 @@ data:
     max_stanza_bytes = 262144
     max_depth = 64
     connections = 10000
-    connections_per_address = 1000
     unauthenticated = 512
-    unauthenticated_per_address = 256
     failed_handshakes = 5
     failed_handshakes_per_address = 100
     failed_handshakes_per_bridge = 20
@@ -662,7 +648,7 @@ spec:
     metadata:
       annotations:
         kubectl.kubernetes.io/default-container: xmpp-node
-        xmppcluster.dev/configuration: c9b387ff7ce4dd4ef29d9495733e475e
+        xmppcluster.dev/configuration: 1bf592e837c1c3e1db5449ecb8664182
       labels:
         app.kubernetes.io/component: member
         app.kubernetes.io/instance: xmpp

@@ -21,14 +21,18 @@ pub struct Limits {
     pub max_depth: usize,
     /// Streams of all kinds at once. Default 10 000; 1 to 1 000 000.
     pub connections: usize,
-    /// Streams from one IP address at once; an IPv6 network of 64 bits counts as one address, here and below. Default
-    /// 1 000; 1 to `connections`.
+    /// Streams from one IP address at once; an IPv6 network of 64 bits counts as one address, here and below. With 0 it is
+    /// three quarters of `connections`, but at least 1 000. Default 0; 0 to `connections`.
+    // Releases up to 0.2.0 refuse 0, here and in `unauthenticated_per_address`.
+    #[serde(skip_serializing_if = "is_unset")]
     pub connections_per_address: usize,
-    /// Connections at once that have not authenticated yet. At the limit, a new connection takes the place of the oldest
-    /// one of the address that has the most of them. Default 512; 1 to `connections`.
+    /// Bridges that authenticate at once, and as many clients. At the limit, a new bridge takes the place of the oldest one of
+    /// the address that has the most of them, and a new client waits. Default 512; 1 to `connections`.
     pub unauthenticated: usize,
-    /// Connections at once from one IP address that have not authenticated yet; the next ones are closed. Default 256;
-    /// 1 to 1 000 000.
+    /// Connections at once from one IP address that have not authenticated yet; the next ones are closed. Clients that wait
+    /// count too. With 0, an address may have 256 such bridges, and any number of its clients may wait. Default 0;
+    /// 0 to 1 000 000.
+    #[serde(skip_serializing_if = "is_unset")]
     pub unauthenticated_per_address: usize,
     /// Failed handshakes for one bridge from one IP address, after which the address must wait for
     /// `timing.handshake_backoff`, and twice as long after each further failure. An attempt that comes too early gets
@@ -41,7 +45,8 @@ pub struct Limits {
     /// Failed handshakes for one bridge from all addresses together. After that, an address must wait after its first
     /// failure. An address that has not failed never has to wait because of others. Default 20; 1 to 1 000 000.
     pub failed_handshakes_per_bridge: usize,
-    /// Time within which a new connection must authenticate, including TLS. Default 10s; 100ms to 1m.
+    /// Time within which a new connection must authenticate, including TLS. The time in the queues of the node does not
+    /// count. Default 10s; 100ms to 1m.
     #[serde(with = "duration_text")]
     pub handshake_timeout: Duration,
     /// Stanzas that wait for one session; fixed for the cluster when it is initialised. Default 10 000; 1 to 1 000 000. The
@@ -69,9 +74,9 @@ impl Default for Limits {
             max_stanza_bytes: 262_144,
             max_depth: 64,
             connections: 10_000,
-            connections_per_address: 1_000,
+            connections_per_address: 0,
             unauthenticated: 512,
-            unauthenticated_per_address: 256,
+            unauthenticated_per_address: 0,
             failed_handshakes: 5,
             failed_handshakes_per_address: 100,
             failed_handshakes_per_bridge: 20,
@@ -86,11 +91,33 @@ impl Default for Limits {
     }
 }
 
+fn is_unset(limit: &usize) -> bool {
+    *limit == 0
+}
+
 impl Limits {
+    /// Bridges from one address that authenticate at once, if `unauthenticated_per_address` is 0.
+    pub const BRIDGES_OF_ADDRESS: usize = 256;
+
+    /// The streams that one address may have. Without a setting, all clients of a failed node fit in through one proxy,
+    /// and others still find room.
+    #[must_use]
+    pub fn connections_of_address(&self) -> usize {
+        match self.connections_per_address {
+            0 => (self.connections / 4 * 3).max(1_000).min(self.connections),
+            set => set,
+        }
+    }
+
     /// Every numeric limit with its key, for the metric `xmpp_limit{name=".."}`. `handshake_timeout` is in
     /// milliseconds.
     pub fn entries(&self) -> impl Iterator<Item = (&'static str, u64)> {
-        self.ranges()
+        let in_force = Self {
+            connections_per_address: self.connections_of_address(),
+            ..self.clone()
+        };
+        in_force
+            .ranges()
             .into_iter()
             .map(|range| (range.name, range.value))
     }
@@ -110,14 +137,14 @@ impl Limits {
             bytes(
                 "connections_per_address",
                 self.connections_per_address,
-                1,
+                0,
                 1_000_000,
             ),
             bytes("unauthenticated", self.unauthenticated, 1, 1_000_000),
             bytes(
                 "unauthenticated_per_address",
                 self.unauthenticated_per_address,
-                1,
+                0,
                 1_000_000,
             ),
             bytes("failed_handshakes", self.failed_handshakes, 1, 1_000),

@@ -1,5 +1,6 @@
 //! Clients that log in without a secret (ANONYMOUS).
 
+use std::sync::Arc;
 use std::time::SystemTime;
 
 use ring::hmac;
@@ -8,6 +9,7 @@ use xmpp_core::stream::Anonymous;
 use crate::admission::Source;
 use crate::connection::StreamContext;
 use crate::tokens::Permit;
+use crate::workers::Requester;
 
 /// Whether a client may log in without a secret, and what it may do then. `token` is the one that it has shown.
 pub(in crate::connection) fn judge(
@@ -23,6 +25,19 @@ pub(in crate::connection) fn judge(
         Ok(permit) => (Anonymous::Admitted, permit),
         Err(error) => (Anonymous::Refused(error.to_string()), Permit::default()),
     }
+}
+
+/// Like [`judge`], but a worker checks the signature.
+pub(crate) async fn judge_on_worker(
+    context: &Arc<StreamContext>,
+    token: Option<String>,
+    requester: &Requester,
+) -> (Anonymous, Permit) {
+    let Some(token) = token.filter(|_| context.tokens.is_some()) else {
+        return judge(context, None);
+    };
+    let context = Arc::clone(context);
+    requester.run(move || judge(&context, Some(&token))).await
 }
 
 /// Stands for an address in the replicated state. It is the same at all nodes, which have one sealing key, and does not

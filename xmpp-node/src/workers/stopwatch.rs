@@ -1,0 +1,90 @@
+//! The time that a peer has used since it connected. The time in which it waits for this node does not count: else a
+//! crowd would use up its time in our queues, and begin again.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use tokio::time::{Instant, sleep};
+
+/// See the module documentation. Clones show the same time.
+#[derive(Debug, Clone)]
+pub(crate) struct Stopwatch(Arc<Mutex<Reading>>);
+
+#[derive(Debug)]
+struct Reading {
+    before: Duration,
+    running_since: Option<Instant>,
+}
+
+/// The stopwatch stands still until this is dropped.
+pub(crate) struct Paused<'a>(&'a Stopwatch);
+
+impl Stopwatch {
+    pub(super) fn start() -> Self {
+        Self(Arc::new(Mutex::new(Reading {
+            before: Duration::ZERO,
+            running_since: Some(Instant::now()),
+        })))
+    }
+
+    pub(crate) fn used(&self) -> Duration {
+        let reading = self.reading();
+        let running = reading.running_since.map(|since| since.elapsed());
+        reading.before + running.unwrap_or_default()
+    }
+
+    pub(crate) fn pause(&self) -> Paused<'_> {
+        let before = self.used();
+        *self.reading() = Reading {
+            before,
+            running_since: None,
+        };
+        Paused(self)
+    }
+
+    /// When the peer will have used `limit`, unless the stopwatch is paused before.
+    pub(crate) fn deadline(&self, limit: Duration) -> Instant {
+        Instant::now() + limit.saturating_sub(self.used())
+    }
+
+    /// Waits until the peer has used `limit`. Cancel-safe.
+    pub(crate) async fn reaches(&self, limit: Duration) {
+        while let Some(left) = limit.checked_sub(self.used()) {
+            sleep(left.max(PRECISION)).await;
+        }
+    }
+
+    fn reading(&self) -> MutexGuard<'_, Reading> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Drop for Paused<'_> {
+    fn drop(&mut self) {
+        self.0.reading().running_since = Some(Instant::now());
+    }
+}
+
+/// A stopwatch that is paused just before its limit is looked at no more often than this.
+const PRECISION: Duration = Duration::from_millis(50);
+
+#[cfg(test)]
+mod tests {
+    use tokio::time::timeout;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn the_time_in_a_queue_does_not_count() {
+        let [three, ten, hour] = [3, 10, 3600].map(Duration::from_secs);
+        let stopwatch = Stopwatch::start();
+        sleep(three).await;
+        let paused = stopwatch.pause();
+        assert!(timeout(hour, stopwatch.reaches(ten)).await.is_err());
+        drop(paused);
+        let deadline = stopwatch.deadline(ten);
+        assert_eq!(deadline - Instant::now(), ten - three);
+        stopwatch.reaches(ten).await;
+        assert!((deadline..=deadline + PRECISION).contains(&Instant::now()));
+    }
+}
