@@ -27,7 +27,6 @@ mod pins;
 mod reload;
 mod verify;
 
-use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -40,7 +39,6 @@ use rustls::server::{
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::version::TLS13;
 use rustls::{ClientConfig, ServerConfig};
-use xmpp_files::pem::Reading;
 use xmpp_node_api::config::Fault;
 use xmpp_node_api::status::CertificateStatus;
 pub use xmpp_node_client::identity::{IdentityError, PeerIdentity, Role};
@@ -49,6 +47,7 @@ pub use xmpp_node_client::tls::{install_provider, provider, unchecked_name};
 
 use self::client_certificates::ClientCertificates;
 pub use self::client_certificates::{addresses, is_valid_for, validity};
+pub use self::contents::check_bundle;
 pub use self::files::{ComponentFiles, PeerFiles, TlsFiles, Trust};
 use self::material::{Material, PeerMaterial, Trusted};
 use self::pins::PinJudge;
@@ -62,14 +61,6 @@ use self::verify::RoleJudge;
 /// Every fault found.
 pub fn check_component(files: &ComponentFiles) -> Result<(), Vec<Fault>> {
     material::ComponentMaterial::read(files).map(drop)
-}
-
-/// The number of certificates in a bundle of trusted ones.
-///
-/// # Errors
-/// The file cannot be read, or contains no certificate.
-pub fn check_bundle(file: &Path) -> Result<usize, Vec<Fault>> {
-    contents::certificates(Reading::Tolerant, "peer.trust", file).map(|found| found.len())
 }
 
 /// The certificates in force, and the rustls configurations made of them.

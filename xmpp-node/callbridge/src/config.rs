@@ -2,18 +2,18 @@
 //!
 //! [`Config::check`] checks it once.
 
+mod secret;
+
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use secrecy::SecretString;
 use xmpp_core::framer::Limits;
 use xmpp_core::jid::{Jid, JidError};
-use xmpp_files::secret::Readings;
-use xmpp_files::text::TextFault;
 use xmpp_node_api::config::served_domain_fault;
 use xmpp_node_api::dns_name;
-use zeroize::Zeroizing;
+
+pub use self::secret::Secret;
 
 /// The configuration of a bridge. [`Config::new`] sets the defaults.
 #[derive(Debug, Clone)]
@@ -123,54 +123,6 @@ impl Config {
             return Err(ConfigError::SilenceTooShort);
         }
         Ok(())
-    }
-}
-
-/// The source of the secret. `Debug` never prints it.
-#[derive(Debug, Clone)]
-pub enum Secret {
-    /// The secret itself.
-    Text(SecretString),
-    /// A file with the secret; final line ends are ignored. It is read for every connection, so a new secret is found. If it
-    /// has a byte order mark, the secret is tried without and with it.
-    File(PathBuf),
-}
-
-impl Secret {
-    /// Creates a secret from text.
-    pub fn text(secret: impl Into<String>) -> Self {
-        Self::Text(SecretString::from(secret.into()))
-    }
-
-    /// Reads the present secret.
-    ///
-    /// # Errors
-    /// The file cannot be read, is empty, or is no text.
-    pub async fn load(&self) -> std::io::Result<SecretString> {
-        Ok(self.readings().await?.swap_remove(0))
-    }
-
-    /// The present secret in each of its readings, at least one. Logs a warning if the file is dubious.
-    pub(crate) async fn readings(&self) -> std::io::Result<Vec<SecretString>> {
-        let path = match self {
-            Self::Text(secret) => return Ok(vec![secret.clone()]),
-            Self::File(path) => path,
-        };
-        let bytes = Zeroizing::new(tokio::fs::read(path).await?);
-        let readings = Readings::of(&bytes).map_err(|fault| {
-            let what = match fault {
-                TextFault::Empty => "holds no secret".to_owned(),
-                fault => fault.to_string(),
-            };
-            std::io::Error::new(
-                std::io::ErrorKind::InvalidData,
-                format!("{} {what}", path.display()),
-            )
-        })?;
-        if let Some(doubt) = readings.doubt {
-            crate::events::dubious(path, &doubt);
-        }
-        Ok(readings.all().map(SecretString::from).collect())
     }
 }
 

@@ -36,6 +36,14 @@ pub(super) fn warnings(files: &TlsFiles) -> Vec<Fault> {
     named(files).flat_map(of_file).collect()
 }
 
+/// The number of certificates in a bundle of trusted ones.
+///
+/// # Errors
+/// The file cannot be read, or contains no certificate.
+pub fn check_bundle(file: &Path) -> Result<usize, Vec<Fault>> {
+    certificates(Reading::Tolerant, "peer.trust", file).map(|found| found.len())
+}
+
 pub(super) fn certificates(
     reading: Reading,
     key: &str,
