@@ -44,7 +44,12 @@ fn a_digest_keeps_its_value_within_its_version() {
         crowd(600),
     ];
     let digests = states.map(|state| state.partial_digest(1)[..16].to_owned());
-    let expected = ["A", "B", "C", "D"];
+    let expected = [
+        "6d2ae8694825957b",
+        "2ae516523a08193d",
+        "6f4dcf9e332cf683",
+        "fadfda95d9f3f618",
+    ];
     assert_eq!(
         (Router::DIGEST_VERSION, digests),
         (1, expected.map(str::to_owned))
@@ -59,28 +64,6 @@ fn partial_digests_take_turns_until_they_have_covered_every_session() {
         other.sessions.get_mut(&id).expect("it is there").epoch += 1;
         let differs = |turn: &u64| state.partial_digest(*turn) != other.partial_digest(*turn);
         assert_eq!((7..10).filter(differs).count(), 1);
-    }
-}
-
-#[test]
-fn zz_measure() {
-    for n in [100, 10_000, 100_000] {
-        let state = crowd(n);
-        let best = |f: &dyn Fn() -> String| {
-            (0..7)
-                .map(|_| {
-                    let t = std::time::Instant::now();
-                    f();
-                    t.elapsed()
-                })
-                .min()
-        };
-        println!(
-            "{n}: whole {:?} first {:?} last {:?}",
-            best(&|| state.digest()),
-            best(&|| state.partial_digest(0)),
-            best(&|| state.partial_digest((n as u64 / 256).saturating_sub(1)))
-        );
     }
 }
 
