@@ -48,7 +48,7 @@ impl RestoreCommand {
         if client.status().await?.role != NodeRole::Uninitialized {
             return Err(Failure::refused(
                 "this node has data, which is never overwritten",
-                "restore on an empty node; xmpp reset empties this one",
+                "restore on an empty node; xmpp rescue <file> saves the stanzas of this one, and xmpp reset empties it",
             ));
         }
         let chosen = self.source.choose().await?;
