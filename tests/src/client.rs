@@ -2,6 +2,8 @@
 //!
 //! It keeps one message at a time in memory. Tests with real clients are in `tests/interop`.
 
+mod scram;
+
 use std::collections::HashMap;
 use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
@@ -12,7 +14,7 @@ use anyhow::{Context as _, Result, bail, ensure};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use bytes::{Bytes, BytesMut};
-use ring::{digest, hmac, pbkdf2};
+use ring::pbkdf2;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConfig, RootCertStore};
@@ -26,6 +28,7 @@ use xmpp_core::ns;
 use xmpp_demo::site::DOMAIN;
 
 use crate::server::{USERS, user};
+use scram::proof;
 
 /// Buffer space for one read, in bytes.
 const READ: usize = 4096;
@@ -392,16 +395,4 @@ impl Client {
             );
         }
     }
-}
-
-/// The client's proof (RFC 5802, 3).
-fn proof(salted: &[u8], auth: &str) -> String {
-    let sign = |key: &[u8], text: &str| {
-        hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, key), text.as_bytes())
-    };
-    let key = sign(salted, "Client Key");
-    let stored = digest::digest(&digest::SHA256, key.as_ref());
-    let signature = sign(stored.as_ref(), auth);
-    let pairs = key.as_ref().iter().zip(signature.as_ref());
-    BASE64_STANDARD.encode(pairs.map(|(one, other)| one ^ other).collect::<Vec<u8>>())
 }

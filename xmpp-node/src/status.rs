@@ -331,7 +331,9 @@ impl Node {
             leader: leader == Some(id),
             reachable,
             since: self.since.reachable(id, reachable),
-            caught_up: differs.then_some(false).or(self.consensus.caught_up(id)),
+            caught_up: differs
+                .then_some(false)
+                .or_else(|| self.consensus.caught_up(id)),
             differs,
             failure: match reachable {
                 true => None,

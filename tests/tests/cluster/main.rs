@@ -8,6 +8,7 @@ mod certificates;
 mod disasters;
 mod divergence;
 mod faults;
+mod moving;
 mod networks;
 mod outages;
 mod phones;

@@ -269,7 +269,7 @@ impl CallbridgeCommand {
 /// Reads or asks for the secret that a bridge has already.
 fn known_secret(file: Option<&Path>) -> Result<Readings, Failure> {
     if file.is_some() || !std::io::stdin().is_terminal() {
-        return readings(file.unwrap_or(Path::new("-")));
+        return readings(file.unwrap_or_else(|| Path::new("-")));
     }
     let typed = prompt::secret(None, QUESTION)?;
     prompt::readings_of("what was typed", typed.expose().as_bytes())

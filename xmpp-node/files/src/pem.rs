@@ -164,7 +164,7 @@ impl Blocks {
             return Err(*fault);
         }
         let found = wanted == Wanted::Certificate && !self.certificates.is_empty();
-        found.then_some(()).ok_or(Fault::absent(wanted))
+        found.then_some(()).ok_or_else(|| Fault::absent(wanted))
     }
 
     fn fault(&mut self, line: usize, problem: Problem) {

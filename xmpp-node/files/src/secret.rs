@@ -45,7 +45,7 @@ impl Readings {
             Ok(first) => {
                 let former = former.filter(|former| *former != first);
                 let blank = (first.trim() != first.as_str()).then_some(Doubt::Blank);
-                let doubt = blank.or(former.as_ref().map(|_| Doubt::Encoding));
+                let doubt = blank.or_else(|| former.as_ref().map(|_| Doubt::Encoding));
                 return Ok(Self {
                     first,
                     former,

@@ -226,7 +226,7 @@ impl Consensus {
         let mut known = self.comparison.lock();
         let (_, since) = *known
             .undecided
-            .get_or_insert((question.point, Instant::now()));
+            .get_or_insert_with(|| (question.point, Instant::now()));
         let is_news = |record: &Record| decided && !record.divergence.decided;
         if !known.record.as_ref().is_none_or(is_news) || (!decided && since.elapsed() < UNDECIDED) {
             return;

@@ -177,9 +177,9 @@ impl Liveness {
                 false => self.visitors.push(visitor),
             }
         }
-        for at in 0..hosts.len() {
+        for (at, ready) in ready.iter().enumerate() {
             let stays = |visitor: &Visitor| visitor.host == at && !visitor.leaves;
-            if self.probes && ready[at] && !self.visitors.iter().any(stays) {
+            if self.probes && *ready && !self.visitors.iter().any(stays) {
                 self.visit(hosts, at);
             }
         }

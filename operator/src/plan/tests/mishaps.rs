@@ -122,7 +122,7 @@ fn a_member_whose_state_differs_counts_as_missing_and_keeps_its_volume_until_it_
     let mut surplus = differing();
     surplus.wanted = 2;
     let leader = surplus.pods[0].node.as_mut().expect("it answers");
-    leader.peers[1].role = xmpp_node_api::status::MemberRole::Learner;
+    leader.peers[1].role = MemberRole::Learner;
     for mut view in [replaced, surplus] {
         let found = plan(&names(), &view);
         assert_eq!(found.step, Step::Wait(Waiting::Members));

@@ -31,7 +31,11 @@ impl Reading {
         // The strict reader refuses a file that is cut off, so half a chain is never taken while it is being written.
         let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(bytes).collect();
         let found = found.ok().filter(|found| !found.is_empty());
-        found.ok_or(checked.err().unwrap_or(Fault::absent(Wanted::Certificate)))
+        found.ok_or_else(|| {
+            checked
+                .err()
+                .unwrap_or_else(|| Fault::absent(Wanted::Certificate))
+        })
     }
 
     /// Reads the first private key of a file.
