@@ -50,7 +50,6 @@
 //! | a deposed leader's `NodeDown` ends the streams of healthy nodes | `a_leader_that_returns…`, `a_flapping_leader…`, silent seed 1 |
 //! | followers say "ready" although they cannot reach the leader | `a_leader_whose_port…`, silent seed 2 |
 //! | nodes say "ready" although a hanging disk lets nothing commit | `nobody_says_ready…` |
-//! | nodes with different states say "ready" | `histories`, seed 1 |
 //!
 //! # What a seed repeats
 //! The seed decides which faults happen and when, how long bytes and syncs take, and what bridges

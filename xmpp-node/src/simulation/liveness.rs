@@ -10,7 +10,8 @@
 //! | The node serves, and none of its streams ends. | healthy nodes |
 //! | All nodes stay ready, and the leader stays. | a cluster without a fault |
 //!
-//! [`super::health`] says who can talk and who is healthy. Distance and floods of log-ins are no excuse for anything. A
+//! [`super::health`] says who can talk and who is healthy. Distance and floods of log-ins are no excuse, except that the
+//! last rule rests for a while after the distances have changed: until an answer comes, a longer way looks like a cut. A
 //! [`Bound`] grows with the longest round trip that there has been.
 
 use std::collections::BTreeMap;
@@ -23,6 +24,7 @@ use super::health::{Health, Verdict};
 use super::host::Host;
 use super::network::Network;
 use super::visitor::Visitor;
+use super::ways::REGIONS;
 use crate::node::Node;
 
 /// Milliseconds between two looks.
@@ -49,6 +51,8 @@ pub(super) struct Liveness {
     pub(super) probes: bool,
     health: Health,
     round_trip: u64,
+    /// The round trips between the regions, and when nodes must have got used to them.
+    distances: Option<([u64; REGIONS], u64)>,
     nodes: BTreeMap<usize, Watched>,
     visitors: Vec<Visitor>,
     visitors_ever: u16,
@@ -84,6 +88,7 @@ impl Default for Liveness {
             probes: true,
             health: Health::default(),
             round_trip: 0,
+            distances: None,
             nodes: BTreeMap::new(),
             visitors: Vec::new(),
             visitors_ever: 0,
@@ -148,7 +153,13 @@ impl Liveness {
             "a majority can talk, and no node has served for {} ms",
             self.outage
         );
-        self.stability(now, hosts, &ready, verdict.all)?;
+        let (round_trips, recovery) = (network.distances().round_trips, self.limit(RECOVERY));
+        let (known, used_to) = self.distances.get_or_insert((round_trips, 0));
+        if *known != round_trips {
+            (*known, *used_to) = (round_trips, now + recovery);
+        }
+        let faultless = verdict.all && now >= *used_to;
+        self.stability(now, hosts, &ready, faultless)?;
         match now.is_multiple_of(PERIOD) {
             true => self.states(hosts, &ready),
             false => Ok(()),
