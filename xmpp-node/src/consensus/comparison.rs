@@ -100,7 +100,12 @@ impl Comparison {
 
     /// Whether the log may drop entries. It must keep those from before a difference, for [`rescue`].
     pub(super) fn may_compact(&self) -> bool {
-        !self.holds_back() && !self.lock().isolated
+        let applied = self.samples.index();
+        let known = self.lock();
+        // What an isolated node has applied since its last comparison may belong to another log.
+        let uncompared = known.isolated && applied > known.intact;
+        drop(known);
+        !uncompared && !self.holds_back()
     }
 
     /// This leader lacks entries that this node knows to be committed.

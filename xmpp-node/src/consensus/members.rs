@@ -247,7 +247,8 @@ impl Consensus {
         asked.unwrap_or(Err(ConsensusError::Timeout))
     }
 
-    fn has_committed_in_term(&self) -> bool {
+    /// Whether an entry of the present term is known to be committed.
+    pub(super) fn has_committed_in_term(&self) -> bool {
         let term = self
             .raft
             .server_metrics()

@@ -2,8 +2,7 @@
 //!
 //! Contact with a leader does not show that: commands take another link than heartbeats, and need disks. So the node also
 //! looks at its link to the leader, at its own commands, and at entries that stay uncommitted, by which a node without
-//! traffic learns what the others suffer. A cluster at rest writes nothing, so there a disk that hangs shows only with the
-//! first command.
+//! traffic learns what the others suffer. At rest, its own disk shows a hang by the sync of [`super::disk`].
 
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
@@ -111,6 +110,11 @@ impl Consensus {
     /// Why a command of this node would not be applied soon, if it would not.
     pub(crate) fn obstacle_to_commands(&self) -> Option<&'static str> {
         let times = self.times();
+        let syncing = self.log.syncing_for().unwrap_or_default();
+        // Only a leader with followers can do without its own disk.
+        if syncing >= times.stall && !(self.leads_in(self.term()) && self.voters().len() > 2) {
+            return Some(reason::DISK_HANGS);
+        }
         // Until the others have confirmed it, it proposes nothing, and they may not know its address.
         let obstacle = match self.contact.is_open() && self.is_confirmed_member() {
             true => {
@@ -123,7 +127,7 @@ impl Consensus {
             }
             false => reason::NO_CONTACT,
         };
-        let hangs = self.log.syncing_for().is_some_and(|it| it >= times.silence);
+        let hangs = syncing >= times.silence;
         Some(if hangs { reason::DISK_HANGS } else { obstacle })
     }
 }

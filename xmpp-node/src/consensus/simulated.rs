@@ -25,6 +25,18 @@ impl Consensus {
         snapshot.is_some_and(|last| last.index >= index) || self.log.would_keep(index)
     }
 
+    /// Whether this leader has appended a membership although no entry of its term is committed.
+    pub(crate) fn changes_members_too_early(&self) -> bool {
+        let changed = *self
+            .raft
+            .server_metrics()
+            .borrow_watched()
+            .membership_config
+            .log_id();
+        changed.is_some_and(|entry| entry.leader_id.term == self.term())
+            && !self.has_committed_in_term()
+    }
+
     /// Commands arrive that a member sent before it died.
     pub(crate) fn hear_late(&self, chunk: Vec<Bytes>) {
         if self.raft.is_leader() {

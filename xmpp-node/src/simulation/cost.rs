@@ -87,7 +87,8 @@ fn a_leader_ceases_to_rest_when_a_heartbeat_is_not_answered() {
     }
     // The leader misses the answer to the first of these when it sends the second.
     let apart = [(); 3].map(|()| until_heartbeat(&mut world));
-    assert!(apart[2].abs_diff(50) < 10, "{apart:?}");
+    // It waits for an answer for one period and two round trips.
+    assert!((45..75).contains(&apart[2]), "{apart:?}");
 }
 
 #[test]

@@ -140,6 +140,22 @@ fn a_follower_whose_port_is_closed_disturbs_nobody() {
 }
 
 #[test]
+fn a_follower_whose_port_is_closed_is_not_ready_at_rest_either() {
+    let mut trial = near();
+    trial.traffic = Traffic::None;
+    trial.pass(2000);
+    let follower = trial.follower();
+    trial.cause(Fault::Port(Firewall::Drops), follower, 5000);
+    trial.pass(3000);
+    for _ in 0..50 {
+        trial.pass(20);
+        assert!(!trial.world.hosts[follower].is_ready());
+    }
+    trial.traffic = Traffic::Light;
+    trial.finish();
+}
+
+#[test]
 fn a_cluster_serves_while_packets_are_lost() {
     let mut trial = near();
     trial.traffic = Traffic::Dense;

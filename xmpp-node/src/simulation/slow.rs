@@ -70,3 +70,43 @@ fn a_member_that_is_a_little_faster_than_the_traffic_catches_up_after_a_snapshot
     });
     assert!(caught_up, "it gets one snapshot after the other");
 }
+
+#[test]
+fn a_new_leader_changes_no_members_before_an_entry_of_its_term_is_committed() {
+    let _announce = Announce(1);
+    let mut world = World::of(1, Some(3), Setup::default());
+    let leader = world.leader().expect("the cluster is complete");
+    let [behind, gone] = [1, 2].map(|next| (leader + next) % 3);
+    let id = |host: usize| {
+        world.hosts[host]
+            .node()
+            .expect("it runs")
+            .consensus
+            .local
+            .id
+    };
+    let voters = [leader, behind].map(id);
+    world.hosts[behind].kill();
+    (0..500).for_each(|_| world.step(true));
+    world.hosts[gone].kill();
+    world.hosts[leader].kill();
+    // The only other voter answers heartbeats long before it has the new leader's first entry.
+    let (from, to) = (world.hosts[leader].address, world.hosts[behind].address);
+    world.network.way(from, to, |way| way.rate = 5 * RATE);
+    world.start(leader);
+    world.start(behind);
+    world.until("it leads again", 10_000, |world| {
+        let node = world.hosts[leader].node();
+        node.is_some_and(|node| node.consensus.leader() == Some(voters[0]))
+    });
+    let node = Arc::clone(world.hosts[leader].node().expect("it leads"));
+    let consensus = Arc::clone(&node.consensus);
+    world.hosts[leader].run(async move {
+        let changed = node.consensus.change_voters(voters.into()).await;
+        changed.expect("two voters remain");
+    });
+    world.until("the voters have changed", 10_000, |_| {
+        assert!(!consensus.changes_members_too_early());
+        consensus.voters().len() == 2
+    });
+}

@@ -172,6 +172,7 @@ async fn answers_of_a_stream_come_in_the_order_of_its_items() {
 async fn a_stream_that_the_peer_ends_leaves_the_connection_and_may_be_opened_again() {
     let (one, two) = pair().await;
     let link = one.link(&two).await;
+    two.link(&one).await;
     let mut events = one.peers.events();
     for round in 0..50u32 {
         let (mut items, mut answers) = link.stream(SHORT_STREAM).expect("a stream");

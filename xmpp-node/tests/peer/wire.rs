@@ -125,7 +125,7 @@ async fn a_peer_that_does_not_read_makes_the_queue_full_and_not_the_memory() {
     // Everything that was taken arrives once the peer reads.
     let mut seen = 0;
     while seen < sent {
-        seen += usize::from(raw.read().await.0 != PING);
+        seen += usize::from(raw.read().await.1 == 9);
     }
     link.request(ECHO, body, soon)
         .await
