@@ -279,7 +279,7 @@ def test_a_log_that_was_changed_behind_a_nodes_back_is_found_and_that_node_begin
     wait(lambda: hosts.status(changed).get("divergence"), "it stops")
     wait(lambda: any(peer.get("differs") for peer in hosts.status(leader)["peers"]), "the others know")
     fix = doctor(hosts, leader).one("state_differs", f"node {changed.name}")["fix"]
-    (steps,) = [line for line in fix.splitlines() if "then on another member" in line]
+    steps = "; then ".join(fix.replace("<a member>", f"{leader.address}:7222").splitlines()[:2])
     saved, removed, joined = (step.split(": ", 1)[1] for step in steps.split("; then "))
     hosts.xmpp(changed, saved.removeprefix("xmpp ").replace("<file>", "-"))
     hosts.xmpp(leader, removed.removeprefix("xmpp "))

@@ -2,13 +2,15 @@
 //!
 //! The other end is in [`super::service`].
 
+mod search;
+
 use std::future::Future;
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use futures::{Stream, StreamExt, stream};
+use futures::{FutureExt as _, Stream, StreamExt, stream};
 use openraft::OptionalSend;
 use openraft::base::{BoxFuture, BoxStream};
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
@@ -37,6 +39,7 @@ use super::types::{Member, TypeConfig, Vote};
 use crate::applied_state::AppliedState;
 use crate::peer::{Link, LinkError, Peers, StreamSender};
 use crate::ticks;
+use search::Search;
 
 /// How often to look whether a member is too far behind.
 const LOOK: Duration = Duration::from_secs(1);
@@ -62,6 +65,7 @@ impl Network {
             network: self.clone(),
             target,
             for_heartbeats,
+            search: Search::default(),
         }
     }
 }
@@ -84,6 +88,7 @@ pub(super) struct Client {
     network: Network,
     target: u64,
     for_heartbeats: bool,
+    search: Search,
 }
 
 /// What was sent on a stream of appends.
@@ -236,11 +241,19 @@ impl RaftNetworkV2<TypeConfig> for Client {
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + OptionalSend + Unpin + 'static,
     {
         Box::pin(async move {
-            let this = &*self;
-            if this.for_heartbeats {
-                let send = move |append| this.clone().heartbeat(append);
+            if self.for_heartbeats {
+                let send = move |append| self.clone().heartbeat(append);
                 return Ok(input.then(send).boxed());
             }
+            // An append of the search is there at once. Others may take long, and the stream must not wait for them.
+            let mut input = input.fuse();
+            let first = input.next().now_or_never().flatten();
+            if let Some(append) = &first
+                && let Some(last) = self.skips(append).await
+            {
+                return Ok(stream::iter([Ok(Ok(Some(last)))]).boxed());
+            }
+            let (this, input) = (&*self, stream::iter(first).chain(input));
             let opened = self
                 .link()
                 .and_then(|link| link.stream(rpc::APPENDS).map_err(unreachable));

@@ -1,5 +1,7 @@
 //! One short case for each kind of silent fault. [`super::liveness`] has the rules that judge them all.
 
+use xmpp_core::router::Command;
+
 use super::liveness::{RECOVERY, SERVICE};
 use super::silent::{CUT, Fault, Traffic, Trial};
 use super::ways::{Distances, Firewall};
@@ -70,6 +72,44 @@ fn a_distant_cluster_replaces_a_leader_that_is_killed() {
 #[test]
 fn a_distant_cluster_replaces_a_leader_that_loses_power() {
     cluster(Distances::equal(300)).endure(Fault::PowerCut, Trial::leader);
+}
+
+#[test]
+fn a_new_leader_commits_after_a_few_round_trips_however_long_its_log_is() {
+    let mut trial = near();
+    trial.traffic = Traffic::Dense;
+    let committed = |trial: &Trial, host: usize| {
+        let node = trial.world.hosts[host].node().expect("it runs");
+        node.consensus.committed()
+    };
+    while committed(&trial, trial.leader()) < 2500 {
+        for host in &trial.world.hosts {
+            let node = host.node().expect("it runs");
+            node.streams.proposals.propose(&Command::NodeUp);
+        }
+        trial.pass(2);
+    }
+    trial.traffic = Traffic::None;
+    trial.world.network.spread(Distances::equal(300));
+    trial.pass(3000);
+    let former = trial.leader();
+    let before = committed(&trial, former);
+    trial.cause(Fault::Killed, former, 8000);
+    let leads = |trial: &Trial, host: &usize| {
+        let node = trial.world.hosts[*host].node();
+        node.is_some_and(|node| node.consensus.leader() == Some(node.consensus.local.id))
+    };
+    let leader = loop {
+        trial.pass(10);
+        if let Some(leader) = (0..3).find(|host| *host != former && leads(&trial, host)) {
+            break leader;
+        }
+    };
+    // The question, the entries after it, and half a round trip to spare.
+    trial.pass(750);
+    assert!(committed(&trial, leader) > before);
+    trial.traffic = Traffic::Light;
+    trial.finish();
 }
 
 #[test]

@@ -25,7 +25,7 @@ pub(super) fn findings(status: &NodeStatus) -> Vec<Finding> {
             finding(&peer.name)
                 .seen(format!("{}: {} counts as missing", status.name, peer.name))
                 .mended_by(match status.ready.ok {
-                    true => replacement(&peer.name, &status.address.to_string()),
+                    true => removal(&peer.name),
                     false => format!("`xmpp doctor` on {} says what to do", peer.name),
                 })
         });
@@ -34,9 +34,8 @@ pub(super) fn findings(status: &NodeStatus) -> Vec<Finding> {
     let name = &status.name;
     let fix = match divergence.decided {
         true => format!(
-            "on {name}: {RESCUE}\n\
-             if the others serve, on one of them: xmpp cluster remove {name}; then on {name}: xmpp cluster join <a member>\n\
-             if no member serves, choose one state, and on the member that has it: xmpp cluster recover --discard"
+            "{}\nif no member serves, choose one state, and on the member that has it: xmpp cluster recover --discard",
+            removal(name)
         ),
         false => format!(
             "on {name}: {RESCUE}\n\
@@ -44,11 +43,19 @@ pub(super) fn findings(status: &NodeStatus) -> Vec<Finding> {
              if they do not, choose one state, and on the member that has it: xmpp cluster recover --discard"
         ),
     };
-    let found = finding(name).seen(format!("{name}: {divergence}"));
+    let found = finding(name).seen(divergence.to_string());
     vec![Finding {
         since: Some(divergence.since),
         ..found.mended_by(fix)
     }]
+}
+
+/// The same lines from each member, so that a report with several of them has them once.
+fn removal(name: &str) -> String {
+    format!(
+        "on {name}: {RESCUE}\n\
+         if the others serve, on one of them: xmpp cluster remove {name}; then on {name}: xmpp cluster join <a member>"
+    )
 }
 
 /// The steps by which a member gives up its state, and joins again through the member at this address.
