@@ -281,7 +281,8 @@ def test_a_log_that_was_changed_behind_a_nodes_back_is_found_and_that_node_begin
     fix = doctor(hosts, leader).one("state_differs", f"node {changed.name}")["fix"]
     steps = "; then ".join(fix.replace("<a member>", f"{leader.address}:7222").splitlines()[:2])
     saved, removed, joined = (step.split(": ", 1)[1] for step in steps.split("; then "))
-    hosts.xmpp(changed, saved.removeprefix("xmpp ").replace("<file>", "-"))
+    done = changed.run(hosts.binaries / "xmpp", "--node", changed.directory, *saved.replace("<file>", "-").split()[1:])
+    assert done.returncode == 0, done
     hosts.xmpp(leader, removed.removeprefix("xmpp "))
     wait(lambda: hosts.status(changed)["role"] == "uninitialized", "it is empty")
     hosts.xmpp(changed, joined.removeprefix("xmpp "))

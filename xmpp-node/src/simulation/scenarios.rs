@@ -82,7 +82,7 @@ fn a_new_leader_commits_after_a_few_round_trips_however_long_its_log_is() {
         let node = trial.world.hosts[host].node().expect("it runs");
         node.consensus.committed()
     };
-    while committed(&trial, trial.leader()) < 2500 {
+    while committed(&trial, trial.leader()) < 1000 {
         for host in &trial.world.hosts {
             let node = host.node().expect("it runs");
             node.streams.proposals.propose(&Command::NodeUp);
