@@ -113,6 +113,15 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
 }
 
 impl Consensus {
+    /// Whether this node leads, or has stepped down and heard of no later candidate or leader.
+    pub(super) fn led_last(&self) -> bool {
+        let resigned = self
+            .resigned
+            .borrow()
+            .map(|term| Vote::new(term + 1, NOBODY));
+        self.raft.is_leader() || (resigned.is_some() && resigned == self.log.vote())
+    }
+
     /// Whether a quorum has connections to this node's peer port.
     fn is_reached(&self) -> bool {
         self.is_quorum(|id| id == self.local.id || self.peers.dials(id))

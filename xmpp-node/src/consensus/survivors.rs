@@ -61,7 +61,7 @@ impl Consensus {
         Survivors {
             name: self.local.name.clone(),
             end: end.into(),
-            led: self.raft.is_leader(),
+            led: self.led_last(),
             lacks: if held > end {
                 held.index.saturating_sub(end.index).max(1)
             } else {
