@@ -1,6 +1,6 @@
 """Backups in an S3-compatible store.
 
-The store is a mock of a few lines, which takes any signature. Where versitygw is on PATH, each test runs with that too. It is a real
+The store is a mock of a few lines, which takes any signature. Where versitygw is on PATH, the first tests run with that too. It is a real
 store, which compares signatures, but takes minutes to build: `go install github.com/versity/versitygw/cmd/versitygw@v1.8.0`.
 """
 
@@ -10,6 +10,7 @@ import json
 import os
 import shutil
 import socket
+import ssl
 import subprocess
 import threading
 import urllib.error
@@ -22,8 +23,11 @@ from urllib.parse import parse_qs, quote, unquote, urlsplit
 
 import pytest
 
-from cluster import CEILING, Cluster
+import foreign
+from cluster import CEILING, Bridge, Cluster
 from hosts import eventually
+from lone import Authority, lone
+from stream import Stream
 
 KEY, SECRET, BUCKET = "xmpp", "correct-horse", "backups"
 
@@ -33,19 +37,28 @@ class Mock(BaseHTTPRequestHandler):
 
     protocol_version = "HTTP/1.1"
     objects: dict
+    #: Method, URL and headers of each request.
+    asked: list
+    #: The answers to the next requests that write, before the store works again.
+    refusals: list
+    space = "http://s3.amazonaws.com/doc/2006-03-01/"
 
     def log_message(self, *_: object) -> None:
         pass
 
     def say(self, status: int, body: bytes = b"") -> None:
+        self.asked.append((self.command, self.path, self.headers))
         self.send_response(status)
+        self.send_header("ETag", '"tag"')
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
         self.wfile.write(body)
 
     def key(self) -> str | None:
         """The key of the request; answers with an error if it is for another bucket."""
-        _, bucket, key = unquote(urlsplit(self.path).path).split("/", 2)
+        path = unquote(urlsplit(self.path).path)[1:]
+        in_host = self.headers["Host"].startswith(f"{BUCKET}.")
+        bucket, _, key = (f"{BUCKET}/{path}" if in_host else path).partition("/")
         if bucket != BUCKET:
             return self.say(404, b"<Error><Code>NoSuchBucket</Code></Error>")
         return key
@@ -53,10 +66,21 @@ class Mock(BaseHTTPRequestHandler):
     def do_PUT(self) -> None:
         body = self.rfile.read(int(self.headers["Content-Length"]))
         checksum = base64.b64encode(hashlib.sha256(body).digest()).decode()
-        if (key := self.key()) is not None:
+        if self.refusals:
+            self.say(*self.refusals.pop())
+        elif (key := self.key()) is not None:
+            body = self.objects.get(key, b"") + body if "partNumber" in self.path else body
             good = checksum == self.headers["x-amz-checksum-sha256"]
             self.objects |= {key: body} if good else {}
             self.say(200 if good else 400)
+
+    def do_POST(self) -> None:
+        """Begins and ends an upload in parts, and is the service that takes a web identity."""
+        self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        keys = "<AccessKeyId>lent</AccessKeyId><SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken>"
+        lent = f"<Credentials>{keys}<Expiration>2999-01-01T00:00:00Z</Expiration></Credentials>"
+        said = f"<UploadId>1</UploadId><ETag>tag</ETag><AssumeRoleWithWebIdentityResult>{lent}</AssumeRoleWithWebIdentityResult>"
+        self.say(200, f"<Result>{said}</Result>".encode())
 
     def do_DELETE(self) -> None:
         if (key := self.key()) is not None:
@@ -73,16 +97,17 @@ class Mock(BaseHTTPRequestHandler):
             contents = "".join(f"<Contents><Key>{quote(key)}</Key></Contents>" for key in keys[:1])
             more = f"<NextContinuationToken>{keys[0]}</NextContinuationToken>" if keys[1:] else ""
             text = f"<IsTruncated>{str(bool(more)).lower()}</IsTruncated>{more}{contents}<EncodingType>url</EncodingType>"
-            space = "http://s3.amazonaws.com/doc/2006-03-01/"
-            self.say(200, f'<ListBucketResult xmlns="{space}">{text}</ListBucketResult>'.encode())
+            self.say(200, f'<ListBucketResult xmlns="{self.space}">{text}</ListBucketResult>'.encode())
 
 
 @contextmanager
-def mock(_: Path) -> Iterator[str]:
-    server = ThreadingHTTPServer(("127.0.0.1", 0), type("Store", (Mock,), {"objects": {}}))
+def mock(_: Path, tls: ssl.SSLContext | None = None, **state: object) -> Iterator[str]:
+    server = ThreadingHTTPServer(("127.0.0.1", 0), type("Store", (Mock,), {"objects": {}, "asked": [], "refusals": []} | state))
+    if tls:
+        server.socket = tls.wrap_socket(server.socket, server_side=True)
     threading.Thread(target=server.serve_forever).start()
     try:
-        yield f"http://127.0.0.1:{server.server_port}"
+        yield f"{'https' if tls else 'http'}://127.0.0.1:{server.server_port}"
     finally:
         server.shutdown()
         server.server_close()
@@ -125,14 +150,15 @@ def xmpp(cluster: Cluster, line: str, store: str, **environment: str) -> tuple[i
     """Exit code and output of a command at the first node, with the credentials for the store."""
     known = {"AWS_ACCESS_KEY_ID": KEY, "AWS_SECRET_ACCESS_KEY": SECRET, "AWS_ENDPOINT_URL": store}
     command = [cluster.binaries / "xmpp", "--socket", cluster.nodes[0].socket, "-o", "json", *line.split()]
-    done = subprocess.run(command, env=os.environ | known | environment, capture_output=True, text=True, timeout=CEILING)
+    clean = {name: value for name, value in os.environ.items() if not name.startswith("AWS_") and not name.upper().endswith("_PROXY")}
+    done = subprocess.run(command, env=clean | known | environment, capture_output=True, text=True, timeout=6 * CEILING)
     return done.returncode, json.loads(done.stdout or done.stderr)
 
 
 @pytest.fixture
-def seal(cluster: Cluster, store: str, tmp_path: Path) -> str:
+def seal(cluster: Cluster, tmp_path: Path) -> str:
     """The public key for backups, whose private key is in the file `key`."""
-    code, said = xmpp(cluster, f"backup key {tmp_path / 'key'}", store)
+    code, said = xmpp(cluster, f"backup key {tmp_path / 'key'}", "")
     assert code == 0, said
     return said["recipient"]
 
@@ -166,3 +192,59 @@ def test_each_cause_of_a_failure_has_its_own_words(cluster: Cluster, store: str,
     for line, environment, words in cases:
         code, said = xmpp(cluster, line, store, **environment)
         assert code == 1 and words in said["message"] + said["fix"], said
+
+
+def test_a_busy_store_is_asked_again_and_a_refusal_is_quoted(cluster: Cluster, seal: str, tmp_path: Path) -> None:
+    objects, refusals = {}, [(503, b"<Error><Code>SlowDown</Code></Error>"), (500, b""), (429, b"")]
+    line = f"backup --recipient {seal} s3://{BUCKET}/xmpp"
+    with mock(tmp_path, objects=objects, refusals=refusals, space="http://doc.s3.amazonaws.com/2006-03-01") as store:
+        code, said = xmpp(cluster, line, store)
+        assert (code, len(objects), refusals) == (0, 1, []), said
+        refusals.append((403, b"<Error><Code>QuotaExceeded</Code><Message>the plan is used up</Message></Error>"))
+        code, said = xmpp(cluster, line, store)
+        assert code == 1 and "QuotaExceeded: the plan is used up" in said["message"], said
+
+
+def test_a_proxy_is_asked_for_the_host_of_the_bucket(cluster: Cluster, seal: str, tmp_path: Path) -> None:
+    asked = []
+    with mock(tmp_path, asked=asked) as proxy:
+        # Nothing listens at the store's own address.
+        line = f"backup --recipient {seal} --virtual-host s3://{BUCKET}/xmpp"
+        code, said = xmpp(cluster, line, "http://localhost:1", HTTP_PROXY=proxy)
+    assert code == 0, said
+    assert [url.partition("xmpp-")[0] for method, url, _ in asked if method == "PUT"] == [f"http://{BUCKET}.localhost:1/xmpp/"]
+
+
+def test_a_web_identity_is_exchanged_for_keys(cluster: Cluster, seal: str, tmp_path: Path) -> None:
+    authority, tls, asked = Authority(tmp_path), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), []
+    tls.load_cert_chain(*authority.issue("store", "IP:127.0.0.1"))
+    (tmp_path / "token").write_text("of-the-pod")
+    with mock(tmp_path, tls, asked=asked) as store:
+        identity = {"AWS_WEB_IDENTITY_TOKEN_FILE": str(tmp_path / "token"), "AWS_ROLE_ARN": "role", "AWS_ENDPOINT_URL_STS": store}
+        line = f"backup --recipient {seal} s3://{BUCKET}/xmpp"
+        code, said = xmpp(cluster, line, store, AWS_ACCESS_KEY_ID="", AWS_CA_BUNDLE=str(authority.certificate), **identity)
+    assert code == 0, said
+    (_, exchange, _), *signed = asked
+    assert "WebIdentityToken=of-the-pod" in exchange
+    assert signed and all("Credential=lent/" in headers["Authorization"] for *_, headers in signed)
+
+
+async def test_a_large_backup_goes_in_parts_and_age_opens_it(cluster: Cluster, seal: str, tmp_path: Path, free_ports: int) -> None:
+    foreign.need("age")
+    async with lone(tmp_path, cluster.binaries, free_ports) as node:
+        node.socket = tmp_path / "data/admin.sock"
+        sender = await Stream.component(node, node, Bridge("cb", f"cb.{node.domain}", node.bridge("cb")))
+        for name in ("ann", "bob", "cat"):
+            to = node.user(name, "correct horse")
+            for _ in range(120):
+                sender.send(f"<message from='cb.{node.domain}' to='{to}' type='chat'><body>{'x' * 50_000}</body></message>")
+        assert await sender.fence(f"cb.{node.domain}", node.domain) == [], "all of them wait"
+        objects, asked = {}, []
+        with mock(tmp_path, objects=objects, asked=asked) as store:
+            code, said = xmpp(node, f"backup --recipient {seal} s3://{BUCKET}/xmpp", store)
+    assert code == 0, said
+    assert sum("partNumber" in url for _, url, _ in asked) == 2, said
+    (backup,) = objects.values()
+    command = ["age", "--decrypt", "--identity", tmp_path / "key"]
+    opened = subprocess.run(command, input=backup.split(b"\n", 2)[2], capture_output=True, check=True, timeout=CEILING).stdout
+    assert opened.count(b"x" * 50_000) == 360

@@ -9,8 +9,7 @@
 //!
 //! The sealed part is that of [age](https://age-encryption.org/v1), so people can open a backup without this program:
 //! `tail -n +3 FILE | age --decrypt`. It is sealed with a passphrase, or for public keys: then whoever makes backups
-//! cannot read them. The library `age` brings some 60 crates for translated messages, so [`age`] implements the format,
-//! with libraries for all cryptography.
+//! cannot read them.
 
 pub mod age;
 

@@ -1,15 +1,17 @@
 //! Public and private keys, as `age-keygen` writes them.
+#![expect(
+    deprecated,
+    reason = "the library prefers post-quantum keys, which the `age` of distributions cannot open yet"
+)]
 
 use std::fmt;
 use std::io;
 use std::str::FromStr;
 
-use bech32::primitives::decode::CheckedHrpstring;
-use bech32::{Bech32, Hrp};
-use x25519_dalek::{PublicKey, StaticSecret};
+use age::x25519;
+use secrecy::ExposeSecret as _;
 use zeroize::Zeroizing;
 
-const RECIPIENT: &str = "age";
 const IDENTITY: &str = "age-secret-key-";
 
 /// A text is no key.
@@ -26,11 +28,21 @@ pub enum KeyFault {
     /// Of an identity.
     #[error("holds no private key: `age-keygen` writes one, which begins with AGE-SECRET-KEY-1")]
     Identity,
+    /// It is of a kind that is not supported.
+    #[error(
+        "is a key of a plug-in, of SSH, or a post-quantum one: only keys of X25519 are supported, as `xmpp backup key` makes them"
+    )]
+    Unsupported,
+    /// It is a point of low order.
+    #[error(
+        "is a public key for which everybody could open the backup: `xmpp backup key` makes a good one"
+    )]
+    Weak,
 }
 
 /// A public key for which a file can be sealed: `age1..`.
 #[derive(Clone, PartialEq, Eq)]
-pub struct Recipient(pub(super) PublicKey);
+pub struct Recipient(pub(super) x25519::Recipient);
 
 impl FromStr for Recipient {
     type Err = KeyFault;
@@ -39,15 +51,27 @@ impl FromStr for Recipient {
         if text.to_ascii_lowercase().starts_with(IDENTITY) {
             return Err(KeyFault::Private);
         }
-        let key = read(text, RECIPIENT).ok_or(KeyFault::Recipient)?;
-        Ok(Self(PublicKey::from(*key)))
+        if is_unsupported(text.trim()) {
+            return Err(KeyFault::Unsupported);
+        }
+        let (_, bytes) = bech32::decode(text.trim()).map_err(|_| KeyFault::Recipient)?;
+        let key = text
+            .trim()
+            .to_ascii_lowercase()
+            .parse()
+            .map_err(|_| KeyFault::Recipient)?;
+        // The library would panic at such a key.
+        let point = bytes.try_into().map_err(|_| KeyFault::Recipient)?;
+        match x25519_dalek::x25519([1; 32], point) == [0; 32] {
+            true => Err(KeyFault::Weak),
+            false => Ok(Self(key)),
+        }
     }
 }
 
 impl fmt::Display for Recipient {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let text = bech32::encode::<Bech32>(Hrp::parse_unchecked(RECIPIENT), self.0.as_bytes());
-        f.write_str(&text.unwrap_or_default())
+        self.0.fmt(f)
     }
 }
 
@@ -58,29 +82,27 @@ impl fmt::Debug for Recipient {
 }
 
 /// A private key, which opens what was sealed for its public key: `AGE-SECRET-KEY-1..`.
-pub struct Identity(pub(super) StaticSecret);
+pub struct Identity(pub(super) x25519::Identity);
 
 impl Identity {
     /// A new random key.
     ///
     /// # Errors
-    /// If the system gives no random numbers.
+    /// None: the library ends the process if the system gives no random numbers.
     pub fn generate() -> io::Result<Self> {
-        super::random().map(StaticSecret::from).map(Self)
+        Ok(Self(x25519::Identity::generate()))
     }
 
     /// The text for the file of its owner.
     #[must_use]
     pub fn expose(&self) -> Zeroizing<String> {
-        let text = bech32::encode::<Bech32>(Hrp::parse_unchecked(IDENTITY), self.0.as_bytes());
-        let text = Zeroizing::new(text.unwrap_or_default());
-        Zeroizing::new(text.to_ascii_uppercase())
+        Zeroizing::new(self.0.to_string().expose_secret().to_owned())
     }
 
     /// Its public key.
     #[must_use]
     pub fn recipient(&self) -> Recipient {
-        Recipient(PublicKey::from(&self.0))
+        Recipient(self.0.to_public())
     }
 }
 
@@ -88,8 +110,13 @@ impl FromStr for Identity {
     type Err = KeyFault;
 
     fn from_str(text: &str) -> Result<Self, KeyFault> {
-        let key = read(text, IDENTITY).ok_or(KeyFault::Identity)?;
-        Ok(Self(StaticSecret::from(*key)))
+        let text = Zeroizing::new(text.trim().to_ascii_uppercase());
+        text.parse()
+            .map(Self)
+            .map_err(|_| match is_unsupported(&text) {
+                true => KeyFault::Unsupported,
+                false => KeyFault::Identity,
+            })
     }
 }
 
@@ -99,23 +126,34 @@ impl fmt::Debug for Identity {
     }
 }
 
-/// The private keys in a file of `age-keygen`: one a line, beside comments.
+/// The private keys in a file of `age-keygen`: one a line, beside comments and keys of other kinds.
 ///
 /// # Errors
-/// [`KeyFault::Identity`] if there is none, or a line is something else.
+/// [`KeyFault`] if there is none, or a line is something else.
 pub fn identities(text: &str) -> Result<Vec<Identity>, KeyFault> {
     let lines = text.lines().map(str::trim);
-    let keys = lines.filter(|line| !line.is_empty() && !line.starts_with('#'));
-    let keys = keys.map(str::parse).collect::<Result<Vec<_>, _>>()?;
-    match keys.is_empty() {
-        true => Err(KeyFault::Identity),
-        false => Ok(keys),
+    let (mut keys, mut fault) = (Vec::new(), KeyFault::Identity);
+    for line in lines.filter(|line| !line.is_empty() && !line.starts_with('#')) {
+        match line.parse() {
+            Ok(key) => keys.push(key),
+            Err(KeyFault::Unsupported) => fault = KeyFault::Unsupported,
+            Err(other) => return Err(other),
+        }
+    }
+    if keys.is_empty() {
+        Err(fault)
+    } else {
+        Ok(keys)
     }
 }
 
-fn read(text: &str, kind: &str) -> Option<Zeroizing<[u8; 32]>> {
-    let checked = CheckedHrpstring::new::<Bech32>(text.trim()).ok()?;
-    let fits = checked.hrp().to_lowercase().as_str() == kind;
-    let bytes = Zeroizing::new(checked.byte_iter().collect::<Vec<u8>>());
-    fits.then(|| bytes[..].try_into().ok().map(Zeroizing::new))?
+/// Whether a text begins like a key of another kind. That of a plug-in has `age1NAME1` in front of its digits, in which there
+/// is no further `1`.
+fn is_unsupported(text: &str) -> bool {
+    let begins = |start: &str| {
+        text.get(..start.len())
+            .is_some_and(|it| it.eq_ignore_ascii_case(start))
+    };
+    let others = ["ssh-", "age-plugin-", "age-secret-key-pq-"];
+    others.into_iter().any(begins) || begins("age1") && text[4..].contains('1')
 }

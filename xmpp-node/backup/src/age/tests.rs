@@ -1,7 +1,6 @@
 //! Sealed files, also those of another implementation: who can open them, and what is noticed.
 
-use std::io::{Read as _, Write as _};
-
+use base64::Engine as _;
 use proptest::prelude::*;
 
 use super::*;
@@ -107,9 +106,19 @@ fn a_text_that_is_no_key_is_told_so() {
         identity.expose().parse::<Recipient>(),
         Err(KeyFault::Private)
     );
+    let zeros = bech32::encode::<bech32::Bech32>(bech32::Hrp::parse_unchecked("age"), &[0; 32]);
+    for (text, fault) in [
+        ("ssh-ed25519 AAAA", KeyFault::Unsupported),
+        ("age1yubikey1qqqq", KeyFault::Unsupported),
+        (&zeros.expect("short"), KeyFault::Weak),
+    ] {
+        assert_eq!(text.parse::<Recipient>(), Err(fault), "{text}");
+    }
+    let plug_in = "AGE-PLUGIN-YUBIKEY-1QQQQ\n";
+    assert_eq!(identities(plug_in).err(), Some(KeyFault::Unsupported));
     assert_eq!(
-        "ssh-ed25519 AAAA".parse::<Recipient>(),
-        Err(KeyFault::Recipient)
+        identities(&format!("{plug_in}{IDENTITY}")).map(|all| all.len()),
+        Ok(1)
     );
     let mut other = identity.recipient().to_string();
     let last = other.pop().expect("is long");

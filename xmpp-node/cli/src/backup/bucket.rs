@@ -1,184 +1,206 @@
 //! Backups in a bucket of an S3-compatible store.
 //!
-//! The library signs requests and reads lists; this module sends them, each over a connection of
-//! its own. A backup goes there in one request, so the bucket has either all of it or nothing. The
-//! request carries a checksum, which the store verifies and which buckets with object lock require.
-//! Credentials come only from environment variables, never from a service.
+//! The library `object_store` signs requests, gets credentials, repeats what has failed, and sends a large backup in parts. The
+//! object appears only when it is complete. Each request with content carries a checksum, which the store verifies and which
+//! buckets with object lock require.
 //!
-//! Bounds: 5 GB for a backup, the most that stores take in one request; [`PATIENCE`] for a connection and for an answer; at
-//! least [`SLOWEST`] bytes a second; [`MAX_ANSWER_BYTES`] for a list.
+//! Bounds: one part of [`PART_BYTES`] in memory, or of more for a backup that would have over [`PARTS`] of them; [`RETRIES`] for
+//! each request; the times in `transport`.
 
 mod cause;
+mod credentials;
+mod transport;
 
 use std::env;
-use std::error::Error;
 use std::fs::File;
 use std::io::{self, Read as _, Seek as _, Write as _};
-use std::sync::Arc;
 use std::time::Duration;
 
-use base64::Engine as _;
-use base64::prelude::BASE64_STANDARD;
-use bytes::{Bytes, BytesMut};
 use clap::Args;
-use futures::stream;
-use http_body_util::{BodyExt as _, Empty, Limited, StreamBody};
-use hyper::body::{Body, Frame, Incoming};
-use hyper::client::conn::http1;
-use hyper::header::{CONTENT_LENGTH, HOST};
-use hyper::{Request, Response};
-use hyper_util::rt::TokioIo;
-use ring::digest::{Context, SHA256};
-use rustls::pki_types::ServerName;
-use rustls::{ClientConfig, RootCertStore};
-use rusty_s3::actions::ListObjectsV2;
-use rusty_s3::{Credentials, S3Action, UrlStyle};
-use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite};
-use tokio::net::TcpStream;
+use futures::StreamExt as _;
+use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey, Checksum};
+use object_store::path::Path;
+use object_store::{
+    BackoffConfig, MultipartUpload, ObjectStore as _, ObjectStoreExt as _, RetryConfig,
+};
+use reqwest::Url;
 use tokio::time::timeout;
-use tokio_rustls::TlsConnector;
-use xmpp_files::pem;
 use xmpp_node_client::progress::told;
-use xmpp_node_client::tls::provider;
 
-use super::PIECE_BYTES;
+use self::cause::Operation;
+use self::transport::{PATIENCE, Transport};
 use super::place::scratch;
 use crate::Failure;
 
-const PATIENCE: Duration = Duration::from_secs(60);
-/// The slowest transfer that is waited for, bytes a second.
-const SLOWEST: u64 = 64 * 1024;
-/// For how long a signed request is valid. The clocks of both ends may differ by as much.
-const VALID: Duration = Duration::from_secs(900);
-/// A page of a list has at most 1000 names of 1024 bytes, and some facts about each.
-const MAX_ANSWER_BYTES: usize = 4 << 20;
-/// The most that stores take in one request.
-const MAX_BYTES: u64 = 5 << 30;
-/// The header with the SHA-256 of an object.
-const CHECKSUM: &str = "x-amz-checksum-sha256";
+/// A backup up to this size goes in one request, and a larger one in parts of this size.
+const PART_BYTES: u64 = 16 << 20;
+/// The most parts that stores take.
+const PARTS: u64 = 10_000;
+/// How often a request is repeated after a 5xx, a 429 or a broken connection. The waits grow from 0.2 s on.
+const RETRIES: usize = 6;
 
 /// Where the store of a place such as `s3://BUCKET/FOLDER` is.
 ///
 /// The variables are no `env` attributes of clap, which would take them for options that were given.
 #[derive(Clone, Debug, Default, Args)]
 pub(super) struct StoreOptions {
-    /// URL of the S3-compatible store that has the bucket [env: AWS_ENDPOINT_URL; default: the one of AWS]. Credentials come
-    /// from AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN, and AWS_CA_BUNDLE names a file with further CAs.
+    /// URL of the S3-compatible store that has the bucket [env: AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL; default: the one of
+    /// AWS]. Credentials come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or from a workload identity. AWS_CA_BUNDLE
+    /// names a file with further CAs, and HTTPS_PROXY a proxy.
     #[arg(long, value_name = "URL")]
     endpoint: Option<String>,
     /// Region of the bucket [env: AWS_REGION; default: us-east-1].
     #[arg(long)]
     region: Option<String>,
+    /// Put the bucket in front of the store's host name, not into the path [env: AWS_VIRTUAL_HOSTED_STYLE_REQUEST=true].
+    #[arg(long)]
+    virtual_host: bool,
+    /// Without other credentials, ask the metadata service of this EC2 instance or ECS task for those of its role [env:
+    /// XMPP_BACKUP_INSTANCE_CREDENTIALS=true].
+    #[arg(long)]
+    instance_credentials: bool,
 }
 
 /// A bucket with the means to use it.
 pub(super) struct Bucket {
-    bucket: rusty_s3::Bucket,
-    credentials: Credentials,
-    tls: Option<TlsConnector>,
+    name: String,
+    store: AmazonS3,
+    transport: Transport,
 }
 
 impl Bucket {
     /// Reads options and environment. Sends nothing yet.
     pub(super) fn open(name: &str, options: &StoreOptions) -> Result<Self, Failure> {
-        let given = |option: &Option<String>, variable| option.clone().or_else(|| set(variable));
-        let region = given(&options.region, "AWS_REGION").or_else(|| set("AWS_DEFAULT_REGION"));
+        let region = options
+            .region
+            .clone()
+            .or_else(|| set("AWS_REGION"))
+            .or_else(|| set("AWS_DEFAULT_REGION"));
         let region = region.unwrap_or_else(|| "us-east-1".to_owned());
-        let endpoint = given(&options.endpoint, "AWS_ENDPOINT_URL")
-            .unwrap_or_else(|| format!("https://s3.{region}.amazonaws.com"));
-        let refused = |why: &dyn std::fmt::Display| {
-            Failure::refused(
-                format!("{endpoint}: {why}"),
-                "--endpoint takes the URL of the store, such as https://s3.example.test:9000",
-            )
+        let endpoint = options
+            .endpoint
+            .clone()
+            .or_else(|| set("AWS_ENDPOINT_URL_S3"))
+            .or_else(|| set("AWS_ENDPOINT_URL"));
+        let endpoint = endpoint.unwrap_or_else(|| format!("https://s3.{region}.amazonaws.com"));
+        let virtual_host = options.virtual_host || is_on("AWS_VIRTUAL_HOSTED_STYLE_REQUEST");
+        let url = store_url(&endpoint, name, virtual_host)?;
+        // The library would panic at a header that it cannot write.
+        if !region.bytes().all(|byte| byte.is_ascii_graphic()) {
+            return Err(Failure::refused(
+                format!("{region:?} is no region"),
+                "--region takes a name such as eu-central-1",
+            ));
+        }
+        let transport = Transport::new(&url)?;
+        let backoff = BackoffConfig {
+            init_backoff: Duration::from_millis(200),
+            max_backoff: Duration::from_secs(10),
+            base: 2.5,
         };
-        let url = endpoint.parse().map_err(|error| refused(&error))?;
-        // This style works with every store but a few, also for names with dots and addresses without names.
-        let bucket = rusty_s3::Bucket::new(url, UrlStyle::Path, name.to_owned(), region);
-        let bucket = bucket.map_err(|_| refused(&"must begin with https:// or http://"))?;
-        let credentials = Credentials::from_env().ok_or_else(|| {
+        let mut builder = AmazonS3Builder::new()
+            .with_bucket_name(name)
+            .with_region(region)
+            .with_endpoint(url.as_str().trim_end_matches('/'))
+            .with_virtual_hosted_style_request(virtual_host)
+            // Not every store can remove several objects in one request.
+            .with_disable_bulk_delete(true)
+            .with_retry(RetryConfig {
+                backoff,
+                max_retries: RETRIES,
+                retry_timeout: 3 * PATIENCE,
+            })
+            .with_http_connector(transport.clone());
+        if !set("AWS_REQUEST_CHECKSUM_CALCULATION")
+            .is_some_and(|it| it.eq_ignore_ascii_case("when_required"))
+        {
+            builder = builder.with_checksum_algorithm(Checksum::SHA256);
+        }
+        let builder = with_variables(
+            builder,
+            &["AWS_SERVER_SIDE_ENCRYPTION", "AWS_SSE_KMS_KEY_ID"],
+        );
+        let from_instance =
+            options.instance_credentials || is_on("XMPP_BACKUP_INSTANCE_CREDENTIALS");
+        let store = credentials::choose(builder, from_instance)?.build();
+        let store = store.map_err(|error| {
             Failure::refused(
-                "there are no credentials for the bucket",
-                "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
+                error.to_string(),
+                "correct the variables that begin with AWS_",
             )
         })?;
-        let tls = match bucket.base_url().scheme() {
-            "https" => Some(TlsConnector::from(Arc::new(trust()?))),
-            _ => None,
-        };
         Ok(Self {
-            bucket,
-            credentials,
-            tls,
+            name: name.to_owned(),
+            store,
+            transport,
         })
     }
 
     /// The names of all objects in a folder, and not in folders below it.
     pub(super) async fn names(&self, folder: &str) -> Result<Vec<String>, Failure> {
-        let folder = match folder {
-            "" => String::new(),
-            folder => format!("{folder}/"),
-        };
-        let (mut names, mut next) = (Vec::new(), None::<String>);
-        loop {
-            let mut list = self.bucket.list_objects_v2(Some(&self.credentials));
-            list.with_prefix(&*folder);
-            list.with_delimiter("/");
-            if let Some(next) = &next {
-                list.with_continuation_token(&**next);
-            }
-            let answer = self.ask(&list, &[], Empty::<Bytes>::new(), PATIENCE);
-            let text = self.text(answer.await?).await?;
-            let page = ListObjectsV2::parse_response(&text);
-            let page = page.map_err(|_| self.cause().no_store())?;
-            let keys = page.contents.into_iter().map(|object| object.key);
-            names.extend(keys.filter_map(|key| Some(key.strip_prefix(&*folder)?.to_owned())));
-            next = page.next_continuation_token;
-            if next.is_none() {
-                return Ok(names);
-            }
-        }
+        let listed = self.store.list_with_delimiter(Some(&path(folder)?)).await;
+        listed.map_err(|error| self.failure(Operation::List, &error))?;
+        let prefix = format!("{folder}/");
+        let name = |key: String| Some(key.strip_prefix(prefix.trim_start_matches('/'))?.to_owned());
+        Ok(self
+            .transport
+            .take_keys()
+            .into_iter()
+            .filter_map(name)
+            .collect())
     }
 
     /// Stores a file. The object appears when it is complete.
     pub(super) async fn put(&self, key: &str, mut file: File) -> Result<(), Failure> {
-        let (length, sum) = measured(&mut file).map_err(|error| scratch(&error))?;
-        if length > MAX_BYTES {
-            return Err(Failure::refused(
-                format!("the backup has {length} bytes, and a store takes {MAX_BYTES} at most"),
-                "write it to a file or a folder",
-            ));
-        }
-        let mut put = self.bucket.put_object(Some(&self.credentials), key);
-        put.headers_mut().insert(CHECKSUM, &*sum);
-        let pieces = stream::try_unfold(tokio::fs::File::from_std(file), async |mut file| {
-            let mut piece = BytesMut::with_capacity(PIECE_BYTES);
-            let read = file.read_buf(&mut piece).await?;
-            io::Result::Ok((read > 0).then(|| (Frame::data(piece.freeze()), file)))
-        });
-        let headers = [
-            (CONTENT_LENGTH.as_str(), length.to_string()),
-            (CHECKSUM, sum.clone()),
-        ];
-        let time = PATIENCE + Duration::from_secs(length / SLOWEST);
-        let put = self.ask(&put, &headers, StreamBody::new(pieces), time);
-        told("the backup is being sent", put).await.map(drop)
+        let length = file
+            .rewind()
+            .and_then(|()| file.metadata())
+            .map_err(|error| scratch(&error))?
+            .len();
+        let (path, part) = (path(key)?, PART_BYTES.max(length.div_ceil(PARTS)));
+        let failed = |error| self.failure(Operation::Put, &error);
+        let put = async {
+            if length <= part {
+                let whole = next_part(&mut file, part).map_err(|error| scratch(&error))?;
+                return self
+                    .store
+                    .put(&path, whole.into())
+                    .await
+                    .map(drop)
+                    .map_err(failed);
+            }
+            let mut upload = self.store.put_multipart(&path).await.map_err(failed)?;
+            let sent = async {
+                for _ in 0..length.div_ceil(part) {
+                    let next = next_part(&mut file, part).map_err(|error| scratch(&error))?;
+                    upload.put_part(next.into()).await.map_err(failed)?;
+                }
+                upload.complete().await.map(drop).map_err(failed)
+            };
+            let sent = sent.await;
+            if sent.is_err() {
+                // The store would keep the parts, and charge for them.
+                let _ = MultipartUpload::abort(&mut upload).await;
+            }
+            sent
+        };
+        told("the backup is being sent", put).await
     }
 
     /// Reads an object into a file.
     pub(super) async fn get(&self, key: &str, into: &mut File) -> Result<(), Failure> {
-        let get = self.bucket.get_object(Some(&self.credentials), key);
-        let answer = self.ask(&get, &[], Empty::<Bytes>::new(), PATIENCE).await?;
-        let mut body = answer.into_body();
+        let failed = |error| self.failure(Operation::Get, &error);
+        let mut pieces = self
+            .store
+            .get(&path(key)?)
+            .await
+            .map_err(failed)?
+            .into_stream();
         let read = async {
-            while let Some(frame) = timeout(PATIENCE, body.frame())
-                .await
-                .map_err(|_| self.cause().silent())?
-            {
-                let frame = frame.map_err(|error| self.cause().unreachable(&error))?;
-                if let Some(piece) = frame.data_ref() {
-                    into.write_all(piece).map_err(|error| scratch(&error))?;
-                }
+            let silent = |_| cause::silent(self.transport.store());
+            while let Some(piece) = timeout(PATIENCE, pieces.next()).await.map_err(silent)? {
+                into.write_all(&piece.map_err(failed)?)
+                    .map_err(|error| scratch(&error))?;
             }
             Ok(())
         };
@@ -187,129 +209,87 @@ impl Bucket {
 
     /// Removes an object.
     pub(super) async fn delete(&self, key: &str) -> Result<(), Failure> {
-        let delete = self.bucket.delete_object(Some(&self.credentials), key);
-        let answer = self.ask(&delete, &[], Empty::<Bytes>::new(), PATIENCE);
-        answer.await.map(drop)
+        let deleted = self.store.delete(&path(key)?).await;
+        deleted.map_err(|error| self.failure(Operation::Delete, &error))
     }
 
-    /// Sends a request, and returns its answer if it is a good one.
-    async fn ask<'a, A, B>(
-        &self,
-        action: &A,
-        headers: &[(&str, String)],
-        body: B,
-        time: Duration,
-    ) -> Result<Response<Incoming>, Failure>
-    where
-        A: S3Action<'a>,
-        B: Body<Data = Bytes> + Send + 'static,
-        B::Error: Into<Box<dyn Error + Send + Sync>>,
+    fn failure(&self, operation: Operation, error: &object_store::Error) -> Failure {
+        cause::failure(&self.transport.last(), &self.name, operation, error)
+    }
+}
+
+/// The URL of the store, with the bucket in its host name if `virtual_host` says so.
+fn store_url(endpoint: &str, bucket: &str, virtual_host: bool) -> Result<Url, Failure> {
+    let refused = |why: &dyn std::fmt::Display| {
+        Failure::refused(
+            format!("the URL of the store {why}"),
+            "--endpoint takes the URL of the store, such as https://s3.example.test:9000",
+        )
+    };
+    let mut url =
+        Url::parse(endpoint).map_err(|error| refused(&format_args!("cannot be read: {error}")))?;
+    if !matches!(url.scheme(), "http" | "https") {
+        return Err(refused(&"must begin with https:// or http://"));
+    }
+    if !bucket
+        .bytes()
+        .all(|byte| byte.is_ascii_alphanumeric() || b"-._:".contains(&byte))
     {
-        let url = action.sign(VALID);
-        let host = url.host_str().unwrap_or_default();
-        let authority = match url.port() {
-            Some(port) => format!("{host}:{port}"),
-            None => host.to_owned(),
-        };
-        let path = format!("{}?{}", url.path(), url.query().unwrap_or_default());
-        let request = Request::builder().method(A::METHOD.to_str()).uri(path);
-        let request = headers
-            .iter()
-            .fold(request.header(HOST, authority), |request, (name, value)| {
-                request.header(*name, value)
-            });
-        let failed = |error: &(dyn Error + 'static)| self.cause().unreachable(error);
-        let request = request.body(body).map_err(|error| failed(&error))?;
-        let exchange = async {
-            let port = url.port_or_known_default().unwrap_or_default();
-            let stream = timeout(PATIENCE, self.connect(host, port)).await;
-            let stream = stream.map_err(|_| self.cause().silent())?;
-            let stream = TokioIo::new(stream.map_err(|error| failed(&error))?);
-            let (mut sender, connection) = http1::handshake(stream)
-                .await
-                .map_err(|error| failed(&error))?;
-            // It ends with the answer.
-            tokio::spawn(connection);
-            let answer = sender.send_request(request).await;
-            answer.map_err(|error| failed(&error))
-        };
-        let answer = timeout(time, exchange).await;
-        let answer = answer.map_err(|_| self.cause().silent())??;
-        if answer.status().is_success() {
-            return Ok(answer);
+        return Err(Failure::refused(
+            format!("{bucket:?} is no name of a bucket"),
+            "write s3://BUCKET/FOLDER",
+        ));
+    }
+    if virtual_host {
+        let host = url
+            .domain()
+            .ok_or_else(|| refused(&"must have a host name for --virtual-host"))?;
+        // Some stores give their users the URL of the bucket itself.
+        if !host.starts_with(&format!("{bucket}.")) {
+            let host = format!("{bucket}.{host}");
+            url.set_host(Some(&host))
+                .map_err(|error| refused(&format_args!("cannot have the host {host}: {error}")))?;
         }
-        let (status, headers) = (answer.status(), answer.headers().clone());
-        let text = self.text(answer).await.unwrap_or_default();
-        Err(self.cause().refusal(status, &headers, &text))
     }
-
-    async fn connect(&self, host: &str, port: u16) -> io::Result<Box<dyn Connection>> {
-        // A URL has brackets around IPv6 addresses.
-        let host = host.trim_matches(['[', ']']);
-        let stream = TcpStream::connect((host, port)).await?;
-        let Some(tls) = &self.tls else {
-            return Ok(Box::new(stream));
-        };
-        let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
-        Ok(Box::new(tls.connect(name, stream).await?))
-    }
-
-    async fn text(&self, answer: Response<Incoming>) -> Result<String, Failure> {
-        let body = Limited::new(answer.into_body(), MAX_ANSWER_BYTES).collect();
-        let body = timeout(PATIENCE, body).await;
-        let body = body.map_err(|_| self.cause().silent())?;
-        let body = body.map_err(|error| self.cause().unreachable(&*error))?;
-        Ok(String::from_utf8_lossy(&body.to_bytes()).into_owned())
-    }
-
-    const fn cause(&self) -> cause::Of<'_> {
-        cause::Of(&self.bucket)
-    }
+    Ok(url)
 }
 
-/// A connection with or without TLS.
-trait Connection: AsyncRead + AsyncWrite + Unpin + Send {}
+fn path(key: &str) -> Result<Path, Failure> {
+    Path::parse(key).map_err(|_| {
+        Failure::Usage(format!(
+            "{key:?}: a folder in a bucket has no control characters"
+        ))
+    })
+}
 
-impl<T: AsyncRead + AsyncWrite + Unpin + Send> Connection for T {}
+fn next_part(file: &mut File, bytes: u64) -> io::Result<Vec<u8>> {
+    let mut part = Vec::new();
+    file.take(bytes).read_to_end(&mut part)?;
+    Ok(part)
+}
 
+/// Passes on those of the variables that are set. The library knows each by its name in lower case.
+fn with_variables(builder: AmazonS3Builder, variables: &[&str]) -> AmazonS3Builder {
+    let known = |name: &&str| {
+        Some((
+            name.to_lowercase().parse::<AmazonS3ConfigKey>().ok()?,
+            set(name)?,
+        ))
+    };
+    variables
+        .iter()
+        .filter_map(known)
+        .fold(builder, |builder, (key, value)| {
+            builder.with_config(key, value)
+        })
+}
+
+/// The value of a variable, without the line break that a Secret made of a file often has.
 fn set(variable: &str) -> Option<String> {
-    env::var(variable).ok().filter(|value| !value.is_empty())
+    let value = env::var(variable).ok()?;
+    Some(value.trim().to_owned()).filter(|value| !value.is_empty())
 }
 
-/// Trusts the CAs of this machine, and those in the file that `AWS_CA_BUNDLE` names.
-fn trust() -> Result<ClientConfig, Failure> {
-    let mut roots = RootCertStore::empty();
-    roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-    if let Some(file) = set("AWS_CA_BUNDLE") {
-        let refused = |why: String| {
-            Failure::refused(
-                format!("AWS_CA_BUNDLE: {file}: {why}"),
-                "name a file with certificates in PEM",
-            )
-        };
-        let bytes = std::fs::read(&file).map_err(|error| refused(error.to_string()))?;
-        let further = pem::certificates(&bytes).map_err(|fault| refused(fault.to_string()))?;
-        roots.add_parsable_certificates(further);
-    }
-    let config = ClientConfig::builder_with_provider(provider())
-        .with_safe_default_protocol_versions()
-        .map_err(|error| Failure::Local(error.to_string()))?;
-    Ok(config.with_root_certificates(roots).with_no_client_auth())
-}
-
-/// Length and SHA-256 of a file, which is at its beginning afterwards.
-fn measured(file: &mut File) -> io::Result<(u64, String)> {
-    file.rewind()?;
-    let (mut length, mut sum) = (0, Context::new(&SHA256));
-    let mut piece = vec![0; PIECE_BYTES];
-    loop {
-        let read = file.read(&mut piece)?;
-        if read == 0 {
-            break;
-        }
-        sum.update(&piece[..read]);
-        length += read as u64;
-    }
-    file.rewind()?;
-    Ok((length, BASE64_STANDARD.encode(sum.finish())))
+fn is_on(variable: &str) -> bool {
+    set(variable).is_some_and(|value| value.eq_ignore_ascii_case("true"))
 }

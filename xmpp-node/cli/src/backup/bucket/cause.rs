@@ -1,5 +1,5 @@
 //! Why a store did not do what it was asked, and what helps. Each cause has its own text: credentials, rights, bucket,
-//! region, clock, certificate, address.
+//! region, clock, certificate, address. The store's own status, code and message follow it.
 
 use std::error::Error;
 use std::io;
@@ -13,149 +13,171 @@ use crate::Failure;
 
 /// Stores refuse requests whose time differs from their own by more than a quarter of an hour.
 const CLOCKS_AGREE: SignedDuration = SignedDuration::from_mins(10);
+/// The most characters of a text of the store that are shown.
+const SHOWN: usize = 1000;
+const CHECK_URL: &str =
+    "check the URL of the store (--endpoint), HTTPS_PROXY, and the network between here and there";
+const CHECK_IDENTITY: &str =
+    "check the workload identity: its token, its role, and that the role trusts it";
+const SET_CLOCK: &str = "set the clock; a time service such as chrony keeps it right";
 
-/// Explains failures of requests to this bucket.
-pub(super) struct Of<'a>(pub(super) &'a rusty_s3::Bucket);
+/// What a store was asked to do.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Operation {
+    List,
+    Put,
+    Get,
+    Delete,
+}
 
-impl Of<'_> {
-    /// The store was not reached, or the connection broke.
-    pub(super) fn unreachable(&self, error: &(dyn Error + 'static)) -> Failure {
-        let innermost = innermost(error);
-        let fix = match innermost.downcast_ref::<rustls::Error>() {
-            Some(rustls::Error::InvalidCertificate(_)) => {
-                "if the store has a certificate of your own CA, let AWS_CA_BUNDLE name the file of that CA"
-            }
-            Some(rustls::Error::InvalidMessage(_)) => {
-                "if the store does not use TLS, its URL begins with http://"
-            }
-            _ => "check the URL of the store (--endpoint), and the network between here and there",
-        };
-        Failure::refused(format!("{}: {innermost}", self.store()), fix)
-    }
-
-    /// The store was reached, and does not go on.
-    pub(super) fn silent(&self) -> Failure {
-        Failure::refused(
-            format!("{} does not answer in time", self.store()),
-            "check the URL of the store (--endpoint), and the network between here and there",
-        )
-    }
-
-    /// Something answers that is no store.
-    pub(super) fn no_store(&self) -> Failure {
-        Failure::refused(
-            format!(
-                "{} does not answer as an S3-compatible store does",
-                self.store()
-            ),
-            "--endpoint takes the URL of the store's S3 API, not that of its web pages",
-        )
-    }
-
-    /// The store refused the request.
-    pub(super) fn refusal(&self, status: StatusCode, headers: &HeaderMap, text: &str) -> Failure {
-        let header = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
-        let date = header(DATE.as_str()).and_then(|date| rfc2822::parse(date).ok());
-        let ahead = date.map(|date| Timestamp::now().duration_since(date.timestamp()));
-        let refused = Refused {
-            status: status.as_u16(),
-            code: element(text, "Code"),
-            message: element(text, "Message"),
-            region: header("x-amz-bucket-region").or_else(|| element(text, "Region")),
-            ahead: ahead.unwrap_or_default(),
-        };
-        match refused.explained(self.0.name()) {
-            Some((why, fix)) => Failure::refused(format!("{}: {why}", self.store()), fix),
-            None => self.no_store(),
+impl Operation {
+    /// Its words, and the right that it needs.
+    const fn described(self) -> (&'static str, &'static str) {
+        match self {
+            Self::List => ("list", "s3:ListBucket"),
+            Self::Put => ("write to", "s3:PutObject"),
+            Self::Get => ("read from", "s3:GetObject"),
+            Self::Delete => ("remove from", "s3:DeleteObject"),
         }
-    }
-
-    /// The store without the name of the bucket.
-    fn store(&self) -> String {
-        self.0.base_url().origin().ascii_serialization()
     }
 }
 
+/// The last request.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Last {
+    /// Where it went.
+    pub(super) origin: String,
+    /// Whether that is the store, and not a service for credentials.
+    pub(super) is_store: bool,
+    /// Its answer, if it got a bad one.
+    pub(super) answer: Option<Answered>,
+}
+
 /// What a store said when it refused a request.
-struct Refused<'a> {
-    status: u16,
-    /// Its word for the cause. Without one, it is no S3-compatible store.
-    code: Option<&'a str>,
-    message: Option<&'a str>,
+#[derive(Clone, Debug)]
+pub(super) struct Answered {
+    status: StatusCode,
+    /// Its word for the cause. Without one, the answer is not from an S3-compatible store.
+    code: Option<String>,
+    message: Option<String>,
     /// The region of the bucket.
-    region: Option<&'a str>,
+    region: Option<String>,
     /// By how much the clock of this machine is ahead of the store's.
     ahead: SignedDuration,
 }
 
-impl Refused<'_> {
+/// The failure for an error of the library, which has only a text of what `last` knows.
+pub(super) fn failure(
+    last: &Last,
+    bucket: &str,
+    operation: Operation,
+    error: &(dyn Error + 'static),
+) -> Failure {
+    let Last {
+        origin,
+        is_store,
+        answer,
+    } = last;
+    let innermost = innermost(error);
+    let (why, fix) = match (answer, innermost.downcast_ref()) {
+        (Some(answer), _) if *is_store => {
+            let (why, fix) = answer.explained(bucket, operation);
+            (format!("{why} ({})", answer.quoted()), fix)
+        }
+        (Some(answer), _) => (format!("gives no credentials ({})", answer.quoted()), CHECK_IDENTITY.to_owned()),
+        // The token of the identity could not be read.
+        (None, _) if origin.is_empty() => return Failure::refused(format!("there are no credentials for the bucket: {innermost}"), CHECK_IDENTITY),
+        (None, _) if innermost.is::<tokio::time::error::Elapsed>() => return silent(origin),
+        (None, Some(rustls::Error::InvalidCertificate(_))) => (
+            innermost.to_string(),
+            "if the store has a certificate of your own CA, let AWS_CA_BUNDLE name the file of that CA".to_owned(),
+        ),
+        (None, Some(rustls::Error::InvalidMessage(_))) => (innermost.to_string(), "if the store does not use TLS, its URL begins with http://".to_owned()),
+        (None, _) => (innermost.to_string(), if *is_store { CHECK_URL } else { CHECK_IDENTITY }.to_owned()),
+    };
+    Failure::refused(format!("{origin}: {why}"), fix)
+}
+
+/// The store was reached, and does not go on.
+pub(super) fn silent(origin: &str) -> Failure {
+    Failure::refused(format!("{origin} does not answer in time"), CHECK_URL)
+}
+
+impl Answered {
+    pub(super) fn read(status: StatusCode, headers: &HeaderMap, text: &str) -> Self {
+        let header = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
+        let date = header(DATE.as_str()).and_then(|date| rfc2822::parse(date).ok());
+        let ahead = date.map(|date| Timestamp::now().duration_since(date.timestamp()));
+        Self {
+            status,
+            code: element(text, "Code"),
+            message: element(text, "Message"),
+            region: header("x-amz-bucket-region")
+                .map(str::to_owned)
+                .or_else(|| element(text, "Region")),
+            ahead: ahead.unwrap_or_default(),
+        }
+    }
+
+    /// The words of the store.
+    fn quoted(&self) -> String {
+        match (&self.code, &self.message) {
+            (Some(code), Some(message)) => format!("{} {code}: {message}", self.status.as_u16()),
+            (Some(code), None) => format!("{} {code}", self.status.as_u16()),
+            (None, _) => self.status.to_string(),
+        }
+    }
+
     /// The cause, and what helps.
-    fn explained(&self, bucket: &str) -> Option<(String, String)> {
-        let code = self.code?;
-        let said = |why: &str| format!("{why} ({code})");
-        let (why, fix) = match code {
-            _ if self.status == 403 && self.ahead.abs() > CLOCKS_AGREE => (
-                format!(
-                    "the clock of this machine differs from the store's by {} minutes",
-                    self.ahead.as_mins()
-                ),
-                "set the clock; a time service such as chrony keeps it right".to_owned(),
+    fn explained(&self, bucket: &str, operation: Operation) -> (String, String) {
+        let (verb, right) = operation.described();
+        let (why, fix): (String, &str) = match self.code.as_deref() {
+            Some(_) if self.status == 403 && self.ahead.abs() > CLOCKS_AGREE => (
+                format!("the clock of this machine differs from the store's by {} minutes", self.ahead.as_mins()),
+                SET_CLOCK,
             ),
-            "RequestTimeTooSkewed" => (
-                said("the clock of this machine differs too much from the store's"),
-                "set the clock; a time service such as chrony keeps it right".to_owned(),
+            Some("RequestTimeTooSkewed") => ("the clock of this machine differs too much from the store's".into(), SET_CLOCK),
+            Some("InvalidAccessKeyId" | "SignatureDoesNotMatch" | "InvalidSecurity") => (
+                "the store does not accept the credentials".into(),
+                "correct AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
             ),
-            "InvalidAccessKeyId" | "SignatureDoesNotMatch" | "InvalidSecurity" => (
-                said("the store does not accept the credentials"),
-                "correct AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY".to_owned(),
+            Some("ExpiredToken" | "InvalidToken" | "TokenRefreshRequired") => ("the credentials are no longer valid".into(), "get new ones, AWS_SESSION_TOKEN included"),
+            Some("SecondLevelDomainForbidden" | "PathStyleDomainForbidden") => ("the store wants the bucket in its host name".into(), "use --virtual-host"),
+            Some("AccessDenied" | "AllAccessDisabled") => (
+                format!("the owner of these credentials may not {verb} bucket {bucket}"),
+                &format!("if the store's message names no other cause, allow {right}"),
             ),
-            "ExpiredToken" | "InvalidToken" | "TokenRefreshRequired" => (
-                said("the credentials are no longer valid"),
-                "get new ones, AWS_SESSION_TOKEN included".to_owned(),
-            ),
-            "AccessDenied" | "AllAccessDisabled" => (
-                said(&format!(
-                    "the owner of these credentials may not do this in bucket {bucket}"
-                )),
-                "allow s3:ListBucket, s3:GetObject, s3:PutObject, and for --keep s3:DeleteObject"
-                    .to_owned(),
-            ),
-            "NoSuchBucket" => (
-                format!("there is no bucket {bucket}"),
-                "create it, or correct its name".to_owned(),
-            ),
-            "NoSuchKey" => (
-                format!("there is no such backup in bucket {bucket}"),
-                "name the folder: then the newest backup is taken".to_owned(),
-            ),
-            "PermanentRedirect"
-            | "TemporaryRedirect"
-            | "AuthorizationHeaderMalformed"
-            | "AuthorizationQueryParametersError"
-            | "IllegalLocationConstraintException" => (
-                said(&format!("bucket {bucket} is in another region")),
-                match self.region {
+            Some("NoSuchBucket") => (format!("there is no bucket {bucket}"), "create it, or correct its name"),
+            Some("NoSuchKey") => (format!("there is no such backup in bucket {bucket}"), "name the folder: then the newest backup is taken"),
+            Some("PermanentRedirect" | "TemporaryRedirect" | "AuthorizationHeaderMalformed" | "AuthorizationQueryParametersError" | "IllegalLocationConstraintException") => (
+                format!("bucket {bucket} is in another region"),
+                &match &self.region {
                     Some(region) => format!("use --region {region}"),
                     None => "name its region by --region or AWS_REGION".to_owned(),
                 },
             ),
-            _ if self.status >= 500 => (
-                said("the store has a difficulty"),
-                "try again in some minutes".to_owned(),
+            _ if self.status.is_server_error() || self.status == 429 => (
+                "the store, or a proxy in front of it, has a difficulty that several attempts did not outlast".into(),
+                "try again in some minutes",
             ),
-            _ => (
-                said(self.message.unwrap_or("the request was refused")),
-                "correct that and try again".to_owned(),
-            ),
+            Some(_) => (format!("the request to {verb} bucket {bucket} was refused"), "correct what the store's message names, and try again"),
+            None => ("does not answer as an S3-compatible store does".into(), "--endpoint takes the URL of the store's S3 API, not that of its web pages"),
         };
-        Some((why, fix))
+        (why, fix.to_owned())
     }
 }
 
-/// The text of the first element of that name. Only single words are read in this way.
-fn element<'a>(text: &'a str, name: &str) -> Option<&'a str> {
+/// The text of the first element of that name, in one line.
+fn element(text: &str, name: &str) -> Option<String> {
     let (_, rest) = text.split_once(&format!("<{name}>"))?;
-    rest.split_once("</").map(|(value, _)| value)
+    let (raw, _) = rest.split_once("</")?;
+    let value = quick_xml::escape::unescape(raw).unwrap_or_else(|_| raw.into());
+    let shown = value.trim().chars().take(SHOWN);
+    Some(
+        shown
+            .map(|it| if it.is_control() { ' ' } else { it })
+            .collect(),
+    )
 }
 
 /// The original cause. The outer errors say only that a request failed.
@@ -176,26 +198,48 @@ mod tests {
 
     #[test]
     fn each_cause_has_its_own_words() {
-        let answer = |code: &str| format!("<?xml?><Error><Code>{code}</Code></Error>");
-        for (code, ahead, why, fix) in [
-            ("SignatureDoesNotMatch", 0, "credentials", "AWS_SECRET"),
-            ("SignatureDoesNotMatch", -90, "by -90 minutes", "clock"),
-            ("AccessDenied", 0, "may not do this in bucket b", "allow"),
-            ("NoSuchBucket", 0, "no bucket b", "create it"),
-            ("PermanentRedirect", 0, "another region", "--region eu-1"),
-            ("SlowDown", 0, "a difficulty (SlowDown)", "again"),
+        for (status, code, ahead, why, fix) in [
+            (403, "SignatureDoesNotMatch", 0, "credentials", "AWS_SECRET"),
+            (403, "SignatureDoesNotMatch", -90, "by -90 minutes", "clock"),
+            (
+                403,
+                "AccessDenied",
+                0,
+                "may not write to bucket b",
+                "s3:PutObject",
+            ),
+            (
+                403,
+                "SecondLevelDomainForbidden",
+                0,
+                "host name",
+                "--virtual-host",
+            ),
+            (404, "NoSuchBucket", 0, "no bucket b", "create it"),
+            (
+                301,
+                "PermanentRedirect",
+                0,
+                "another region",
+                "--region eu-1",
+            ),
+            (503, "SlowDown", 0, "a difficulty", "again"),
         ] {
-            let text = answer(code);
-            let refused = Refused {
-                status: if code == "SlowDown" { 503 } else { 403 },
-                code: element(&text, "Code"),
-                message: None,
-                region: Some("eu-1"),
-                ahead: SignedDuration::from_mins(ahead),
-            };
-            let explained = refused.explained("b").expect("it has a code");
-            assert!(explained.0.contains(why), "{explained:?}");
-            assert!(explained.1.contains(fix), "{explained:?}");
+            let text = format!(
+                "<Error><Code>{code}</Code><Message>a &amp;\nb</Message><Region>eu-1</Region></Error>"
+            );
+            let mut answer = Answered::read(
+                status.try_into().expect("a status"),
+                &HeaderMap::new(),
+                &text,
+            );
+            answer.ahead = SignedDuration::from_mins(ahead);
+            let explained = answer.explained("b", Operation::Put);
+            assert!(
+                explained.0.contains(why) && explained.1.contains(fix),
+                "{explained:?}"
+            );
+            assert_eq!(answer.quoted(), format!("{status} {code}: a & b"));
         }
     }
 }
