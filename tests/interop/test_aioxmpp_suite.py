@@ -40,6 +40,7 @@ def suite():
 @pytest.mark.judge("aioxmpp")
 async def test_aioxmpps_own_tests_find_what_is_expected(suite, cluster, tmp_path, free_ports, record_property):
     async with lone(tmp_path, cluster.binaries, free_ports) as node:
+        node.xmpp("room", "serve")
         users = [f"user{number}" for number in range(4)]
         for user in users:
             node.user(user, PASSWORD)
@@ -67,5 +68,6 @@ async def test_aioxmpps_own_tests_find_what_is_expected(suite, cluster, tmp_path
             surprises.append(f"{name}: {failed[0].get('message')}")
     assert surprises == []
     assert len(found["passed"]) >= 25, "all of them were run"
+    assert sum(name.startswith("TestMuc.") for name in found["passed"]) == 17, "rooms are offered"
     counts = {verdict: len(names) for verdict, names in found.items()}
     record_property("note", "%(passed)d of its own tests pass, %(left out)d are of what is not offered" % counts)

@@ -113,3 +113,22 @@ async def test_a_renewal_is_seen_behind_links(cluster: Cluster, tmp_path: Path, 
         second = renew("second")
         node.xmpp("reload")
         assert shown(node) == second
+
+
+async def test_a_reload_names_the_changed_settings_that_it_has_not_taken_up(cluster: Cluster, tmp_path: Path, free_ports: int) -> None:
+    async with lone(tmp_path, cluster.binaries, free_ports) as node:
+        assert not node.xmpp("reload")
+        file = tmp_path / "node.toml"
+        file.write_text(file.read_text().replace("[clients]", "# a comment\n[clients]\nplain = true") + "[limits]\nconnections = 77\n")
+        assert node.xmpp("reload") == {"need_restart": ["clients.plain", "limits.connections"]}
+
+
+async def test_a_bundle_whose_own_certificate_is_not_the_first_is_told_so(cluster: Cluster, tmp_path: Path, free_ports: int) -> None:
+    async with lone(tmp_path, cluster.binaries, free_ports) as node:
+        file = tmp_path / "component.crt"
+        file.write_text(node.ca.read_text() + file.read_text())
+        with pytest.raises(ValueError, match="number 2, and must be the first"):
+            node.xmpp("reload")
+        for words in (["pki", "match", "./component.key", "./component.crt"], ["xmpp", "doctor", "--config", "node.toml"]):
+            done = subprocess.run([cluster.binaries / words[0], *words[1:]], cwd=tmp_path, capture_output=True, text=True, timeout=6 * CEILING)
+            assert "number 2, and must be the first" in done.stdout, done

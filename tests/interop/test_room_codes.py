@@ -44,13 +44,15 @@ async def test_a_room_that_is_logged_gives_170_171(cluster: Cluster, rooms: str)
 
 
 @pytest.mark.reference
-async def test_a_second_client_under_the_same_nick_gets_210(cluster: Cluster, rooms: str) -> None:
+async def test_a_second_client_shares_the_nick_and_its_private_messages(cluster: Cluster, rooms: str) -> None:
     room = f"hall@{rooms}"
-    (ann,) = await occupants(cluster, room, ["ann"])
+    ann, bob = await occupants(cluster, room, ["ann", "bob"])
     phone = await Occupant(cluster, f"{ann.boundjid.bare}/phone", PASSWORD, cluster.nodes[1]).start()
     await phone.enter(room)
-    await told(phone, "ann 2", 110, 210)
-    await end(ann, phone)
+    await told(phone, "ann", 110)
+    bob.send_message(mto=f"{room}/ann", mbody="for both", mtype="chat")
+    await eventually(lambda: "for both" in ann.bodies and "for both" in phone.bodies, "both clients get it")
+    await end(ann, bob, phone)
 
 
 @pytest.mark.reference

@@ -11,8 +11,9 @@ from slixmpp.plugins.xep_0045 import XEP_0045
 from slixmpp.xmlstream import StanzaBase
 
 from clients import Client
-from cluster import Cluster, eventually
+from cluster import CEILING, Cluster, eventually
 from components import Component
+from hand import Hand
 from test_hostile import undisturbed
 
 pytestmark = pytest.mark.judge("slixmpp")
@@ -234,4 +235,25 @@ async def test_rooms_end_only_when_an_administrator_agrees(cluster: Cluster, roo
     assert cluster.xmpp(one, "room", "serve")["domain"] == rooms, "the same again ends nothing"
     cluster.xmpp(one, "room", "serve", "--off", "--yes")
     assert cluster.xmpp(one, "room", "list")["rooms"] == []
+    await end(ann)
+
+
+async def test_a_flooder_is_slowed_down_and_a_reader_that_has_stalled_stays(cluster: Cluster, rooms: str) -> None:
+    def waits() -> float:
+        return cluster.metric(node, "xmpp_paced_total")
+
+    room, node = f"hall@{rooms}", cluster.nodes[0]
+    (ann,) = await occupants(cluster, room, ["ann"])
+    # It confirms nothing, so all that is said waits for it.
+    reader = await Hand.user(cluster, node, cluster.user("bob", PASSWORD), PASSWORD, obedient=False)
+    await reader.enable()
+    reader.send(f"<presence to='{room}/bob'><x xmlns='http://jabber.org/protocol/muc'/></presence>")
+    await eventually(lambda: "bob" in ann.muc.get_roster(room), "the reader enters")
+    before = waits()
+    for _ in range(600):
+        ann.say(room, "x" * 50_000)
+    await eventually(lambda: waits() >= before + 5, "it is slowed", within=3 * CEILING)
+    assert ann.left == [] and len(ann.said) < 400
+    reader.send(f"<presence to='{room}/bob' type='unavailable'/>")
+    await eventually(lambda: len(ann.said) == 600, "nothing was refused", within=3 * CEILING)
     await end(ann)

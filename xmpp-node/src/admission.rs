@@ -148,8 +148,19 @@ impl Admission {
         self: &Arc<Self>,
         source: Source,
     ) -> Result<(Place, Unauthenticated), Refused> {
+        self.table().check_source(source, &self.bounds)?;
+        self.admit_proxy(source)
+    }
+
+    /// The same for a trusted proxy that has not said yet for whom it connects. The bounds of a source do not hold for it.
+    ///
+    /// # Errors
+    /// [`Refused::Limit`].
+    pub fn admit_proxy(
+        self: &Arc<Self>,
+        source: Source,
+    ) -> Result<(Place, Unauthenticated), Refused> {
         let mut table = self.table();
-        table.check_source(source, &self.bounds)?;
         if table.connections >= self.bounds.connections
             && !table.clients.shorten_queue(Some(source))
         {
@@ -166,6 +177,14 @@ impl Admission {
             self.queued.notify_one();
         }
         Ok((place, new))
+    }
+
+    /// A place for a trusted proxy while its header of the PROXY protocol is read; `None` if there are too many connections.
+    pub fn reserve(self: &Arc<Self>, source: Source) -> Option<Place> {
+        let mut table = self.table();
+        let has_room =
+            table.connections < self.bounds.connections || table.clients.shorten_queue(None);
+        has_room.then(|| self.place(&mut table, source))
     }
 
     /// Gives the places of slow clients to others while clients wait, for ever.
@@ -191,19 +210,23 @@ impl Admission {
         table.bridges.len() + table.clients.len()
     }
 
+    fn place(self: &Arc<Self>, table: &mut Table, source: Source) -> Place {
+        table.connections += 1;
+        *table.per_source.entry(source).or_default() += 1;
+        Place {
+            admission: Arc::clone(self),
+            source,
+        }
+    }
+
     fn enter(
         self: &Arc<Self>,
         table: &mut Table,
         source: Source,
         rank: Rank,
     ) -> (Place, Unauthenticated) {
-        table.connections += 1;
-        *table.per_source.entry(source).or_default() += 1;
         table.next += 1;
-        let place = Place {
-            admission: Arc::clone(self),
-            source,
-        };
+        let place = self.place(table, source);
         let unauthenticated = Unauthenticated {
             admission: Arc::clone(self),
             source,

@@ -23,6 +23,7 @@ mod context;
 mod delivery;
 mod ending;
 mod fan_out;
+mod flood;
 mod machine;
 mod outgoing;
 mod rate_limit;
@@ -31,19 +32,19 @@ mod starttls;
 mod window;
 
 use std::sync::Arc;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use rustls::pki_types::CertificateDer;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadHalf, WriteHalf, split};
 use tokio::time::{Instant, sleep_until, timeout};
 use xmpp_core::error::{StreamCondition, StreamError};
-use xmpp_core::framer::Framer;
+use xmpp_core::framer::{Frame, Framer};
 use xmpp_core::router::{Refusal, Visitor};
 use xmpp_core::scram::Channel;
 use xmpp_core::stream::client::ClientStream;
 use xmpp_core::stream::component::ComponentStream;
 use xmpp_core::stream::{Action, Anonymous, Input, Server, handled_too_high};
-use xmpp_node_api::status::RefusalReason;
+use xmpp_node_api::status::{ClientRefusalCause, RefusalReason};
 
 use crate::admission::{Source, Unauthenticated};
 use crate::events::Event;
@@ -224,7 +225,7 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
             }
             _ = welcome.changed() => false,
             () = displaced(unauthenticated.as_ref()) => {
-                connection.context.metrics.displaced();
+                connection.context.displace(connection.source);
                 connection.close(StreamError::new(StreamCondition::ResourceConstraint));
                 false
             }
@@ -390,10 +391,18 @@ impl Connection {
         }
     }
 
-    /// Logs whether a bridge that has authenticated got its session.
+    /// Logs whether a bridge that has authenticated got its session, and which limit keeps a client from getting one.
     fn note(&mut self, input: &Input) {
         let Some(domain) = self.machine.bridge() else {
-            return;
+            return match input {
+                Input::Refused(Refusal::TooManyResources) => {
+                    self.context.refuse_at_limit("resources", self.source)
+                }
+                Input::Refused(Refusal::TooManyUsers) => {
+                    self.context.refuse_at_limit("anonymous_users", self.source)
+                }
+                _ => {}
+            };
         };
         match input {
             Input::Bound { .. } => {
@@ -414,7 +423,20 @@ impl Connection {
 
     fn input(&mut self, input: Input) {
         let mut actions = std::mem::take(&mut self.actions);
+        let header = match &input {
+            Input::Frame(Frame::Open(header)) => Some(header.to.clone()),
+            _ => None,
+        };
         self.machine.handle(input, &mut actions);
+        if let Some(asked) =
+            header.filter(|_| self.machine.error() == Some(StreamCondition::HostUnknown))
+        {
+            self.context.refuse_domain(asked.as_deref(), self.source);
+        }
+        if let Some(reason) = self.machine.take_refusal() {
+            self.context
+                .refuse(ClientRefusalCause::Token, self.source, &reason);
+        }
         for action in actions.drain(..) {
             // If one of the actions ends the stream, the others must not be performed.
             if !self.finished {
@@ -444,20 +466,8 @@ impl Connection {
             } => {
                 self.session = ServedSession::resume(&self.context, &name, generation, session, h);
             }
-            Action::Submit {
-                mut stanza,
-                to,
-                reject,
-            } => {
-                match reject {
-                    Some(condition) => self.context.metrics.rejected(condition),
-                    None => {
-                        let offers =
-                            |user: &str| self.context.relays.offers(user, SystemTime::now());
-                        stanza.fill_in_relays(&self.context.server.domain, offers);
-                    }
-                }
-                self.session.push(&self.context, &stanza, &to, reject);
+            Action::Submit { stanza, to, reject } => {
+                self.session.push(&self.context, stanza, &to, reject);
             }
             Action::Lookup { user } => self.ask(Question::User(user)),
             Action::Admitted => self.has_authenticated(),

@@ -44,6 +44,7 @@ pub mod applied_state;
 pub mod consensus;
 pub mod leader_contact;
 pub mod proposals;
+pub mod proxies;
 
 pub mod peer;
 

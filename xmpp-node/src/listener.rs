@@ -1,34 +1,37 @@
 //! The ports of components and clients: accepts connections within the bounds of [`crate::admission`], does the TLS
-//! handshake, and starts a task of [`connection`] for each stream.
+//! handshake, and starts a task of [`crate::connection`] for each stream.
 //!
 //! The handshake itself runs on the threads of `workers`. A peer must authenticate within `limits.handshake_timeout` after
 //! its connection was accepted, TLS included. The time in which it waits for a place or a worker does not count.
+//!
+//! A connection of a trusted proxy counts for the address of the proxy only until that has named its peer: see
+//! [`crate::proxies`].
+
+mod handshake;
+mod protocols;
 
 use std::io;
-use std::net::SocketAddr;
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rustls::pki_types::CertificateDer;
-use rustls::{ProtocolVersion, ServerConfig, ServerConnection};
+use rustls::ServerConfig;
 use socket2::{SockRef, TcpKeepalive};
-use tokio::io::Interest;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::yield_now;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 use tokio_rustls::TlsAcceptor;
-use tokio_rustls::server::TlsStream;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::{debug, warn};
-use xmpp_core::scram::Channel;
+use xmpp_node_api::status::ClientRefusalCause;
 use xmpp_web::log::Repeats;
 
-use crate::admission::{Admission, Place, Refused, Source, Unauthenticated};
-use crate::connection::{self, Identification, StreamContext, Welcome};
-use crate::metrics::{Metrics, Named};
+use crate::admission::{Admission, Place, Refused, Source};
+use crate::connection::StreamContext;
+use crate::proxies::{self, Proxies};
 use crate::tls::Swapped;
-use crate::websocket;
+use handshake::{Newcomer, secure};
 
 /// How long a component may be silent before TCP asks whether its host is there.
 const KEEPALIVE: Duration = Duration::from_secs(15);
@@ -63,6 +66,8 @@ pub enum Port {
     StartTls(TlsAcceptor),
     /// Browsers, by WebSocket inside TLS (RFC 7395).
     WebSocket(TlsAcceptor),
+    /// Browsers, by WebSocket through a proxy that ends TLS.
+    Http,
 }
 
 impl Port {
@@ -71,18 +76,40 @@ impl Port {
     pub fn component(tls: Option<Arc<ServerConfig>>) -> Self {
         Self::Component(tls.map(TlsAcceptor::from))
     }
+
+    /// The key of its address in the configuration.
+    pub(crate) const fn key(&self) -> &'static str {
+        match self {
+            Self::Component(Some(_)) => "component.listen",
+            Self::Component(None) => "component.plain_listen",
+            Self::Client(_) => "clients.direct_listen",
+            Self::StartTls(_) => "clients.listen",
+            Self::WebSocket(_) => "clients.websocket_listen",
+            Self::Http => "clients.http_listen",
+        }
+    }
 }
 
 /// Accepts until `stop`.
-pub async fn accept(listener: TcpListener, port: Port, shared: Shared, stop: CancellationToken) {
-    let metrics = &shared.context.metrics;
+pub async fn accept(
+    listener: TcpListener,
+    port: Port,
+    proxies: Proxies,
+    shared: Shared,
+    stop: CancellationToken,
+) {
+    let listening = Arc::new(Listening {
+        port,
+        proxies: Arc::new(proxies),
+        shared,
+    });
     let mut failures = Repeats::default();
     for count in 1_u64.. {
         if count.is_multiple_of(ACCEPTS) {
             yield_now().await;
         }
-        let (socket, address) = match stop.run_until_cancelled(listener.accept()).await {
-            Some(Ok(accepted)) => accepted,
+        let (socket, peer) = match stop.run_until_cancelled(listener.accept()).await {
+            Some(Ok((socket, peer))) => (socket, peer.ip()),
             Some(Err(error)) => {
                 if let Some(unsaid) = failures.tell() {
                     warn!(%error, unsaid, "cannot accept");
@@ -92,247 +119,103 @@ pub async fn accept(listener: TcpListener, port: Port, shared: Shared, stop: Can
             }
             None => return,
         };
-        let admitting = admit(
-            &shared.admission,
-            &port,
-            Source::from(address.ip()),
-            metrics,
-        );
-        let Some(admitted) = stop.run_until_cancelled(admitting).await else {
+        let Shared {
+            context,
+            admission,
+            tasks,
+            ..
+        } = &listening.shared;
+        if listening.proxies.proxy_protocol && listening.proxies.trusts(peer) {
+            let Some(place) = admission.reserve(peer.into()) else {
+                context.refuse_at_limit("connections", peer.into());
+                continue;
+            };
+            let proxied = Arc::clone(&listening).proxied(socket, peer, place);
+            tasks.spawn(stop.clone().run_until_cancelled_owned(proxied));
+        } else if stop
+            .run_until_cancelled(listening.admit(socket, peer, peer))
+            .await
+            .is_none()
+        {
             return;
-        };
-        let Ok((place, unauthenticated)) =
-            admitted.inspect_err(|limit| debug!(%address, limit, "refused"))
-        else {
-            continue;
-        };
-        let keepalive = match port {
-            Port::Component(_) => KEEPALIVE,
-            Port::Client(_) | Port::StartTls(_) | Port::WebSocket(_) => {
-                shared.context.client_timing.keepalive
+        }
+    }
+}
+
+/// What the connections of one listener share.
+struct Listening {
+    port: Port,
+    proxies: Arc<Proxies>,
+    shared: Shared,
+}
+
+impl Listening {
+    /// Reads the header of the PROXY protocol, and admits the peer that it names.
+    async fn proxied(self: Arc<Self>, mut socket: TcpStream, proxy: IpAddr, place: Place) {
+        let Shared {
+            context, handshake, ..
+        } = &self.shared;
+        match timeout(*handshake, proxies::read_header(&mut socket)).await {
+            Ok(Ok(address)) => {
+                drop(place);
+                let _ = timeout(
+                    *handshake,
+                    self.admit(socket, proxy, address.unwrap_or(proxy)),
+                )
+                .await;
             }
+            Ok(Err(error)) if error.kind() == io::ErrorKind::InvalidData => {
+                let detail = format!(
+                    "its header of the PROXY protocol at {} is malformed",
+                    self.port.key()
+                );
+                context.refuse(ClientRefusalCause::ProxyProtocol, proxy.into(), &detail);
+            }
+            Ok(Err(_)) | Err(_) => debug!(%proxy, "ended before its header"),
+        }
+    }
+
+    /// Waits for a place for the peer at `address`, and starts the task of its connection. `peer` has made the connection.
+    async fn admit(self: &Arc<Self>, socket: TcpStream, peer: IpAddr, address: IpAddr) {
+        let Shared {
+            context,
+            admission,
+            tasks,
+            ..
+        } = &self.shared;
+        let source = Source::from(address);
+        let (place, unauthenticated) = loop {
+            let admitted = match self.port {
+                Port::Component(_) => admission.admit(source),
+                Port::WebSocket(_) | Port::Http if self.proxies.trusts(address) => {
+                    admission.admit_proxy(source)
+                }
+                Port::Client(_) | Port::StartTls(_) | Port::WebSocket(_) | Port::Http => {
+                    admission.admit_client(source)
+                }
+            };
+            match admitted {
+                Ok(admitted) => break admitted,
+                // Waiting here leaves the next ones in the kernel's bounded backlog.
+                Err(Refused::Wait) => admission.freed().await,
+                Err(Refused::Limit(name)) => return context.refuse_at_limit(name, source),
+            }
+        };
+        let keepalive = match self.port {
+            Port::Component(_) => KEEPALIVE,
+            _ => context.client_timing.keepalive,
         };
         if let Err(error) = prepare(&socket, keepalive) {
             debug!(%address, %error, "socket options");
         }
         let newcomer = Newcomer {
+            peer,
             address,
-            context: Arc::clone(&shared.context),
-            shown: Arc::clone(&shared.shown),
             place,
             unauthenticated,
-            handshake: shared.handshake,
         };
-        let (port, tasks) = (port.clone(), shared.tasks.clone());
-        shared
-            .tasks
-            .spawn(async move { secure(newcomer, socket, &port, &tasks).await });
+        tasks.spawn(secure(Arc::clone(self), newcomer, socket));
     }
-}
-
-/// Waits for a place.
-///
-/// # Errors
-/// The limit that is reached.
-async fn admit(
-    admission: &Arc<Admission>,
-    port: &Port,
-    source: Source,
-    metrics: &Metrics,
-) -> Result<(Place, Unauthenticated), &'static str> {
-    loop {
-        let admitted = match port {
-            Port::Component(_) => admission.admit(source),
-            Port::Client(_) | Port::StartTls(_) | Port::WebSocket(_) => {
-                admission.admit_client(source)
-            }
-        };
-        match admitted {
-            Ok(admitted) => return Ok(admitted),
-            // Waiting here leaves the next ones in the kernel's bounded backlog.
-            Err(Refused::Wait) => admission.freed().await,
-            Err(Refused::Limit(name)) => {
-                metrics.refused.get_or_create(&Named { name }).inc();
-                return Err(name);
-            }
-        }
-    }
-}
-
-/// A connection that was accepted.
-struct Newcomer {
-    address: SocketAddr,
-    context: Arc<StreamContext>,
-    shown: Arc<Swapped>,
-    place: Place,
-    unauthenticated: Unauthenticated,
-    /// Its time to authenticate.
-    handshake: Duration,
-}
-
-/// Does the TLS handshake. The stream after it is a task of its own, so that it does not keep the memory that a
-/// handshake needs.
-async fn secure(newcomer: Newcomer, socket: TcpStream, port: &Port, tasks: &TaskTracker) {
-    let Newcomer {
-        address,
-        context,
-        shown,
-        place,
-        unauthenticated,
-        handshake,
-    } = newcomer;
-    let stopwatch = &unauthenticated.requester().stopwatch;
-    let before = shown.in_force();
-    let acceptor = match port {
-        Port::Component(None) => {
-            let authenticate_by = stopwatch.deadline(handshake);
-            tasks.spawn(async move {
-                connection::serve_component(
-                    socket,
-                    None,
-                    context,
-                    unauthenticated,
-                    authenticate_by,
-                )
-                .await;
-                drop(place);
-            });
-            return;
-        }
-        Port::Component(Some(acceptor))
-        | Port::Client(acceptor)
-        | Port::StartTls(acceptor)
-        | Port::WebSocket(acceptor) => acceptor,
-    };
-    let securing = async {
-        wait_for_place(&socket, &unauthenticated, &context).await?;
-        // In a box, since thousands of clients may wait for a place.
-        let starttls = matches!(port, Port::StartTls(_)).then_some(&*context);
-        Box::pin(negotiate(socket, acceptor, starttls, &unauthenticated)).await
-    };
-    let secured = tokio::select! {
-        secured = securing => secured,
-        () = stopwatch.reaches(handshake) => return debug!(%address, "TLS took too long"),
-        () = unauthenticated.displaced() => return context.metrics.displaced(),
-    };
-    let stream = match secured {
-        Some(Ok(stream)) => *stream,
-        Some(Err(error)) => return debug!(%address, %error, "TLS handshake failed"),
-        None => return debug!(%address, "ended before TLS"),
-    };
-    let authenticate_by = stopwatch.deadline(handshake);
-    let (tls, certificate) = (stream.get_ref().1, certificate(stream.get_ref().1));
-    if matches!(port, Port::Component(_)) {
-        tasks.spawn(async move {
-            connection::serve_component(
-                stream,
-                certificate,
-                context,
-                unauthenticated,
-                authenticate_by,
-            )
-            .await;
-            drop(place);
-        });
-        return;
-    }
-    if matches!(port, Port::WebSocket(_)) {
-        tasks.spawn(async move {
-            websocket::serve(stream, context, unauthenticated, authenticate_by).await;
-            drop(place);
-        });
-        return;
-    }
-    // If the certificate was replaced meanwhile, it is not known which one the client has seen.
-    let seen = Arc::ptr_eq(&before, &shown.in_force());
-    let exporter = exported(tls);
-    // With TLS 1.2 neither is offered: some clients then know only `tls-unique`, and could not log in at all.
-    let offered = seen && exporter.is_some();
-    let identification = Identification {
-        certificate,
-        token: None,
-    };
-    let channel = Channel {
-        end_point: before.end_point.clone().filter(|_| offered),
-        exporter,
-    };
-    tasks.spawn(async move {
-        connection::serve_client(
-            stream,
-            channel,
-            identification,
-            context,
-            unauthenticated,
-            authenticate_by,
-        )
-        .await;
-        drop(place);
-    });
-}
-
-/// Waits until the peer has sent something and has a place. `None`: it has gone meanwhile, or should try another node.
-async fn wait_for_place(
-    socket: &TcpStream,
-    unauthenticated: &Unauthenticated,
-    context: &StreamContext,
-) -> Option<()> {
-    // The peer speaks first at all ports. While it is silent, its time runs, also if it has no place.
-    socket.readable().await.ok()?;
-    let mut welcome = context.welcome.subscribe();
-    tokio::select! {
-        biased;
-        () = unauthenticated.placed() => Some(()),
-        () = closed(socket) => None,
-        _ = welcome.wait_for(|now| *now == Welcome::Shut) => None,
-    }
-}
-
-/// Waits until the peer has closed its side, without reading what it sent before.
-async fn closed(socket: &TcpStream) {
-    // The socket is not registered for urgent data, so only its end satisfies this interest.
-    #[cfg(target_os = "linux")]
-    let interest = Interest::PRIORITY;
-    #[cfg(not(target_os = "linux"))]
-    let interest = Interest::ERROR;
-    let _ = socket.ready(interest).await;
-}
-
-/// Negotiates TLS, after `<starttls/>` if there is a context for that. `None`: the peer has ended before TLS.
-async fn negotiate(
-    mut socket: TcpStream,
-    acceptor: &TlsAcceptor,
-    starttls: Option<&StreamContext>,
-    unauthenticated: &Unauthenticated,
-) -> Option<io::Result<Box<TlsStream<TcpStream>>>> {
-    if let Some(context) = starttls {
-        unauthenticated.step().await;
-        connection::starttls(&mut socket, context)
-            .await
-            .then_some(())?;
-        socket.readable().await.ok()?;
-    }
-    let acceptor = acceptor.clone();
-    let handshake = async move {
-        // A peer that has given up while its job was in the queue is not worth a signature.
-        let ready = socket.ready(Interest::READABLE).await.ok()?;
-        (!ready.is_read_closed()).then_some(())?;
-        Some(acceptor.accept(socket).await.map(Box::new))
-    };
-    unauthenticated.requester().drive(handshake).await
-}
-
-/// The peer's certificate, verified.
-fn certificate(tls: &ServerConnection) -> Option<CertificateDer<'static>> {
-    let chain = tls.peer_certificates()?;
-    chain.first().map(|first| first.clone().into_owned())
-}
-
-/// The keying material for the channel binding `tls-exporter` (RFC 9266). It exists only with TLS 1.3, where it is
-/// unique without further conditions.
-fn exported(tls: &ServerConnection) -> Option<Vec<u8>> {
-    (tls.protocol_version() == Some(ProtocolVersion::TLSv1_3)).then_some(())?;
-    let exported = tls.export_keying_material([0; 32], b"EXPORTER-Channel-Binding", Some(b""));
-    exported.ok().map(|bytes: [u8; 32]| bytes.to_vec())
 }
 
 /// Sets options of the socket: small writes are sent at once, and a peer whose machine is gone is noticed within twice the

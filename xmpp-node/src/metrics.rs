@@ -24,13 +24,13 @@ use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use prometheus_client::registry::Registry;
 use xmpp_core::error::StanzaCondition;
 use xmpp_node_api::config::{Clients, Limits};
-use xmpp_node_api::status::{Ledger, MemberRole, NodeRole, NodeStatus};
+use xmpp_node_api::status::{ClientRefusalCause, Ledger, MemberRole, NodeRole, NodeStatus};
 
 use self::health::HealthMetrics;
 use self::web::WebMetrics;
 use labels::{
-    BRIDGE_STATES, BridgeLabel, Certificate, Condition, KindLabel, OutcomeLabel, Peer, RoleLabel,
-    StateLabel,
+    BRIDGE_STATES, BridgeLabel, CauseLabel, Certificate, Condition, KindLabel, OutcomeLabel, Peer,
+    RoleLabel, StateLabel,
 };
 pub use labels::{Outcome, Paced, StreamEnd};
 pub use syncs::Syncs;
@@ -50,6 +50,8 @@ pub struct Metrics {
     /// Connections that a limit refused, or closed to make room, and further resources that users did not get; by the
     /// limit's name.
     pub refused: Family<Named, Counter>,
+    /// Connections that were kept out, by cause.
+    client_refusals: Family<CauseLabel, Counter>,
     /// Handshakes of components.
     handshakes: Family<OutcomeLabel, Counter>,
     /// How often streams had to wait since they sent faster than they may.
@@ -149,6 +151,7 @@ impl Metrics {
             unauthenticated: Gauge::default(),
             streams: Gauge::default(),
             refused: Family::default(),
+            client_refusals: Family::default(),
             handshakes: Family::default(),
             paced: Family::default(),
             streams_closed: Family::default(),
@@ -195,7 +198,7 @@ impl Metrics {
         for outcome in [Outcome::Proved, Outcome::Failed, Outcome::Throttled] {
             drop(self.handshakes.get_or_create(&outcome.label()));
         }
-        for kind in [Paced::Bridge, Paced::Client, Paced::Room] {
+        for kind in [Paced::Bridge, Paced::Client, Paced::Room, Paced::Flood] {
             drop(self.paced.get_or_create(&kind.label()));
         }
     }
@@ -247,6 +250,14 @@ impl Metrics {
     pub fn displaced(&self) {
         let name = "unauthenticated";
         self.refused.get_or_create(&Named { name }).inc();
+    }
+
+    /// Notes that a connection was kept out.
+    pub fn client_refused(&self, cause: ClientRefusalCause) {
+        let cause = cause.as_str();
+        self.client_refusals
+            .get_or_create(&CauseLabel { cause })
+            .inc();
     }
 
     /// Notes that a client got no session because of the limit `name`.

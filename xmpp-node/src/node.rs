@@ -50,6 +50,7 @@ use crate::listener;
 use crate::metrics::Metrics;
 use crate::peer::{Hello, Peers};
 use crate::proposals::{FAN_OUT, Proposals};
+use crate::proxies::Proxies;
 use crate::refusals::Refusals;
 use crate::settings::Settings;
 use crate::status::Since;
@@ -291,7 +292,7 @@ impl Node {
     /// Serves everybody but other nodes.
     async fn serve(
         self: &Arc<Self>,
-        ports: Vec<(TcpListener, listener::Port)>,
+        ports: Vec<(TcpListener, listener::Port, Proxies)>,
         tasks: &TaskTracker,
     ) -> anyhow::Result<()> {
         let listen = &self.settings.listen;
@@ -302,10 +303,11 @@ impl Node {
             handshake: self.settings.limits.handshake_timeout,
             tasks: tasks.clone(),
         };
-        for (listener, port) in ports {
+        for (listener, port, proxies) in ports {
             tasks.spawn(listener::accept(
                 listener,
                 port,
+                proxies,
                 shared.clone(),
                 self.stop.clone(),
             ));

@@ -1,4 +1,5 @@
-//! The last refusal of each bridge, and of names that no bridge has, for the status and the log.
+//! The last refusal of each bridge, and of names that no bridge has, for the status and the log. Those of clients are in
+//! `clients`.
 //!
 //! This module knows no socket or stream. A bridge has one record, which ends when the bridge registers at any node. If
 //! it is refused again from the same address for the same reason, only the count grows, so reason, address and
@@ -13,15 +14,18 @@
 //! takes the place of the oldest one. Names have at most 253 bytes. Each node has its own records, which end with the
 //! process.
 
+mod clients;
+
 use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use xmpp_node_api::status::{RefusalReason, RefusalStatus};
+use xmpp_node_api::status::{ClientRefusal, ClientRefusalCause, RefusalReason, RefusalStatus};
 use xmpp_node_api::time::Timestamp;
 
 use crate::admission::Source;
 use crate::events::Event;
+use clients::ClientRefusals;
 
 /// Records of bridges: as many as a cluster can have of them.
 pub const BRIDGES: usize = 4096;
@@ -41,6 +45,7 @@ struct Tables {
     /// When the last search for the owner of a wrong secret began, and whether it is over.
     searched: Option<(Instant, bool)>,
     budget: Budget,
+    clients: ClientRefusals,
 }
 
 /// Bounds the lines in the log: [`BURST`] at once, then one each second.
@@ -77,6 +82,28 @@ impl Refusals {
             };
             event.tell();
         }
+    }
+
+    /// A connection was refused. `detail` says why, and has neither a secret nor a control character.
+    pub fn client_refused(&self, cause: ClientRefusalCause, from: Source, detail: &str) {
+        let told = self
+            .tables()
+            .clients
+            .note(cause, from, detail, Timestamp::now());
+        if let Some(untold) = told {
+            tracing::info!(cause = cause.as_str(), %from, untold, "a connection is refused: {detail}");
+        }
+    }
+
+    /// A peer has logged in.
+    pub fn logged_in(&self) {
+        self.tables().clients.logged_in();
+    }
+
+    /// The recent refusals of connections, one for each cause.
+    #[must_use]
+    pub fn of_clients(&self) -> Vec<ClientRefusal> {
+        self.tables().clients.recent(Timestamp::now())
     }
 
     /// A stream serves the bridge of this domain, so earlier refusals no longer matter.

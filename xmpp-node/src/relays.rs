@@ -90,7 +90,8 @@ fn secret(content: &[u8]) -> Result<hmac::Key, String> {
 fn login(secret: &hmac::Key, user: &str, ends: SystemTime) -> RelayLogin {
     let since = ends.duration_since(SystemTime::UNIX_EPOCH);
     let seconds = since.unwrap_or(Duration::ZERO).as_secs();
-    let username = format!("{seconds}:{user}");
+    // coturn refuses a name with a backslash, which XEP-0106 puts into addresses.
+    let username = format!("{seconds}:{}", user.replace('\\', "%"));
     let password = BASE64_STANDARD.encode(hmac::sign(secret, username.as_bytes()));
     let seconds = i64::try_from(seconds).unwrap_or(i64::MAX);
     let expires = jiff::Timestamp::from_second(seconds).unwrap_or(jiff::Timestamp::MAX);
@@ -114,6 +115,10 @@ mod tests {
         assert_eq!(login.username, "1433895918:ann");
         assert_eq!(login.password, "zAlhH20kpuDJR8ZKdq5vyQV+Ung=");
         assert_eq!(login.expires, "2015-06-10T00:25:18Z");
+        assert_eq!(
+            super::login(&secret, "d\\27a", ends).username,
+            "1433895918:d%27a"
+        );
     }
 
     #[test]

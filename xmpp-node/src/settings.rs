@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 use secrecy::SecretBox;
 use xmpp_node_api::address::HostPort;
-use xmpp_node_api::config::{self, Clients, Config, Fault, Limits, Timing};
+use xmpp_node_api::config::{self, Clients, Config, Fault, Limits, Network, Timing};
 use xmpp_web::{Certificate, CertificateFiles};
 use zeroize::Zeroizing;
 
@@ -55,6 +55,10 @@ pub struct Settings {
     pub tokens: Option<Arc<Tokens>>,
     /// The relays that clients are told of.
     pub relays: Arc<Relays>,
+    /// The proxies in front of the port for bridges.
+    pub bridge_proxies: Vec<Network>,
+    /// The configuration file, and the text that it had at the start.
+    pub file: (PathBuf, String),
 }
 
 /// The pages for people.
@@ -109,7 +113,21 @@ impl Settings {
             let time = settings.timing.detach_timeout;
             settings.clients.detach_timeout.get_or_insert(time);
         }
+        settings.file = (path.to_owned(), text);
         Ok(settings)
+    }
+
+    /// The keys that have other values in the file now than they had at the start, sorted.
+    ///
+    /// # Errors
+    /// The file cannot be read any more, or is no TOML.
+    pub fn changed_keys(&self) -> Result<Vec<String>, SettingsError> {
+        let (path, old) = &self.file;
+        let changed = file::read_text(path).and_then(|new| file::changed_keys(old, &new));
+        changed.map_err(|fault| SettingsError {
+            file: path.clone(),
+            faults: vec![fault],
+        })
     }
 
     fn check(config: Config, base: &Path) -> Result<Self, Vec<Fault>> {
@@ -212,6 +230,8 @@ impl Settings {
                 web,
                 tokens: tokens.map(Arc::new),
                 relays: Arc::new(relays),
+                bridge_proxies: config.component.trusted_proxies,
+                file: Default::default(),
             }),
             (tls, sealing_key, web) => {
                 faults.extend(tls.err().into_iter().flatten());

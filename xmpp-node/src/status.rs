@@ -232,6 +232,7 @@ impl Node {
             peers,
             bridges,
             strangers,
+            client_refusals: self.streams.refusals.of_clients(),
             ledger,
             certificate: self.settings.tls.component_status(),
             peer_certificate: self.settings.tls.peer_status(),

@@ -4,8 +4,8 @@
 //! |---|---|
 //! | `exp`, `nbf` | the time in which the token is valid, with [`LEEWAY`] for clocks that differ |
 //! | `aud`, `iss` | must be as the configuration says, if it says anything |
-//! | `room` | the only room that the client may enter, or `*` |
-//! | `context.user`, `context.group` | who the client is, as others in the room see it |
+//! | `room` | the only room that the client may enter, also as Jitsi Meet spells it, or `*` |
+//! | `context.user`, `context.group` | who the client is, as others in the room see it; ignored if it is no object |
 //!
 //! `sub`, which names a tenant at Jitsi, is not looked at: a cluster has one domain for rooms.
 //!
@@ -18,14 +18,14 @@ use std::time::{Duration, SystemTime};
 
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
+use serde::Deserialize;
 use serde::de::IgnoredAny;
-use serde::{Deserialize, Deserializer};
 use serde_json::{Map, Value};
-use xmpp_core::jid::Jid;
+use xmpp_core::jid::{Jid, url_localpart};
 use xmpp_core::text::escape;
 use xmpp_node_api::config::{self, Fault};
 
-use self::keys::{Key, Keys};
+use self::keys::Keys;
 use crate::reread::Reread;
 
 /// The longest token, bytes.
@@ -73,6 +73,11 @@ pub enum TokenError {
     /// No room.
     #[error("the token names no room (room)")]
     Room,
+    /// No room can have the name.
+    #[error(
+        "the token names a room that cannot exist: its name is too long, or has an apostrophe (room)"
+    )]
+    RoomName,
 }
 
 /// The keys and the rules for tokens.
@@ -83,53 +88,16 @@ pub struct Tokens {
     issuer: Option<String>,
 }
 
+type Claims = Map<String, Value>;
+
 #[derive(Deserialize)]
 struct Header {
     alg: String,
     #[serde(default)]
-    kid: Option<String>,
+    kid: Value,
     /// Extensions that the recipient must know (RFC 7515, 4.1.11). None is known here.
     #[serde(default)]
     crit: Option<IgnoredAny>,
-}
-
-/// The claims that matter. A time of another type makes the whole token malformed; it must not count as missing.
-#[derive(Deserialize)]
-struct Claims {
-    #[serde(default, deserialize_with = "time")]
-    exp: Option<f64>,
-    #[serde(default, deserialize_with = "time")]
-    nbf: Option<f64>,
-    #[serde(default)]
-    iss: Option<String>,
-    #[serde(default)]
-    aud: Audience,
-    #[serde(default)]
-    room: Option<String>,
-    #[serde(default)]
-    context: Context,
-}
-
-/// Reads a time that is there. It must be a number: JavaScript writes `null` for a time that it could not compute.
-fn time<'de, D: Deserializer<'de>>(value: D) -> Result<Option<f64>, D::Error> {
-    f64::deserialize(value).map(Some)
-}
-
-#[derive(Default, Deserialize)]
-#[serde(untagged)]
-enum Audience {
-    #[default]
-    None,
-    One(String),
-    Several(Vec<String>),
-}
-
-#[derive(Default, Deserialize)]
-struct Context {
-    #[serde(default)]
-    user: Option<Map<String, Value>>,
-    #[serde(default)]
-    group: Option<Value>,
 }
 
 impl Tokens {
@@ -152,6 +120,12 @@ impl Tokens {
         })
     }
 
+    /// The keys of the file that cannot be used, each with the reason.
+    #[must_use]
+    pub fn skipped(&self) -> Vec<String> {
+        self.keys.current().skipped.clone()
+    }
+
     /// What a token allows.
     ///
     /// # Errors
@@ -163,39 +137,61 @@ impl Tokens {
         let now = now.duration_since(SystemTime::UNIX_EPOCH);
         let now = now.unwrap_or_default().as_secs_f64();
         let leeway = LEEWAY.as_secs_f64();
-        if claims.exp.is_some_and(|exp| now >= exp + leeway) {
+        // JavaScript writes `null` for a time that it could not compute. That must not count as no time at all.
+        let time = |name, fault| {
+            claims
+                .get(name)
+                .map(|it| it.as_f64().ok_or(TokenError::Malformed(fault)))
+                .transpose()
+        };
+        if time("exp", "the claim exp is no number")?.is_some_and(|exp| now >= exp + leeway) {
             return Err(TokenError::Expired);
         }
-        if claims.nbf.is_some_and(|nbf| now + leeway < nbf) {
+        if time("nbf", "the claim nbf is no number")?.is_some_and(|nbf| now + leeway < nbf) {
             return Err(TokenError::Early);
         }
-        if self.issuer.is_some() && claims.iss != self.issuer {
+        let claim = |name: &str| claims.get(name).unwrap_or(&Value::Null);
+        if !self
+            .issuer
+            .as_ref()
+            .is_none_or(|wanted| claim("iss") == wanted)
+        {
             return Err(TokenError::Issuer);
         }
-        let named = |wanted: &String| match &claims.aud {
-            Audience::None => false,
-            Audience::One(one) => one == wanted,
-            Audience::Several(all) => all.contains(wanted),
+        let named = |wanted: &String| match claim("aud") {
+            Value::Array(all) => all.iter().any(|one| one == wanted),
+            one => one == wanted,
         };
         if !self.audience.as_ref().is_none_or(named) {
             return Err(TokenError::Audience);
         }
-        let room = claims.room.filter(|room| !room.is_empty());
-        let room = match room.ok_or(TokenError::Room)?.as_str() {
-            "*" => None,
-            room => Some(
-                Jid::localpart(room)
-                    .map_err(|_| TokenError::Room)?
-                    .into_owned(),
-            ),
-        };
-        let identity = identity(&claims.context)?;
-        Ok(Permit { room, identity })
+        Ok(Permit {
+            room: room(claim("room"))?,
+            identity: identity(claim("context"))?,
+        })
     }
 }
 
+/// The only room that the claim `room` allows; `None` for all.
+fn room(claim: &Value) -> Result<Option<String>, TokenError> {
+    let name = match claim {
+        Value::String(name) if name == "*" => return Ok(None),
+        Value::String(name) if !name.is_empty() => name.clone(),
+        Value::Number(number) => number.to_string(),
+        _ => return Err(TokenError::Room),
+    };
+    // Rooms take a name beyond ASCII also for its spelling with percent signs.
+    let plain = Jid::localpart(&name).ok().filter(|it| !it.contains('%'));
+    let name = match plain {
+        Some(plain) => plain.into_owned(),
+        None => url_localpart(&name),
+    };
+    Jid::localpart(&name).map_err(|_| TokenError::RoomName)?;
+    Ok(Some(name))
+}
+
 /// Checks the signature of a token, and reads its claims (RFC 7515, 5.2).
-fn verified(keys: &[Key], token: &str) -> Result<Claims, TokenError> {
+fn verified(keys: &Keys, token: &str) -> Result<Claims, TokenError> {
     let malformed = TokenError::Malformed;
     if token.len() > MAX_BYTES {
         return Err(malformed("it is longer than 8 KiB"));
@@ -215,18 +211,18 @@ fn verified(keys: &[Key], token: &str) -> Result<Claims, TokenError> {
     }
     let signature = decode(signature)?;
     let signed = &token[..header.len() + 1 + claims.len()];
-    let fits = |key: &&Key| key.has_id(found.kid.as_deref());
-    let mut keys = keys.iter().filter(fits);
+    let id = keys::id(&found.kid);
+    let mut keys = keys.usable.iter().filter(|key| key.has_id(id.as_deref()));
     if !keys.any(|key| key.signed(&found.alg, signed.as_bytes(), &signature)) {
         let alg = found.alg.chars().filter(char::is_ascii_alphanumeric);
         return Err(TokenError::Signature(alg.take(8).collect()));
     }
-    serde_json::from_slice(&decode(claims)?).map_err(|_| malformed("a claim has the wrong type"))
+    serde_json::from_slice(&decode(claims)?).map_err(|_| malformed("its claims are no JSON object"))
 }
 
 /// Who a client is, in the form in which Jitsi's clients read it.
-fn identity(context: &Context) -> Result<String, TokenError> {
-    let Some(user) = &context.user else {
+fn identity(context: &Value) -> Result<String, TokenError> {
+    let Some(user) = context["user"].as_object() else {
         return Ok(String::new());
     };
     let text = |value: &Value| match value {
@@ -241,7 +237,7 @@ fn identity(context: &Context) -> Result<String, TokenError> {
         }
     }
     out += "</user>";
-    if let Some(group) = context.group.as_ref().and_then(text) {
+    if let Some(group) = text(&context["group"]) {
         out += &format!("<group>{group}</group>");
     }
     out += "</identity>";

@@ -93,6 +93,7 @@ pub(super) fn node(cluster: &Cluster, pod: &str) -> anyhow::Result<Config> {
         },
         clients: clients(cluster),
         component: Component {
+            trusted_proxies: Vec::new(),
             listen: listen(COMPONENT_PORT),
             certificate: format!("{CERTIFICATE_DIR}/tls.crt").into(),
             key: format!("{CERTIFICATE_DIR}/tls.key").into(),

@@ -90,11 +90,15 @@ fn the_page_has_every_key_and_no_other() -> Result<()> {
     let mut full = config;
     full.xmpp.also_at = vec!["192.0.2.2".parse()?];
     full.component.plain_listen = Some("127.0.0.1:5275".parse()?);
+    full.component.trusted_proxies = vec!["::1".parse().map_err(anyhow::Error::msg)?];
     full.component.chain = Some("chain.pem".into());
     full.component.client_ca = Some("ca.pem".into());
     full.clients = Some(xmpp_node_api::config::Clients {
         client_ca: Some("ca.pem".into()),
         websocket_listen: Some("[::]:5443".parse()?),
+        http_listen: Some("[::]:5280".parse()?),
+        trusted_proxies: full.component.trusted_proxies.clone(),
+        proxy_protocol: vec![xmpp_node_api::config::Listener::Http],
         anonymous: true,
         anonymous_users: 10,
         anonymous_per_address: Some(5),

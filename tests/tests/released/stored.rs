@@ -88,7 +88,7 @@ async fn a_released_directory_with_rooms_opens_whole() -> Result<()> {
     let (site, expected) = prepare()?;
     site.shell("tar -xzf node.tar.gz -C xmpp1")?;
     let node = site.start(1, &this_build()?)?;
-    let clients = check(&site, &node, &expected).await?;
+    let clients = check(&site, &node, &expected, 4).await?;
     let resumed = async {
         let mut kim = clients.connect(node.port(5221)?).await?;
         kim.log_in("kim").await?;
@@ -115,7 +115,8 @@ async fn a_released_backup_with_rooms_is_restored_whole() -> Result<()> {
     let node = site.start(1, &this_build()?)?;
     soon(|| node.ask("status"))?;
     node.ask("restore ../xmpp.backup --passphrase-file ../passphrase")?;
-    check(&site, &node, &expected).await.map(drop)
+    // Waiting stanzas keep their ids, which needs level 5.
+    check(&site, &node, &expected, 5).await.map(drop)
 }
 
 fn prepare() -> Result<(Site, Expected)> {
@@ -129,8 +130,8 @@ fn prepare() -> Result<(Site, Expected)> {
 }
 
 /// Asks as an administrator, as each user, and as a bridge.
-async fn check(site: &Site, node: &Node, expected: &Expected) -> Result<Arc<Clients>> {
-    site.alike(&[node], 4)?;
+async fn check(site: &Site, node: &Node, expected: &Expected, level: u64) -> Result<Arc<Clients>> {
+    site.alike(&[node], level)?;
     for (command, released) in &expected.answers {
         is_kept(released, &node.ask(command)?).with_context(|| format!("`xmpp {command}`"))?;
     }

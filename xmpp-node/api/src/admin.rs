@@ -19,7 +19,10 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 pub use self::check::{MAX_SECRET_BYTES, MAX_USER_BYTES, MAX_VOTERS};
 pub use self::error::{AdminError, ErrorCode};
-pub use self::rooms::{Affiliation, Occupant, Room, RoomDetails, Rooms};
+pub use self::rooms::{
+    Affiliation, AffiliationName, Affiliations, Occupant, RoleName, Room, RoomDetails,
+    RoomSettings, Rooms,
+};
 pub use self::survivors::{Place, Survivor, Survivors};
 use crate::address::HostPort;
 use crate::dns_name;
@@ -193,18 +196,41 @@ pub enum Request {
         /// Name of the room, the part of the address before `@`.
         name: String,
     },
+    /// Creates a persistent chat room. Answers [`Response::Done`]. An existing room is an error.
+    CreateRoom {
+        /// Name of the room.
+        name: String,
+        /// The settings that differ from the defaults.
+        #[serde(default)]
+        settings: RoomSettings,
+        /// Its owners, admins, members and outcasts.
+        #[serde(default)]
+        affiliations: Affiliations,
+    },
+    /// Changes a chat room, wholly or not at all. Answers [`Response::Done`].
+    SetRoom {
+        /// Name of the room.
+        name: String,
+        /// The settings that change.
+        #[serde(default)]
+        settings: RoomSettings,
+        /// The affiliations that change.
+        #[serde(default)]
+        affiliations: Affiliations,
+    },
     /// Destroys a chat room. Answers [`Response::Done`].
     DestroyRoom {
         /// Name of the room.
         name: String,
     },
-    /// Reads certificates and keys again. Answers [`Response::Done`] if all are good.
+    /// Reads certificates and keys again. Answers [`Response::Done`] if all are good, or [`Response::Reloaded`] if
+    /// the configuration file has changed too.
     Reload {},
 }
 
 impl Request {
     /// Every name, the last part of the request's path.
-    pub const NAMES: [&'static str; 29] = [
+    pub const NAMES: [&'static str; 31] = [
         "status",
         "initialize",
         "join",
@@ -232,6 +258,8 @@ impl Request {
         "stop_rooms",
         "list_rooms",
         "show_room",
+        "create_room",
+        "set_room",
         "destroy_room",
         "reload",
     ];
@@ -267,6 +295,8 @@ impl Request {
             Self::StopRooms {} => "stop_rooms",
             Self::ListRooms {} => "list_rooms",
             Self::ShowRoom { .. } => "show_room",
+            Self::CreateRoom { .. } => "create_room",
+            Self::SetRoom { .. } => "set_room",
             Self::DestroyRoom { .. } => "destroy_room",
             Self::Reload {} => "reload",
         }
@@ -308,6 +338,7 @@ impl Request {
             Self::ListUsers {} => Vec::deserialize(answer).map(Response::Users),
             Self::ListRooms {} => Rooms::deserialize(answer).map(Response::Rooms),
             Self::ShowRoom { .. } => RoomDetails::deserialize(answer).map(Response::Room),
+            Self::Reload {} => Reloaded::deserialize(answer).map(Response::from),
             Self::Initialize { .. }
             | Self::Join { .. }
             | Self::Reach { .. }
@@ -326,8 +357,11 @@ impl Request {
             | Self::RemoveUser { .. }
             | Self::ServeRooms { .. }
             | Self::StopRooms {}
-            | Self::DestroyRoom { .. }
-            | Self::Reload {} => Empty::deserialize(answer).map(|Empty {}| Response::Done {}),
+            | Self::CreateRoom { .. }
+            | Self::SetRoom { .. }
+            | Self::DestroyRoom { .. } => {
+                Empty::deserialize(answer).map(|Empty {}| Response::Done {})
+            }
         }
     }
 }
@@ -364,6 +398,25 @@ pub enum Response {
     Rooms(Rooms),
     /// One chat room.
     Room(RoomDetails),
+    /// Certificates were reloaded, but changed settings were not.
+    Reloaded(Reloaded),
+}
+
+/// What a reload has left as it was.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Reloaded {
+    /// The keys that have changed in the configuration file since the node started, sorted.
+    #[serde(default)]
+    pub need_restart: Vec<String>,
+}
+
+impl From<Reloaded> for Response {
+    fn from(reloaded: Reloaded) -> Self {
+        match reloaded.need_restart.is_empty() {
+            true => Self::Done {},
+            false => Self::Reloaded(reloaded),
+        }
+    }
 }
 
 /// Whether something is allowed, and why.

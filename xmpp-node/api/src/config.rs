@@ -28,6 +28,7 @@
 mod browsers;
 mod check;
 mod limits;
+mod proxies;
 mod timing;
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -42,6 +43,7 @@ pub use self::check::{
     served_domain_fault,
 };
 pub use self::limits::{Limits, MOST_STANZA_BYTES};
+pub use self::proxies::{Listener, Network};
 pub use self::timing::{ClientTiming, Timing};
 use crate::address::HostPort;
 use crate::dns_name;
@@ -133,6 +135,10 @@ pub struct Component {
     /// again when its content changes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub client_ca: Option<PathBuf>,
+    /// IP addresses and networks of the proxies that send the address of a bridge by the PROXY protocol, version 1 or 2; at
+    /// most 256. Default none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub trusted_proxies: Vec<Network>,
 }
 
 /// `[clients]`: the listeners for XMPP clients, which are off without this section. They show the component certificate.
@@ -148,6 +154,18 @@ pub struct Clients {
     /// Address and port where browsers connect by WebSocket, inside TLS (RFC 7395), or `"off"`. Default `"off"`.
     #[serde(with = "listen_or_off", skip_serializing_if = "Option::is_none")]
     pub websocket_listen: Option<SocketAddr>,
+    /// Address and port of the same without TLS, for proxies that end TLS, or `"off"`. Only `clients.trusted_proxies` get a
+    /// WebSocket there. Default `"off"`.
+    #[serde(with = "listen_or_off", skip_serializing_if = "Option::is_none")]
+    pub http_listen: Option<SocketAddr>,
+    /// IP addresses and networks of [proxies](proxies.md), such as `["192.0.2.7", "10.0.0.0/8"]`; at most 256. The address that
+    /// they report for a client is the one that is counted, limited and logged. Default none.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub trusted_proxies: Vec<Network>,
+    /// The listeners at which these proxies report it by the PROXY protocol, version 1 or 2: any of `"listen"`,
+    /// `"direct_listen"`, `"websocket_listen"` and `"http_listen"`. Default none: they report it by `X-Forwarded-For`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub proxy_protocol: Vec<Listener>,
     /// What happens when a stream asks for a resource that another stream uses: `replace` ends the older stream,
     /// `refuse` refuses the newer one, `rename` gives it another resource. Default `replace`.
     pub on_conflict: OnConflict,
@@ -201,8 +219,8 @@ pub struct Clients {
     /// Temporary users that this node adds to the cluster at most; those of all nodes count. Default 1 000; 1 to 100 000.
     #[serde(skip_serializing_if = "is_usual_anonymous")]
     pub anonymous_users: u32,
-    /// Temporary users at once whose clients connected from one IP address. Behind a proxy, all clients have its address.
-    /// Default half of `clients.anonymous_users`; 1 to 100 000.
+    /// Temporary users at once whose clients connected from one IP address. Behind a proxy that is not trusted, all
+    /// clients have its address. Default half of `clients.anonymous_users`; 1 to 100 000.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub anonymous_per_address: Option<u32>,
     /// PEM file with the CAs of users' certificates. A client whose certificate contains a user's address
@@ -238,6 +256,9 @@ impl Default for Clients {
             listen: Some(any(5222)),
             direct_listen: Some(any(5221)),
             websocket_listen: None,
+            http_listen: None,
+            trusted_proxies: Vec::new(),
+            proxy_protocol: Vec::new(),
             on_conflict: OnConflict::default(),
             resources: 16,
             users: 10_000,

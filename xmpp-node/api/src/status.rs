@@ -10,6 +10,7 @@ mod level;
 mod peer;
 mod quorum;
 pub mod reason;
+mod refusals;
 mod timing;
 mod web_apps;
 
@@ -28,6 +29,9 @@ pub use self::divergence::{DIFFERS, Divergence};
 pub use self::health::Health;
 pub use self::level::{BuildStatus, LevelStatus};
 pub use self::peer::{LinkCause, LinkFailure, MemberRole, PeerStatus};
+pub use self::refusals::{
+    ClientRefusal, ClientRefusalCause, RefusalReason, RefusalStatus, StrangerStatus,
+};
 pub use self::timing::TimingStatus;
 pub use self::web_apps::{LimitUsage, RelayStatus, WebAppStatus};
 
@@ -127,6 +131,9 @@ pub struct NodeStatus {
     /// Recently refused names that no bridge has, sorted; at most 16.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub strangers: Vec<StrangerStatus>,
+    /// Why it has recently kept clients out; one entry for each cause.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub client_refusals: Vec<ClientRefusal>,
     /// What happened to the accepted stanzas.
     pub ledger: Ledger,
     /// The certificate that components are shown.
@@ -264,49 +271,6 @@ pub struct BridgeStatus {
     /// it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refusal: Option<RefusalStatus>,
-}
-
-/// Refused attempts to register a bridge that failed in the same way.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct RefusalStatus {
-    /// Why they were refused.
-    pub reason: RefusalReason,
-    /// Address of the peer as the limits count it: an IPv4 address, or an IPv6 network of 64 bits.
-    pub from: String,
-    /// Time of the first attempt, by this node's clock.
-    pub since: Timestamp,
-    /// Time of the last attempt.
-    pub at: Timestamp,
-    /// Number of attempts, including those that came too early and were not examined.
-    pub count: u64,
-    /// Name of the other bridge that the secret belongs to, if there is one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub secret_of: Option<String>,
-}
-
-/// Why an attempt to register a bridge was refused.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum RefusalReason {
-    /// The secret is wrong.
-    WrongSecret,
-    /// The secret is right, but no certificate valid for the bridge's name was shown (`component.client_ca`).
-    WrongCertificate,
-    /// No bridge has that name.
-    UnknownBridge,
-    /// Another live stream serves the bridge.
-    Conflict,
-    /// Too many attempts from this address failed before, so the secret was not examined.
-    TooManyFailures,
-}
-
-/// A refused name that no bridge has.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct StrangerStatus {
-    /// The name.
-    pub name: String,
-    /// The refused attempts.
-    pub refusal: RefusalStatus,
 }
 
 /// One of the sessions that serve a shared bridge.

@@ -76,6 +76,7 @@ pub fn sample(number: u64) -> NodeStatus {
         peers: peers.collect(),
         bridges: Vec::new(),
         strangers: Vec::new(),
+        client_refusals: Vec::new(),
         ledger: Ledger::default(),
         certificate: certificate.clone(),
         peer_certificate: certificate,

@@ -34,6 +34,7 @@ mod man;
 mod managed;
 mod overview;
 mod recover;
+mod reload;
 mod rescue;
 mod reset;
 mod room;
@@ -41,6 +42,7 @@ mod setup;
 mod status;
 mod support_bundle;
 mod target;
+mod terminal;
 mod user;
 mod web;
 
@@ -138,7 +140,7 @@ enum Command {
     Rescue(RescueCommand),
     /// Print the status of a node.
     Status,
-    /// Read certificates and keys again.
+    /// Read certificates and keys again, and name the changed settings that need a restart.
     Reload,
     /// Find faults in the deployment and tell how to fix them.
     Doctor(DoctorCommand),
@@ -216,7 +218,7 @@ pub(crate) fn finish(outcome: Result<Answer, Failure>, output: Output) -> ExitCo
     match outcome {
         Ok(answer) => {
             let mut printed = std::io::stdout().lock();
-            let written = printed.write_all(answer.text.as_bytes());
+            let written = printed.write_all(terminal::escaped(&answer.text).as_bytes());
             match written.and_then(|()| printed.flush()) {
                 // A closed pipe is no failure.
                 Err(error) if error.kind() != ErrorKind::BrokenPipe => finish(
@@ -232,7 +234,7 @@ pub(crate) fn finish(outcome: Result<Answer, Failure>, output: Output) -> ExitCo
         Err(failure) => {
             let _ = std::io::stderr()
                 .lock()
-                .write_all(failure.print(output).as_bytes());
+                .write_all(terminal::escaped(&failure.print(output)).as_bytes());
             ExitCode::from(failure.exit_code())
         }
     }
@@ -273,15 +275,7 @@ impl Cli {
             Command::Import(command) => command.execute(),
             Command::SupportBundle(command) => command.execute(&self.target, output).await,
             Command::Status => status::status(&self.target.client()?, output).await,
-            Command::Reload => {
-                done(
-                    &self.target.client()?,
-                    output,
-                    &Request::Reload {},
-                    "certificates are up to date",
-                )
-                .await
-            }
+            Command::Reload => reload::reload(&self.target.client()?, output).await,
         }
     }
 }

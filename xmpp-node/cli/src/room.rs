@@ -1,11 +1,15 @@
 //! `xmpp room`: where the chat rooms are, and who is in them.
 
+mod change;
+
 use std::fmt::Write as _;
 
 use clap::Subcommand;
-use xmpp_node_api::admin::{Request, Response, Room, RoomDetails, Rooms};
+use xmpp_node_api::admin::{Request, Response, Room, RoomDetails, RoomSettings, Rooms};
 use xmpp_node_client::admin::AdminClient;
 
+use self::change::Change;
+use super::terminal::inline;
 use super::{Answer, Failure, Output, done, odd, prompt, typed_name};
 
 #[derive(Debug, Subcommand)]
@@ -28,6 +32,10 @@ pub(super) enum RoomCommand {
         #[arg(long)]
         yes: bool,
     },
+    /// Create a persistent room.
+    Create(Box<Change>),
+    /// Change the settings and affiliations of a room. What is not named stays; `--SWITCH=false` turns a switch off.
+    Set(Box<Change>),
     /// List the rooms.
     List,
     /// Show a room, with those who are in it.
@@ -81,6 +89,42 @@ impl RoomCommand {
                     let domain = rooms.domain.as_deref().unwrap_or_default();
                     format!("Success: chat rooms are at {domain}\n")
                 })
+            }
+            Self::Create(change) => {
+                let (name, (settings, affiliations)) = (change.name.clone(), change.read()?);
+                let text = format!("the room {name} exists");
+                done(
+                    client,
+                    output,
+                    &Request::CreateRoom {
+                        name,
+                        settings,
+                        affiliations,
+                    },
+                    &text,
+                )
+                .await
+            }
+            Self::Set(change) => {
+                let (name, (settings, affiliations)) = (change.name.clone(), change.read()?);
+                if settings == RoomSettings::default() && affiliations.is_empty() {
+                    return Err(Failure::Usage(
+                        "nothing to change is named: `xmpp room set --help` lists the options"
+                            .to_owned(),
+                    ));
+                }
+                let text = format!("the room {name} is changed");
+                done(
+                    client,
+                    output,
+                    &Request::SetRoom {
+                        name,
+                        settings,
+                        affiliations,
+                    },
+                    &text,
+                )
+                .await
             }
             Self::List => {
                 let rooms = list(client).await?;
@@ -165,15 +209,16 @@ fn summary(room: &Room) -> String {
         (room.members_only, "members only"),
         (room.password, "with a password"),
         (!room.public, "hidden"),
+        (room.locked, "locked until its owner has configured it"),
+        (room.ownerless, "without an owner"),
     ];
     let kinds = kinds.into_iter().filter(|(is, _)| *is);
     let kinds: Vec<&str> = kinds.map(|(_, kind)| kind).collect();
     format!(
         "***\nRoom      : {}\nAddress   : {}\nTitle     : {}\nKind      : {}\nCreated   : {}\nOccupants : {}\n",
-        room.name,
-        room.jid,
-        // Any client can choose it, and must not steer the terminal by that.
-        room.title.replace(char::is_control, "\u{fffd}"),
+        inline(&room.name),
+        inline(&room.jid),
+        inline(&room.title),
         kinds.join(", "),
         room.created.shown(),
         room.occupants
@@ -183,12 +228,25 @@ fn summary(room: &Room) -> String {
 fn render(details: &RoomDetails) -> String {
     let mut text = summary(&details.room);
     // Writing to a string cannot fail.
+    let settings = serde_json::to_value(&details.settings).unwrap_or_default();
+    for (name, value) in settings.as_object().into_iter().flatten() {
+        let _ = writeln!(text, "Setting   : {} = {value}", name.replace('_', "-"));
+    }
     for occupant in &details.occupants {
-        let (nick, jid, role) = (&occupant.nick, &occupant.jid, &occupant.role);
+        let (nick, jid, role) = (
+            inline(&occupant.nick),
+            inline(&occupant.jid),
+            &occupant.role,
+        );
         let _ = writeln!(text, "Occupant  : {nick} ({jid}), {role}");
     }
     for known in &details.affiliations {
-        let _ = writeln!(text, "Affiliated: {}, {}", known.jid, known.affiliation);
+        let _ = writeln!(
+            text,
+            "Affiliated: {}, {}",
+            inline(&known.jid),
+            known.affiliation
+        );
     }
     text
 }
@@ -212,24 +270,31 @@ mod tests {
             members_only: false,
             password: false,
             public: false,
+            locked: true,
+            ownerless: false,
         };
         let details = RoomDetails {
             room,
+            settings: RoomSettings {
+                moderated: Some(true),
+                ..RoomSettings::default()
+            },
             occupants: vec![Occupant {
                 nick: "ann".to_owned(),
                 jid: "ann@example.test/r".to_owned(),
                 role: "moderator".to_owned(),
             }],
             affiliations: vec![Affiliation {
-                jid: "ann@example.test".to_owned(),
+                jid: "ann\n\u{9b}@example.test".to_owned(),
                 affiliation: "owner".to_owned(),
             }],
         };
         let text = render(&details);
         for line in [
-            "Kind      : persistent, hidden",
+            "Kind      : persistent, hidden, locked until its owner has configured it",
+            "Setting   : moderated = true",
             "Occupant  : ann (ann@example.test/r), moderator",
-            "Affiliated: ann@example.test, owner",
+            "Affiliated: ann\u{fffd}\u{fffd}@example.test, owner",
         ] {
             assert!(text.lines().any(|found| found == line), "{line} in\n{text}");
         }
@@ -248,6 +313,8 @@ mod tests {
             members_only: false,
             password: false,
             public: true,
+            locked: false,
+            ownerless: false,
         };
         let mut rooms = Rooms {
             domain: Some("rooms.example.test".to_owned()),

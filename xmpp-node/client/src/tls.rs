@@ -13,7 +13,7 @@ use std::sync::Arc;
 use rustls::client::Resumption;
 use rustls::client::danger::ServerCertVerifier;
 use rustls::crypto::CryptoProvider;
-use rustls::pki_types::ServerName;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::version::TLS13;
 use rustls::{CertificateError, ClientConfig, Error, OtherError, RootCertStore};
@@ -35,6 +35,29 @@ pub fn install_provider() {
     // The error means that a default is installed already, and only this function installs one.
     let _ = rustls::crypto::ring::default_provider().install_default();
 }
+
+/// The place of the certificate to which a key belongs, counted from 1, if it is in the chain but not its first one.
+#[must_use]
+pub fn misplaced(chain: &[CertificateDer<'static>], key: &PrivateKeyDer<'static>) -> Option<usize> {
+    let provider = provider();
+    let fits = |it: &CertificateDer<'static>| {
+        CertifiedKey::from_der(vec![it.clone()], key.clone_key(), &provider).is_ok()
+    };
+    chain
+        .iter()
+        .position(fits)
+        .filter(|at| *at > 0)
+        .map(|at| at + 1)
+}
+
+/// What is wrong with a file whose own certificate is at this place.
+#[must_use]
+pub fn misplaced_text(place: usize) -> String {
+    format!("the certificate of the key is number {place}, {MISPLACED}")
+}
+
+/// The end of that text.
+pub const MISPLACED: &str = "and must be the first: put it in front of those of its issuers";
 
 /// A placeholder for the server name that rustls asks for. It is neither sent nor checked, since the role identifies a
 /// node.

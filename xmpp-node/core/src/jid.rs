@@ -5,12 +5,16 @@
 
 mod parts;
 mod precis;
+mod url;
 
 use std::fmt;
 use std::str::FromStr;
 use std::sync::Arc;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+pub(crate) use self::url::percent_encoded;
+pub use self::url::url_localpart;
 
 /// The most bytes of a localpart, domainpart or resourcepart (RFC 7622, 3.1).
 pub const MAX_PART_BYTES: usize = 1023;

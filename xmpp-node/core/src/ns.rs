@@ -100,6 +100,8 @@ pub const REGISTER: &str = "jabber:iq:register";
 pub const PRIVATE: &str = "jabber:iq:private";
 /// Forms (XEP-0004).
 pub const FORM: &str = "jabber:x:data";
+/// Lists in pages (XEP-0059).
+pub const RESULT_SET: &str = "http://jabber.org/protocol/rsm";
 /// Server dialback (XEP-0220). Many peers declare its prefix `db`, although they never use it.
 pub const DIALBACK: &str = "jabber:server:dialback";
 /// Our own: with it, a component asks for XEP-0198 in its stream header, before it is bound.

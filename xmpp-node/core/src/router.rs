@@ -81,6 +81,7 @@ pub use ledger::Ledger;
 pub use level::{Level, Newer};
 pub use rooms::RoomService;
 use rooms::Rooms;
+pub use rooms::administration::RoomChange;
 pub use rooms::cost::ROOM_LIMITS;
 pub use rooms::ranks::{Affiliation, Role};
 pub use rooms::room::{Counted, Counts, Occupant, Room};
@@ -149,6 +150,8 @@ pub struct NodeRecord {
 pub struct Router {
     level: Level,
     cluster: String,
+    /// The clusters from which this one was restored, oldest first: the id of each, and an index above all of its entries.
+    former: Vec<(String, u64)>,
     domain: String,
     limits: Limits,
     configuration_generation: u64,
@@ -285,10 +288,12 @@ impl Router {
     }
 
     /// The id by which a receiver recognises a repeated stanza (XEP-0359). `index` and `offset` are
-    /// its place in the log.
+    /// its place in the log. A restored stanza keeps the id that its first cluster gave it.
     #[must_use]
     pub fn stanza_id(&self, index: u64, offset: u32) -> String {
-        format!("{}-{index}-{offset}", self.cluster)
+        let former = self.former.iter().find(|(_, end)| index < *end);
+        let cluster = former.map_or(&self.cluster, |(cluster, _)| cluster);
+        format!("{cluster}-{index}-{offset}")
     }
 
     /// Copies stanzas that entries up to `index` left in the queue of a session out of their

@@ -2,12 +2,12 @@
 //! 6120, 8).
 //!
 //! Only the start tag is read and rewritten. The content is passed on as it was sent, unless the
-//! server itself is asked for relays. This module
+//! server itself reads it (`normalise`, `relays`). This module
 //! does not know who may send what, or where a stanza goes.
 
-mod contact;
 mod content;
 mod hints;
+mod normalise;
 mod relays;
 mod routed;
 
@@ -93,7 +93,7 @@ pub struct Stanza {
     pub to: Option<Jid>,
     /// Why `from` is not a valid address; `from` is then the [valid part](Jid::parse_valid) of it.
     pub from_fault: Option<JidError>,
-    /// Why `to` is not a valid address; `to` is then `None`.
+    /// Why `to` is not a valid address; `to` is then `None`, or the room of [a nick](Self::normalise_for_rooms).
     pub to_fault: Option<JidError>,
     /// The start tag as it was sent.
     tag: Bytes,

@@ -91,6 +91,7 @@ pub(super) fn config(site: &Site, seeds: &[&Site], pki: &Pki) -> Result<Config, 
             also_at: Vec::new(),
         },
         component: Component {
+            trusted_proxies: Vec::new(),
             listen: site.addresses.component,
             certificate: pki.path("component.crt"),
             key: pki.path("component.key"),

@@ -67,6 +67,7 @@ codes! {
     UnknownBridge = "unknown_bridge", "A name that no bridge has is refused.";
     TooManyFailures = "too_many_failures", "A bridge has to wait, since too many attempts from its address failed.";
     StreamRefused = "stream_refused", "A server ends a bridge's stream before the secret was asked for.";
+    ClientsRefused = "clients_refused", "A node has kept connections out in the last 15 minutes, for another cause than a wrong password.";
     NoFailover = "no_failover", "A bridge knows only one server, so it cannot fail over.";
     Conflict = "conflict", "Two programs want to be the same bridge.";
     BridgeDetached = "bridge_detached", "A bridge lost its connection, and its queue waits for it.";

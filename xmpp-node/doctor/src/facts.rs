@@ -70,6 +70,18 @@ impl Facts {
         self.nodes.iter().filter_map(|node| node.said.as_ref().ok())
     }
 
+    /// Whether the service is that of bridges, in a cluster that is known to have none. Then nobody misses it.
+    #[must_use]
+    pub fn is_unused(&self, service: Service) -> bool {
+        let mut members = self
+            .statuses()
+            .filter(|it| it.cluster_id.is_some())
+            .peekable();
+        service == Service::Component
+            && members.peek().is_some()
+            && members.all(|it| it.bridges.is_empty())
+    }
+
     /// The facts about a port.
     #[must_use]
     pub fn port(&self, address: SocketAddr, service: Service) -> Option<&Port> {

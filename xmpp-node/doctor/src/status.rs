@@ -1,6 +1,7 @@
 //! Findings from the status of a single node.
 
 mod bridges;
+mod clients;
 mod disk;
 mod distance;
 pub(crate) mod divergence;
@@ -21,6 +22,7 @@ pub fn findings(status: &NodeStatus, now: Timestamp) -> Vec<Finding> {
     found.extend(divergence::findings(status));
     found.extend(unreachable(status));
     found.extend(bridges::findings(status, now));
+    found.extend(clients::findings(status));
     found.extend(disk::findings(status));
     found.extend(distance::findings(status));
     found.extend(expiry(status, now));
@@ -139,6 +141,9 @@ pub(crate) fn reached_again(peer: &PeerStatus, status: &NodeStatus) -> String {
         Some(LinkCause::NoAddress) => format!(
             "give {} an address that {from} finds: a record A or AAAA, or a line in its /etc/hosts",
             at.host()
+        ),
+        Some(LinkCause::OtherNode) if !status.has_quorum() => format!(
+            "{to} lost its state or was reset, and can come back only when there is a quorum: start the other members that have their state"
         ),
         Some(LinkCause::OtherNode) => {
             format!(

@@ -15,7 +15,7 @@ use std::io::BufRead;
 use tokio::time::timeout;
 use xmpp_core::router::{Command, Level};
 use xmpp_node_api::address::HostPort;
-use xmpp_node_api::admin::{AdminError, ErrorCode, Member as Named, Request, Response};
+use xmpp_node_api::admin::{AdminError, ErrorCode, Member as Named, Reloaded, Request, Response};
 
 use super::{Control, WriteBackup};
 use crate::consensus::ConsensusError;
@@ -53,6 +53,8 @@ const fn reads_state(request: &Request) -> bool {
             | Request::PutUser { .. }
             | Request::ListRooms {}
             | Request::ShowRoom { .. }
+            | Request::CreateRoom { .. }
+            | Request::SetRoom { .. }
     )
 }
 
@@ -102,6 +104,19 @@ impl Node {
             Request::StopRooms {} => self.stop_rooms().await?,
             Request::ListRooms {} => return Ok(Response::Rooms(self.list_rooms())),
             Request::ShowRoom { name } => return self.show_room(&name).map(Response::Room),
+            Request::CreateRoom {
+                name,
+                settings,
+                affiliations,
+            } => self.put_room(&name, true, &settings, &affiliations).await?,
+            Request::SetRoom {
+                name,
+                settings,
+                affiliations,
+            } => {
+                self.put_room(&name, false, &settings, &affiliations)
+                    .await?
+            }
             Request::DestroyRoom { name } => self.destroy_room(&name).await?,
             Request::Initialize { cluster_id } => self.initialize(&cluster_id).await?,
             Request::Join { address, bridges } => {
@@ -186,6 +201,14 @@ impl Node {
                         ),
                     );
                 }
+                let need_restart = self.settings.changed_keys().map_err(|error| {
+                    let text = format!(
+                        "certificates are up to date, but the node would not start again: {error}"
+                    );
+                    AdminError::new(ErrorCode::Invalid, text)
+                        .with_fix("mend the configuration file; what was in force stays in force")
+                })?;
+                return Ok(Reloaded { need_restart }.into());
             }
         }
         Ok(Response::Done {})

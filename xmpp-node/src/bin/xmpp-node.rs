@@ -121,11 +121,17 @@ fn main() -> ExitCode {
                 "warning, a block may be skipped: {warning}"
             );
         }
+        for skipped in settings.tokens.iter().flat_map(|tokens| tokens.skipped()) {
+            let _ = writeln!(std::io::stderr(), "warning, clients.token.jwks: {skipped}");
+        }
         let _ = writeln!(std::io::stdout(), "configuration is valid");
         return ExitCode::SUCCESS;
     }
     let filter = EnvFilter::new(&arguments.log_filter);
     xmpp_web::log::start(filter, arguments.log_format == LogFormat::Json);
+    for skipped in settings.tokens.iter().flat_map(|tokens| tokens.skipped()) {
+        tracing::warn!("clients.token.jwks: {skipped}");
+    }
     // One thread is enough: handing a stanza to another thread would cost more than the work for it. The log has its
     // own thread.
     let runtime = match tokio::runtime::Builder::new_current_thread()

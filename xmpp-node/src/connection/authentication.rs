@@ -24,6 +24,7 @@ use tokio::time::{Instant, timeout};
 use xmpp_core::error::{StreamCondition, StreamError};
 use xmpp_core::scram::Password;
 use xmpp_core::stream::Input;
+use xmpp_node_api::status::ClientRefusalCause;
 
 use super::Connection;
 use handshake::{Handshake, Proof};
@@ -173,12 +174,19 @@ impl Connection {
     /// The peer may go on: it has proved who it is, or need not.
     pub(super) fn has_authenticated(&mut self) {
         self.authenticated = true;
+        self.context.refusals.logged_in();
         let most = self.context.limits.framer.max_stanza_bytes;
         self.framer.allow_stanzas_of(most);
         self.negotiate_by = Instant::now() + self.context.limits.enable;
     }
 
     fn too_early(&mut self, wait: Duration) {
+        // A bridge has a record of its own.
+        if self.machine.bridge().is_none() {
+            let detail = "too many log-ins from its address have failed, so it has to wait";
+            self.context
+                .refuse(ClientRefusalCause::TooManyFailures, self.source, detail);
+        }
         let seconds = wait.as_secs() + 1;
         let text = format!("too many failed handshakes, try again in {seconds} s");
         self.close(StreamError::new(StreamCondition::PolicyViolation).with_text(text));

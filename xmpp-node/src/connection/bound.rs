@@ -1,13 +1,14 @@
 //! A bound session: proposes the stanzas that its stream reads, and writes those that wait in its queue.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use tokio::time::Instant;
 use tracing::debug;
-use xmpp_core::error::{StreamCondition, StreamError};
+use xmpp_core::error::{StanzaCondition, StreamCondition, StreamError};
 use xmpp_core::jid::Jid;
 use xmpp_core::router::{Bridge, Command, Router, SessionId, StanzaPacker};
+use xmpp_core::stanza::Stanza;
 use xmpp_core::stream::Input;
 use xmpp_core::stream::client_state::{ClientState, Next};
 use xmpp_core::stream::confirmation::{Confirmation, Mode};
@@ -15,13 +16,18 @@ use xmpp_core::stream::confirmation::{Confirmation, Mode};
 use super::context::rates;
 use super::delivery;
 use super::fan_out::{Share, Turn};
+use super::flood::Flood;
 use super::outgoing::Outgoing;
 use super::rate_limit::RateLimit;
 use super::window::{Window, shown};
 use super::{StreamContext, Welcome};
 use crate::applied_state::Signal;
+use crate::metrics::Paced;
 use crate::proposals::Proposals;
 use crate::trace::{self, Step};
+
+/// A stanza is longer in the log than on the stream. Growth beyond this counts for the rate limit.
+const FREE_BYTES: usize = 512;
 
 /// The state that a stream keeps for its session.
 pub(super) struct Bound {
@@ -36,7 +42,8 @@ pub(super) struct Bound {
     pub(super) confirmation: Confirmation,
     pub(super) window: Window,
     pub(super) rate_limit: RateLimit,
-    /// When more may be read, if the rate limit says that it is too early.
+    pub(super) flood: Flood,
+    /// When more may be read, if the rate limit or a flooded room says that it is too early.
     pub(super) waits_until: Option<Instant>,
     pub(super) packer: StanzaPacker,
     /// Whether the stanzas in the packer may be proposed.
@@ -133,6 +140,58 @@ impl Bound {
             });
         }
         news.then_some(Input::Accepted(accepted))
+    }
+
+    /// Takes a stanza that was read, for the domain `to`. It is answered by an error if there is a `reject`.
+    pub(super) fn push(
+        &mut self,
+        context: &StreamContext,
+        mut stanza: Stanza,
+        to: &str,
+        mut reject: Option<StanzaCondition>,
+    ) {
+        let router = context.applied.router();
+        // An invalid recipient has no domain yet.
+        let rooms = router.room_service().map(|service| service.domain.as_str());
+        let rooms = rooms.filter(|rooms| to == *rooms || to.is_empty());
+        if let Some(rooms) = rooms {
+            reject = reject.or(stanza.normalise_for_rooms(rooms).err());
+        }
+        let fan_out = router.fan_out(&stanza);
+        if let Some(room) = router.audience(&stanza) {
+            let backlog = |room: &str| router.backlog(room, self.session);
+            if self.flood.sent(
+                room,
+                stanza.sent_len(),
+                router.limits(),
+                Instant::now(),
+                backlog,
+            ) {
+                context.metrics.paced(Paced::Flood);
+            }
+        }
+        drop(router);
+        match reject {
+            Some(condition) => context.metrics.rejected(condition),
+            None => {
+                let offers = |user: &str| context.relays.offers(user, SystemTime::now());
+                stanza.fill_in_relays(&context.server.domain, offers);
+            }
+        }
+        if let Some(turn) = Turn::ask(&context.fan_out, fan_out) {
+            self.submit(&context.proposals);
+            if turn.is_later() {
+                context.metrics.paced(Paced::Room);
+            }
+            self.turn = turn;
+        }
+        let to = stanza.to.as_ref().map_or(to, Jid::domain);
+        let before = self.packer.len();
+        self.packer.push(&stanza, to, reject);
+        // Its bytes on the stream were counted when they were read. A short stanza from a long address is long in the log.
+        let grown = (self.packer.len() - before).saturating_sub(stanza.sent_len() + FREE_BYTES);
+        self.rate_limit.read(grown);
+        self.rate_limit.took_stanza();
     }
 
     pub(super) fn submit(&mut self, proposals: &Proposals) {

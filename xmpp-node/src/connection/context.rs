@@ -9,8 +9,10 @@ use xmpp_core::framer::Limits;
 use xmpp_core::router::{OnConflict, Session};
 use xmpp_core::stream::Server;
 use xmpp_node_api::config::ClientTiming;
+use xmpp_node_api::status::ClientRefusalCause;
 
 use super::rate_limit::Rates;
+use crate::admission::Source;
 use crate::applied_state::AppliedState;
 use crate::detach_times::DetachTimes;
 use crate::leader_contact::LeaderContact;
@@ -132,6 +134,46 @@ pub struct StreamContext {
 }
 
 impl StreamContext {
+    /// Counts and logs that a connection is refused. `detail` says why, and has neither a secret nor a control character.
+    pub(crate) fn refuse(&self, cause: ClientRefusalCause, from: Source, detail: &str) {
+        self.metrics.client_refused(cause);
+        self.refusals.client_refused(cause, from, detail);
+    }
+
+    /// The same because of a limit, which has this name in metrics.
+    pub(crate) fn refuse_at_limit(&self, name: &'static str, from: Source) {
+        self.metrics.refused_resource(name);
+        let key = match name {
+            "resources" => "clients.resources".to_owned(),
+            "anonymous_users" => {
+                "clients.anonymous_users or clients.anonymous_per_address".to_owned()
+            }
+            name => format!("limits.{name}"),
+        };
+        self.refuse(
+            ClientRefusalCause::Limit,
+            from,
+            &format!("the limit {key} is reached"),
+        );
+    }
+
+    /// The same for a connection that has not logged in, and whose place another one needs.
+    pub(crate) fn displace(&self, from: Source) {
+        self.metrics.displaced();
+        let detail = "the limit limits.unauthenticated or limits.connections is reached, and another address needs the place";
+        self.refuse(ClientRefusalCause::Limit, from, detail);
+    }
+
+    /// The same for a stream to another domain. Anybody can choose `asked`, so it is quoted and cut.
+    pub(crate) fn refuse_domain(&self, asked: Option<&str>, from: Source) {
+        let asked: String = asked.unwrap_or_default().chars().take(253).collect();
+        let detail = format!(
+            "it asks for the domain {asked:?}, and xmpp.domain is {}",
+            self.server.domain
+        );
+        self.refuse(ClientRefusalCause::UnknownDomain, from, &detail);
+    }
+
     /// How long the answer to `<r/>` waits for acceptance, at the present round trip.
     pub(super) fn answer_patience(&self) -> Duration {
         self.contact.patience(self.limits.answer)

@@ -57,6 +57,14 @@ impl Machine {
         }
     }
 
+    /// Why a client was not admitted without a password, if that has just happened.
+    pub(super) fn take_refusal(&mut self) -> Option<String> {
+        match self {
+            Self::Component(_) => None,
+            Self::Client(stream) => stream.take_refusal(),
+        }
+    }
+
     pub(super) fn error(&self) -> Option<StreamCondition> {
         match self {
             Self::Component(stream) => stream.error(),

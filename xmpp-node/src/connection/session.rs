@@ -18,6 +18,7 @@ use xmpp_core::text::escape;
 use super::bound::{Bound, why_ended};
 use super::context::rates;
 use super::fan_out::Turn;
+use super::flood::Flood;
 use super::outgoing::Outgoing;
 use super::rate_limit::RateLimit;
 use super::window::{Window, shown};
@@ -30,9 +31,6 @@ use crate::sealing::{self, SealingError};
 /// How long a peer may take to answer when it was asked whether it is alive. It is asked after `timing.idle_timeout`, so
 /// by default a stream ends 40 s after its peer, which answered before, has sent its last byte.
 const SIGN_OF_LIFE: Duration = Duration::from_secs(10);
-
-/// A stanza is longer in the log than on the stream. Growth beyond this counts for the rate limit.
-const FREE_BYTES: usize = 512;
 
 /// The session of a stream.
 pub(super) enum ServedSession {
@@ -257,6 +255,7 @@ impl ServedSession {
                     confirmation,
                     window: Window::new(accepted),
                     rate_limit: RateLimit::new(rates, Instant::now()),
+                    flood: Flood::new(Instant::now()),
                     waits_until: None,
                     packer: StanzaPacker::default(),
                     turn: Turn::Now(None),
@@ -296,11 +295,6 @@ impl ServedSession {
     }
 
     fn refused(&mut self, context: &StreamContext, refusal: Refusal) -> Input {
-        match refusal {
-            Refusal::TooManyResources => context.metrics.refused_resource("resources"),
-            Refusal::TooManyUsers => context.metrics.refused_resource("anonymous_users"),
-            _ => {}
-        }
         if let Self::Asked(asked) = std::mem::replace(self, Self::Nothing) {
             debug!(name = asked.name, ?refusal, "refused");
             context
@@ -329,6 +323,7 @@ impl ServedSession {
                         None => Paced::Bridge,
                     });
                 }
+                bound.waits_until = bound.waits_until.max(bound.flood.waits_until());
                 !bound.is_paced()
                     && bound
                         .window
@@ -353,27 +348,12 @@ impl ServedSession {
     pub(super) fn push(
         &mut self,
         context: &StreamContext,
-        stanza: &Stanza,
+        stanza: Stanza,
         to: &str,
         reject: Option<StanzaCondition>,
     ) {
         if let Self::Bound(bound) = self {
-            let fan_out = context.applied.router().fan_out(stanza);
-            if let Some(turn) = Turn::ask(&context.fan_out, fan_out) {
-                bound.submit(&context.proposals);
-                if turn.is_later() {
-                    context.metrics.paced(Paced::Room);
-                }
-                bound.turn = turn;
-            }
-            let before = bound.packer.len();
-            bound.packer.push(stanza, to, reject);
-            // Its bytes on the stream were counted when they were read. A short stanza from a long address is long in
-            // the log.
-            let grown =
-                (bound.packer.len() - before).saturating_sub(stanza.sent_len() + FREE_BYTES);
-            bound.rate_limit.read(grown);
-            bound.rate_limit.took_stanza();
+            bound.push(context, stanza, to, reject);
         }
     }
 

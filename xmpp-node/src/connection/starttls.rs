@@ -4,17 +4,22 @@
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use xmpp_core::error::{StreamCondition, StreamError};
-use xmpp_core::framer::Framer;
+use xmpp_core::framer::{Frame, Framer};
 use xmpp_core::stream::starttls::{StartTls, Step};
 
 use super::{StreamContext, Welcome, stream_id};
+use crate::admission::Source;
 
 /// Negotiates TLS, and returns whether the TLS handshake comes next. The caller limits the time.
-pub async fn starttls(socket: &mut TcpStream, context: &StreamContext) -> bool {
-    negotiate(socket, context).await.unwrap_or(false)
+pub async fn starttls(socket: &mut TcpStream, context: &StreamContext, source: Source) -> bool {
+    negotiate(socket, context, source).await.unwrap_or(false)
 }
 
-async fn negotiate(socket: &mut TcpStream, context: &StreamContext) -> std::io::Result<bool> {
+async fn negotiate(
+    socket: &mut TcpStream,
+    context: &StreamContext,
+    source: Source,
+) -> std::io::Result<bool> {
     let Ok(id) = stream_id() else {
         return Ok(false);
     };
@@ -25,7 +30,14 @@ async fn negotiate(socket: &mut TcpStream, context: &StreamContext) -> std::io::
         while step == Step::Continue {
             match framer.next_frame() {
                 Ok(None) => break,
-                Ok(Some(frame)) => step = machine.handle(&frame, &mut out),
+                Ok(Some(frame)) => {
+                    step = machine.handle(&frame, &mut out);
+                    if let Frame::Open(header) = &frame
+                        && machine.error() == Some(StreamCondition::HostUnknown)
+                    {
+                        context.refuse_domain(header.to.as_deref(), source);
+                    }
+                }
                 Err(error) => {
                     machine.close(&error.into(), &mut out);
                     step = Step::Close;

@@ -308,8 +308,10 @@ impl Consensus {
                 }
             };
             tokio::select! {
-                changed = timeout(self.times().patience(TRANSFER), changed) => if changed.is_ok() {
-                    return Ok(());
+                changed = timeout(self.times().patience(TRANSFER), changed) => if let Ok(now) = changed {
+                    // If the wanted member does not answer, a third one may win the election.
+                    let is_wanted = to.is_none() || now.is_ok_and(|now| now.leader == to);
+                    return is_wanted.then_some(()).ok_or(ConsensusError::NoSuccessor);
                 },
                 () = gone => {}
             }

@@ -68,6 +68,8 @@ pub enum Paced {
     Client,
     /// A bridge or a client that waits for its turn in a room.
     Room,
+    /// A bridge or a client that sends to a room faster than another occupant reads.
+    Flood,
 }
 
 impl Paced {
@@ -77,9 +79,15 @@ impl Paced {
                 Self::Bridge => "bridge",
                 Self::Client => "client",
                 Self::Room => "room",
+                Self::Flood => "flood",
             },
         }
     }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
+pub(super) struct CauseLabel {
+    pub(super) cause: &'static str,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]

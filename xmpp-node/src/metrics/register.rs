@@ -93,6 +93,11 @@ impl Metrics {
             self.refused.clone(),
         );
         r.register(
+            "client_refusals",
+            "Connections that were kept out, by cause",
+            self.client_refusals.clone(),
+        );
+        r.register(
             "handshakes",
             "Handshakes of components, by outcome",
             self.handshakes.clone(),

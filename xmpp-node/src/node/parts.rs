@@ -12,13 +12,14 @@ use rustls::{ClientConfig, ServerConfig};
 use tokio::net::{TcpListener, TcpSocket};
 use tracing::warn;
 use xmpp_core::{framer, router};
-use xmpp_node_api::config::{Limits, OnConflict};
+use xmpp_node_api::config::{Limits, Listener, OnConflict};
 
 use crate::admission::Bounds;
 use crate::connection::{Rates, Resources, StreamLimits};
 use crate::consensus::{Local, Timing};
 use crate::listener::Port;
 use crate::peer::{self, Certified};
+use crate::proxies::Proxies;
 use crate::settings::Settings;
 use crate::throttle::Policy;
 use crate::tls::{self, IdentityError, PeerIdentity, Role, Tls};
@@ -63,33 +64,54 @@ pub(super) fn peer_port(address: SocketAddr) -> anyhow::Result<peer::TcpListener
 }
 
 /// The ports of components and clients, at all addresses.
-pub(super) fn ports(settings: &Settings) -> anyhow::Result<Vec<(TcpListener, Port)>> {
+pub(super) fn ports(settings: &Settings) -> anyhow::Result<Vec<(TcpListener, Port, Proxies)>> {
     let (listen, clients, tls) = (&settings.listen, &settings.clients, &settings.tls);
-    let component = Port::component(Some(tls.component_server()));
-    let starttls = Port::StartTls(tls.starttls_server().into());
-    let direct = Port::Client(tls.client_server().into());
-    let browsers = Port::WebSocket(tls.browser_server().into());
+    let of_bridges = Proxies {
+        trusted: settings.bridge_proxies.clone(),
+        proxy_protocol: true,
+    };
+    let of_clients = |listener| Proxies {
+        trusted: clients.trusted_proxies.clone(),
+        proxy_protocol: clients.proxy_protocol.contains(&listener),
+    };
     let served = [
-        (Some(listen.component), "component.listen", component),
-        (clients.listen, "clients.listen", starttls),
-        (clients.direct_listen, "clients.direct_listen", direct),
+        (
+            Some(listen.component),
+            Port::component(Some(tls.component_server())),
+            of_bridges.clone(),
+        ),
+        (
+            clients.listen,
+            Port::StartTls(tls.starttls_server().into()),
+            of_clients(Listener::StartTls),
+        ),
+        (
+            clients.direct_listen,
+            Port::Client(tls.client_server().into()),
+            of_clients(Listener::Direct),
+        ),
         (
             clients.websocket_listen,
-            "clients.websocket_listen",
-            browsers,
+            Port::WebSocket(tls.browser_server().into()),
+            of_clients(Listener::WebSocket),
         ),
+        (clients.http_listen, Port::Http, of_clients(Listener::Http)),
     ];
     let mut ports = Vec::new();
     if let Some(address) = listen.plain {
-        let plain = bind(address, "component.plain_listen")?;
-        ports.push((plain, Port::component(None)));
+        let port = Port::component(None);
+        ports.push((bind(address, port.key())?, port, of_bridges));
     }
-    for (address, key, port) in served {
+    for (address, port, proxies) in served {
         let Some(address) = address else { continue };
-        ports.push((bind(address, key)?, port.clone()));
+        ports.push((bind(address, port.key())?, port.clone(), proxies.clone()));
         for also in &listen.also_at {
             let address = SocketAddr::new(*also, address.port());
-            ports.push((bind(address, "xmpp.also_at")?, port.clone()));
+            ports.push((
+                bind(address, "xmpp.also_at")?,
+                port.clone(),
+                proxies.clone(),
+            ));
         }
     }
     Ok(ports)

@@ -163,6 +163,14 @@ pub(super) struct Refusals(Mutex<HashMap<IpAddr, String>>);
 
 impl Refusals {
     fn tell(&self, from: IpAddr, error: &DialError) {
+        // No member comes without a certificate. The doctor does, and hangs up when it has seen ours.
+        if let DialError::Handshake(cause) = error
+            && (cause.kind() != std::io::ErrorKind::InvalidData
+                || cause.get_ref().and_then(|it| it.downcast_ref())
+                    == Some(&rustls::Error::NoCertificatesPresented))
+        {
+            return tracing::debug!(%from, %error, "a connection to the peer port ended without a certificate");
+        }
         let text = error.to_string();
         let mut last = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if last.get(&from) == Some(&text) {

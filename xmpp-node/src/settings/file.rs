@@ -1,5 +1,6 @@
 //! Reads the configuration file as TOML, and names the line and the key of a fault.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use xmpp_node_api::config::{Config, Fault};
@@ -46,6 +47,33 @@ pub(super) fn sets(text: &str, section: &str, key: &str) -> bool {
     table.get(section).and_then(|keys| keys.get(key)).is_some()
 }
 
+/// The keys whose values differ between two files. It needs no [`Config`], since a newer release may have written the new one.
+pub(super) fn changed_keys(old: &str, new: &str) -> Result<Vec<String>, Fault> {
+    let table = |text: &str| toml::from_str::<toml::Table>(text).map(toml::Value::Table);
+    match (table(old), table(new)) {
+        (Ok(old), Ok(new)) => Ok(differences("", Some(&old), Some(&new))),
+        // The fault of `parse` names the line, and never quotes it.
+        _ => parse(new).map(|_| Vec::new()),
+    }
+}
+
+fn differences(key: &str, old: Option<&toml::Value>, new: Option<&toml::Value>) -> Vec<String> {
+    if old == new {
+        return Vec::new();
+    }
+    let tables = [old, new].into_iter().filter_map(|it| it?.as_table());
+    let names: BTreeSet<&String> = tables.flat_map(toml::Table::keys).collect();
+    if names.is_empty() {
+        return vec![key.to_owned()];
+    }
+    let inner = |name: &String| {
+        let path = format!("{key}.{name}");
+        let [old, new] = [old, new].map(|it| it.and_then(|it| it.get(name)));
+        differences(path.trim_start_matches('.'), old, new)
+    };
+    names.into_iter().flat_map(inner).collect()
+}
+
 /// The key in a line of TOML, with its section.
 fn key_at(text: &str, line: usize) -> String {
     let upto = || text.lines().take(line);
@@ -69,5 +97,24 @@ fn key_at(text: &str, line: usize) -> String {
         (Some(section), Some(key)) => format!("{section}.{key}"),
         (Some(one), None) | (None, Some(one)) => one,
         (None, None) => "(file)".to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn added_removed_and_changed_keys_are_named_and_nothing_else() {
+        let old = "[clients]\nplain = true\nusers = 5\n[limits]\nmax_depth = 9\n";
+        let new = "# ours\n[clients]\nusers = 6\n[clients.token]\nkey = 'k'\n[limits]\nmax_depth=9\n[[relay]]\nhost = 'h'\n";
+        let keys = [
+            "clients.plain",
+            "clients.token.key",
+            "clients.users",
+            "relay",
+        ];
+        assert_eq!(changed_keys(old, new).expect("TOML"), keys);
+        assert!(changed_keys(old, "[clients").is_err());
     }
 }

@@ -227,6 +227,8 @@ impl Host {
             web: None,
             tokens: None,
             relays: Arc::default(),
+            bridge_proxies: Vec::new(),
+            file: Default::default(),
         }
     }
 

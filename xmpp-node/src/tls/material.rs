@@ -13,7 +13,7 @@ use xmpp_files::pem::{self, Reading};
 use xmpp_node_api::config::Fault;
 use xmpp_node_api::status::CertificateStatus;
 use xmpp_node_api::time::Timestamp;
-use xmpp_node_client::tls::Shown;
+use xmpp_node_client::tls::{Shown, misplaced, misplaced_text};
 
 use super::client_certificates::{Chains, chains, is_valid_for};
 use super::contents::{Digest, certificates, digest, private_key};
@@ -212,6 +212,10 @@ fn pair(
     chain: Vec<CertificateDer<'static>>,
     key: PrivateKeyDer<'static>,
 ) -> Result<CertifiedKey, Vec<Fault>> {
+    if let Some(place) = misplaced(&chain, &key) {
+        let reason = format!("{}: {}", paths.0.display(), misplaced_text(place));
+        return Err(vec![Fault::new(keys.0, reason)]);
+    }
     CertifiedKey::from_der(chain, key, &provider()).map_err(|error| {
         let (at, path, reason) = match error {
             Error::InconsistentKeys(InconsistentKeys::KeyMismatch) => {

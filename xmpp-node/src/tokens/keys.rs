@@ -17,11 +17,17 @@ use xmpp_files::text;
 use zeroize::Zeroizing;
 
 /// All keys of a file.
-pub(super) type Keys = Vec<Key>;
+pub(super) struct Keys {
+    pub(super) usable: Vec<Key>,
+    /// Those that may be meant for signatures and cannot be used, each with the reason.
+    pub(super) skipped: Vec<String>,
+}
 
 /// A key.
 pub(super) struct Key {
     id: Option<String>,
+    /// The only algorithm for which it may be used (RFC 8725, 3.1).
+    algorithm: Option<String>,
     material: Material,
 }
 
@@ -49,6 +55,14 @@ impl Key {
             let key = UnparsedPublicKey::new(algorithm, key);
             key.verify(message, signature).is_ok()
         };
+        let algorithm = canonical(algorithm);
+        if self
+            .algorithm
+            .as_ref()
+            .is_some_and(|only| only != algorithm)
+        {
+            return false;
+        }
         match (&self.material, algorithm) {
             (Material::Secret(key), "HS256") => secret(hmac::HMAC_SHA256, key),
             (Material::Secret(key), "HS384") => secret(hmac::HMAC_SHA384, key),
@@ -62,12 +76,29 @@ impl Key {
             }),
             (Material::P256(key), "ES256") => public(&signature::ECDSA_P256_SHA256_FIXED, key),
             (Material::P384(key), "ES384") => public(&signature::ECDSA_P384_SHA384_FIXED, key),
-            (Material::Ed25519(key), "EdDSA") => {
+            (Material::Ed25519(key), "Ed25519") => {
                 let key = UnparsedPublicKey::new(&signature::ED25519, key);
                 key.verify(message, signature).is_ok()
             }
             _ => false,
         }
+    }
+}
+
+/// RFC 9864 gives `EdDSA` a new name.
+fn canonical(algorithm: &str) -> &str {
+    match algorithm {
+        "EdDSA" => "Ed25519",
+        other => other,
+    }
+}
+
+/// The id of a key. Some issuers write a number.
+pub(super) fn id(kid: &Value) -> Option<String> {
+    match kid {
+        Value::String(text) => Some(text.clone()),
+        Value::Number(number) => Some(number.to_string()),
+        _ => None,
     }
 }
 
@@ -104,8 +135,15 @@ pub(super) fn single(content: &[u8]) -> Result<Keys, String> {
     if found.is_empty() {
         found.push(secret(content)?);
     }
-    let keys = found.into_iter().map(|material| Key { id: None, material });
-    Ok(keys.collect())
+    let keys = found.into_iter().map(|material| Key {
+        id: None,
+        algorithm: None,
+        material,
+    });
+    Ok(Keys {
+        usable: keys.collect(),
+        skipped: Vec::new(),
+    })
 }
 
 /// Reads a secret. Everybody may know a public key, so if one were taken for a secret, everybody could sign tokens.
@@ -182,68 +220,101 @@ fn point(data: Vec<u8>) -> Option<Material> {
 /// A set of keys (RFC 7517, 5).
 #[derive(Deserialize)]
 struct Set {
-    keys: Vec<Jwk>,
+    keys: Vec<Value>,
 }
 
-/// A key in a set (RFC 7517, 4; RFC 7518, 6; RFC 8037, 2).
-#[derive(Deserialize)]
-struct Jwk {
-    #[serde(default)]
-    kid: Option<String>,
-    #[serde(default, rename = "use")]
-    purpose: Option<String>,
-    #[serde(default)]
-    kty: String,
-    #[serde(default)]
-    crv: String,
-    #[serde(default)]
-    n: String,
-    #[serde(default)]
-    e: String,
-    #[serde(default)]
-    x: String,
-    #[serde(default)]
-    y: String,
-    #[serde(default)]
-    k: String,
-}
-
-/// Reads a set of keys. Keys of other kinds, and for other purposes, are left out.
+/// Reads a set of keys. Each is read by itself, so that an odd one spoils no other.
 pub(super) fn set(content: &[u8]) -> Result<Keys, String> {
     let content = text::decode(content).map_err(|fault| fault.to_string())?;
     let set: Set = serde_json::from_str(&content)
         .map_err(|error| format!("is no set of keys (JWKS): line {}", error.line()))?;
-    let keys: Keys = set.keys.into_iter().filter_map(Jwk::key).collect();
-    match keys.is_empty() {
-        true => Err("has no key for signatures that is known here".to_owned()),
-        false => Ok(keys),
+    let (mut usable, mut skipped) = (Vec::new(), Vec::new());
+    for (number, jwk) in (1..).zip(&set.keys).filter(|(_, jwk)| signs(jwk)) {
+        let id = id(&jwk["kid"]);
+        let algorithm = jwk["alg"].as_str().filter(|it| !it.is_empty());
+        match (material(jwk), id) {
+            (Ok(material), id) => usable.push(Key {
+                id,
+                algorithm: algorithm.map(|it| canonical(it).to_owned()),
+                material,
+            }),
+            (Err(reason), Some(id)) => skipped.push(format!("the key {id:?} is skipped: {reason}")),
+            (Err(reason), None) => {
+                skipped.push(format!("key number {number} is skipped: {reason}"))
+            }
+        }
     }
+    if usable.is_empty() {
+        skipped.insert(0, "has no key for signatures that is known here".to_owned());
+        return Err(skipped.join("; "));
+    }
+    for reason in &skipped {
+        tracing::warn!("clients.token.jwks: {reason}");
+    }
+    Ok(Keys { usable, skipped })
 }
 
-impl Jwk {
-    fn key(self) -> Option<Key> {
-        if self.purpose.is_some_and(|purpose| purpose != "sig") {
-            return None;
-        }
-        let decode = |text: &str| {
-            let bytes = BASE64_URL_SAFE_NO_PAD.decode(text).ok()?;
-            (!bytes.is_empty()).then_some(bytes)
-        };
-        let material = match (self.kty.as_str(), self.crv.as_str()) {
-            ("RSA", _) => Material::Rsa {
-                modulus: number(&decode(&self.n)?),
-                exponent: number(&decode(&self.e)?),
-            },
-            ("EC", "P-256" | "P-384") => {
-                point([vec![4], decode(&self.x)?, decode(&self.y)?].concat())?
+/// Whether an entry of a set is a key, and does not say that it is for another purpose than signatures (RFC 7517, 4.2, 4.3).
+fn signs(jwk: &Value) -> bool {
+    let operations = jwk["key_ops"].as_array().filter(|all| !all.is_empty());
+    jwk.is_object()
+        && jwk["use"]
+            .as_str()
+            .is_none_or(|it| matches!(it, "sig" | ""))
+        && operations.is_none_or(|all| all.iter().any(|it| it == "verify" || it == "sign"))
+}
+
+/// The numbers of a key in a set (RFC 7518, 6; RFC 8037, 2).
+fn material(jwk: &Value) -> Result<Material, String> {
+    // Some issuers pad them, or take the usual alphabet of Base64.
+    let decode = |member: &str| {
+        let text = jwk[member]
+            .as_str()
+            .unwrap_or_default()
+            .trim_end_matches('=');
+        let bytes = BASE64_URL_SAFE_NO_PAD.decode(text.replace('+', "-").replace('/', "_"));
+        let bytes = bytes.ok().filter(|bytes| !bytes.is_empty());
+        bytes.ok_or_else(|| format!("its member {member} is missing, or is not Base64"))
+    };
+    // Some drop the leading zeros of a coordinate, and some add one for a sign.
+    let coordinate = |member: &str, length: usize| {
+        let bytes = number(&decode(member)?);
+        let zeros = length.checked_sub(bytes.len());
+        let zeros =
+            zeros.ok_or_else(|| format!("its member {member} is too long for its curve"))?;
+        Ok::<_, String>([vec![0; zeros], bytes].concat())
+    };
+    let point = |length| {
+        Ok::<_, String>([vec![4], coordinate("x", length)?, coordinate("y", length)?].concat())
+    };
+    let (material, algorithms): (_, &[&str]) = match (jwk["kty"].as_str(), jwk["crv"].as_str()) {
+        (Some("RSA"), _) => {
+            let (modulus, exponent) = (number(&decode("n")?), number(&decode("e")?));
+            if !(256..=1024).contains(&modulus.len()) {
+                return Err("a key of RSA must have 2048 to 8192 bits".to_owned());
             }
-            ("OKP", "Ed25519") => Material::Ed25519(decode(&self.x)?),
-            ("oct", _) => Material::Secret(Zeroizing::new(decode(&self.k)?)),
-            _ => return None,
-        };
-        Some(Key {
-            id: self.kid,
-            material,
-        })
+            (
+                Material::Rsa { modulus, exponent },
+                &["RS256", "RS384", "RS512", "PS256", "PS384", "PS512"],
+            )
+        }
+        (Some("EC"), Some("P-256")) => (Material::P256(point(32)?), &["ES256"]),
+        (Some("EC"), Some("P-384")) => (Material::P384(point(48)?), &["ES384"]),
+        (Some("OKP"), Some("Ed25519")) => (Material::Ed25519(coordinate("x", 32)?), &["Ed25519"]),
+        (Some("oct"), _) => (
+            Material::Secret(Zeroizing::new(decode("k")?)),
+            &["HS256", "HS384", "HS512"],
+        ),
+        _ => {
+            return Err(
+                "it is none of RSA, P-256, P-384, Ed25519 and a secret (kty, crv)".to_owned(),
+            );
+        }
+    };
+    match jwk["alg"].as_str().filter(|it| !it.is_empty()) {
+        Some(named) if !algorithms.contains(&canonical(named)) => {
+            Err(format!("its alg is none of {}", algorithms.join(", ")))
+        }
+        _ => Ok(material),
     }
 }

@@ -68,7 +68,8 @@ fn each_refusal_has_its_cause() {
         ("aud", json!("jits"), TokenError::Audience),
         ("aud", json!([]), TokenError::Audience),
         ("room", Value::Null, TokenError::Room),
-        ("room", json!("a b"), TokenError::Room),
+        ("room", json!({}), TokenError::Room),
+        ("room", json!("a'b"), TokenError::RoomName),
     ] {
         let mut claims = good.clone();
         claims[name] = value;
@@ -81,9 +82,10 @@ fn each_refusal_has_its_cause() {
         ("nbf", Value::Null),
     ] {
         let odd = json!({"room": "*", name: time});
+        let refused = checked("", &token(&odd)).expect_err("no time").to_string();
         assert!(
-            matches!(checked("", &token(&odd)), Err(TokenError::Malformed(_))),
-            "{odd}"
+            refused.ends_with(&format!("{name} is no number")),
+            "{refused}"
         );
     }
     assert_eq!(checked("", ""), Err(TokenError::Missing));
@@ -200,5 +202,109 @@ fn a_file_without_a_key_is_refused_by_its_configuration_key() {
         let fault = tokens(content.as_bytes(), rules).expect_err(reason);
         assert_eq!(fault.key, key);
         assert!(fault.reason.contains(reason), "{fault}");
+    }
+}
+
+#[test]
+fn claims_that_are_empty_or_not_asked_for_spoil_no_token() {
+    for empty in [
+        json!(null),
+        json!(""),
+        json!([]),
+        json!({}),
+        json!(false),
+        json!(0),
+    ] {
+        for claims in [
+            json!({"room": "*", "context": empty, "iss": empty, "aud": empty, "sub": empty}),
+            json!({"room": "*", "context": {"user": empty, "group": empty}}),
+        ] {
+            let permit = checked("", &token(&claims)).expect("good");
+            assert_eq!(
+                permit.identity.is_empty(),
+                !claims["context"]["user"].is_object(),
+                "{claims}"
+            );
+        }
+    }
+}
+
+#[test]
+fn the_room_is_the_one_that_jitsi_meet_makes_of_the_name() {
+    for (claim, room) in [
+        (json!("Team Meeting"), "team%20meeting"),
+        (json!("Team%20Meeting"), "team%20meeting"),
+        (json!("%D0%A2%D0%B5"), "%d1%82%d0%b5"),
+        (json!("\u{fb01}n 1"), "fin%201"),
+        (json!("B\u{dc}ro"), "b\u{fc}ro"),
+        (json!("100%"), "100%25"),
+        (json!(4711), "4711"),
+    ] {
+        let permit = checked("", &token(&json!({ "room": claim }))).expect("good");
+        assert_eq!(permit.room.as_deref(), Some(room), "{claim}");
+    }
+}
+
+#[test]
+fn each_key_of_a_set_works_or_is_named_and_spoils_no_other() {
+    let secret = [0xfb; 32];
+    let (plain, padded) = (
+        BASE64_URL_SAFE_NO_PAD.encode(secret),
+        BASE64_STANDARD.encode(secret),
+    );
+    let set = json!({"keys": [
+        null,
+        {"kty": "oct", "kid": "padded", "k": padded, "crv": null, "use": null},
+        {"kty": "oct", "kid": 7, "k": plain, "key_ops": ["verify"]},
+        {"kty": "oct", "kid": "wider", "k": plain, "alg": "HS512"},
+        {"kty": "oct", "kid": "wraps", "k": plain, "key_ops": ["wrapKey"]},
+        {"kty": "EC", "kid": "large", "crv": "P-521"},
+        {"kty": "RSA", "kid": "small", "n": plain, "e": "AQAB"},
+        {"kty": "oct", "k": "?"},
+    ]});
+    let set = tokens(set.to_string().as_bytes(), "jwks = 'keys'").expect("a set");
+    let admits = |kid: Value| {
+        let token = with_header(
+            &json!({"alg": "HS256", "kid": kid}),
+            &json!({"room": "*"}),
+            &secret,
+        );
+        set.check(Some(&token), SystemTime::now()).is_ok()
+    };
+    assert_eq!(
+        [json!("padded"), json!(7), json!("wider"), json!("wraps")].map(admits),
+        [true, true, false, false]
+    );
+    let skipped = set.skipped();
+    let named: Vec<_> = skipped
+        .iter()
+        .filter_map(|it| it.split(" is skipped").next())
+        .collect();
+    assert_eq!(
+        named,
+        ["the key \"large\"", "the key \"small\"", "key number 8"]
+    );
+}
+
+#[test]
+fn rfc_9864_both_names_of_ed25519_are_taken() {
+    use ring::signature::{Ed25519KeyPair, KeyPair as _};
+    let pair = Ed25519KeyPair::from_seed_unchecked(&[7; 32]).expect("a key");
+    let encode = |bytes: &[u8]| BASE64_URL_SAFE_NO_PAD.encode(bytes);
+    let key = json!({"kty": "OKP", "crv": "Ed25519", "alg": "EdDSA", "x": encode(pair.public_key().as_ref())});
+    let set = tokens(
+        json!({"keys": [key]}).to_string().as_bytes(),
+        "jwks = 'keys'",
+    )
+    .expect("a set");
+    for alg in ["EdDSA", "Ed25519"] {
+        let text = [json!({"alg": alg}), json!({"room": "*"})]
+            .map(|it| encode(it.to_string().as_bytes()))
+            .join(".");
+        let token = format!("{text}.{}", encode(pair.sign(text.as_bytes()).as_ref()));
+        assert_eq!(
+            set.check(Some(&token), SystemTime::now()),
+            Ok(Permit::default())
+        );
     }
 }

@@ -139,6 +139,7 @@ fn general(status: &NodeStatus) -> Markup {
     };
     let authentication = html! {
         @match (attached, status.bridges.len()) {
+            (_, 0) => { "not in use: the cluster has no bridges, and users need none to log in" },
             (0, _) => { (badge(Mood::Watch, "none")) "no authentication components found" },
             (attached, all) => { (badge(if attached == all { Mood::Good } else { Mood::Watch }, "registered")) (attached) " of " (all) " bridges" },
         }
@@ -390,10 +391,14 @@ mod tests {
     }
 
     #[test]
-    fn without_bridges_no_authentication_component_is_found() {
+    fn only_a_cluster_with_bridges_misses_authentication_components() {
         let mut status = status();
-        status.bridges.clear();
+        for bridge in &mut status.bridges {
+            (bridge.attached, bridge.state) = (None, BridgeState::Absent);
+        }
         assert!(shown(&status).contains("no authentication components found"));
+        status.bridges.clear();
+        assert!(!shown(&status).contains("no authentication components found"));
     }
 
     #[test]

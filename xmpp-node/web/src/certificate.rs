@@ -292,6 +292,14 @@ fn certified_as(
     let private = reading
         .key(key)
         .map_err(|fault| wrong(&files.key, &fault))?;
+    let fits = |it| CertifiedKey::from_der(vec![it], private.clone_key(), &provider()).is_ok();
+    if let Some(at @ 1..) = certificates.iter().cloned().position(fits) {
+        let what = format!(
+            "the certificate of the key is number {}, and must be the first",
+            at + 1
+        );
+        return Err(wrong(&files.certificate, &what));
+    }
     CertifiedKey::from_der(certificates, private, &provider()).map_err(|error| {
         wrong(
             &files.key,

@@ -1,6 +1,6 @@
 //! Checks of requests that need no knowledge of the cluster: bounds on what a request adds to the replicated state.
 
-use super::{BridgeLimits, KnownBridge, Request, Secret};
+use super::{BridgeLimits, KnownBridge, Request, RoomSettings, Secret};
 use crate::config::{Fault, cluster_id_fault, domain_fault, international_fault, name_fault};
 
 /// The longest name of a user, bytes (RFC 7622, 3.3).
@@ -11,7 +11,7 @@ pub const MAX_SECRET_BYTES: usize = 1024;
 pub const MAX_VOTERS: usize = 16;
 /// The most addresses at which a member may look for others: a cluster has no more members.
 const MAX_ADDRESSES: usize = 32;
-/// The most addresses that may create rooms, or own all of them.
+/// The most addresses that may create rooms, or own all of them; also the affiliations that one request changes.
 const MAX_ROOM_LISTS: usize = 100;
 /// The most bridges that a joining node may name; a cluster cannot have more.
 const MAX_KNOWN_BRIDGES: usize = 4096;
@@ -68,6 +68,26 @@ impl Request {
                     .or_else(|| fault("owners", long(owners)))
             }
             Self::ShowRoom { name } | Self::DestroyRoom { name } => fault("name", user_fault(name)),
+            Self::CreateRoom {
+                name,
+                settings,
+                affiliations,
+            }
+            | Self::SetRoom {
+                name,
+                settings,
+                affiliations,
+            } => {
+                let many = affiliations.len() > MAX_ROOM_LISTS;
+                fault("name", user_fault(name))
+                    .or_else(|| room_fault(settings))
+                    .or_else(|| {
+                        fault(
+                            "affiliations",
+                            many.then_some("must not be more than 100 in one request"),
+                        )
+                    })
+            }
             Self::Status {}
             | Self::Survivors {}
             | Self::Recover {}
@@ -109,6 +129,34 @@ fn known_fault(bridges: &[KnownBridge]) -> Option<Fault> {
 fn user_fault(name: &str) -> Option<&'static str> {
     let good = (1..=MAX_USER_BYTES).contains(&name.len()) && !name.contains(['@', '/']);
     (!good).then_some("must have 1 to 1023 bytes, and neither '@' nor '/': it is the part of the address before '@'")
+}
+
+fn room_fault(settings: &RoomSettings) -> Option<Fault> {
+    if settings
+        .max_occupants
+        .is_some_and(|most| !(1..=1000).contains(&most))
+    {
+        return Some(Fault::new("settings.max_occupants", "must be 1 to 1000"));
+    }
+    // These texts go into XML, which has no way to write most control characters.
+    let is_bad = |it: char| {
+        it.is_control() && !matches!(it, '\n' | '\t') || matches!(it, '\u{fffe}' | '\u{ffff}')
+    };
+    let texts = [
+        ("settings.title", settings.title.as_deref()),
+        ("settings.description", settings.description.as_deref()),
+        (
+            "settings.password",
+            settings.password.as_ref().map(Secret::expose),
+        ),
+    ];
+    let (field, _) = texts
+        .into_iter()
+        .find(|(_, text)| text.is_some_and(|it| it.len() > 1023 || it.contains(is_bad)))?;
+    Some(Fault::new(
+        field,
+        "must have at most 1023 bytes, and no control characters",
+    ))
 }
 
 fn limits_fault(limits: &BridgeLimits) -> Option<Fault> {

@@ -1,7 +1,10 @@
 //! Chat rooms, as an administrator sees them.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
+use super::Secret;
 use crate::time::Timestamp;
 
 /// Where the chat rooms are, and all of them.
@@ -42,14 +45,104 @@ pub struct Room {
     pub password: bool,
     /// Whether it is in the list that everybody can read.
     pub public: bool,
+    /// Whether only owners may enter, because it is new and its owner has not configured it yet.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub locked: bool,
+    /// Whether nobody owns it, so that only an administrator can change it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub ownerless: bool,
 }
+
+/// Settings of a room. In a request, those that are absent stay as they are.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct RoomSettings {
+    /// Its name for people.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub title: Option<String>,
+    /// What it is for.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub description: Option<String>,
+    /// What everybody must know who enters; empty for none. No answer has it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub password: Option<Secret>,
+    /// The most occupants: 1 to 1000.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub max_occupants: Option<u32>,
+    /// Whether it stays when it is empty.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub persistent: Option<bool>,
+    /// Whether it is in the list that everybody can read.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub public: Option<bool>,
+    /// Whether only members may enter.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub members_only: Option<bool>,
+    /// Whether only members may speak, and others whom a moderator lets speak.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub moderated: Option<bool>,
+    /// Whether all occupants see real addresses. If not, only moderators do.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub non_anonymous: Option<bool>,
+    /// Whether all who may speak may change the subject.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub change_subject: Option<bool>,
+    /// Whether all occupants of a members-only room may invite others.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub allow_invites: Option<bool>,
+    /// Whether occupants are told that somebody logs the room.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub logged: Option<bool>,
+    /// The lowest role that may send private messages, or `none` if nobody may.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub private_messages: Option<RoleName>,
+    /// The roles whose presence all occupants see.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub broadcast_presence: Option<Vec<RoleName>>,
+}
+
+/// A role in a room (XEP-0045, 5.1).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum RoleName {
+    /// No role.
+    None,
+    /// May listen.
+    Visitor,
+    /// May also speak.
+    Participant,
+    /// May also kick.
+    Moderator,
+}
+
+/// An affiliation with a room (XEP-0045, 5.2).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum AffiliationName {
+    /// Banned.
+    Outcast,
+    /// Not known to the room.
+    None,
+    /// May enter a members-only room.
+    Member,
+    /// May ban, and may choose members.
+    Admin,
+    /// May do everything.
+    Owner,
+}
+
+/// Bare addresses, and their affiliations from now on; at most 100. Other addresses keep theirs.
+pub type Affiliations = BTreeMap<String, AffiliationName>;
 
 /// A chat room, and who is in it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RoomDetails {
     /// The room.
     pub room: Room,
-    /// Who is in it, sorted by nick.
+    /// Its settings, without the password. Older versions leave them out.
+    #[serde(default)]
+    pub settings: RoomSettings,
+    /// Who is in it, sorted by nick. Clients that share a nick have an entry each.
     pub occupants: Vec<Occupant>,
     /// Who has an affiliation to it, sorted by address.
     pub affiliations: Vec<Affiliation>,

@@ -71,6 +71,19 @@ fn the_tag_of_every_request_is_its_name() {
         Request::StopRooms {},
         Request::ListRooms {},
         Request::ShowRoom { name: name() },
+        Request::CreateRoom {
+            name: name(),
+            settings: RoomSettings::default(),
+            affiliations: Affiliations::new(),
+        },
+        Request::SetRoom {
+            name: name(),
+            settings: RoomSettings {
+                private_messages: Some(RoleName::None),
+                ..RoomSettings::default()
+            },
+            affiliations: Affiliations::from([(name(), AffiliationName::Owner)]),
+        },
         Request::DestroyRoom { name: name() },
         Request::Reload {},
     ];

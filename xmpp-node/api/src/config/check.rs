@@ -7,6 +7,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use super::browsers::MAX_RELAYS;
+use super::proxies::networks_fault;
 use super::{Config, Limits, Peer, Timing};
 use crate::time::duration_text;
 
@@ -112,6 +113,10 @@ impl Config {
                 "cannot be used with component.plain_listen, where no certificate can be shown",
             ),
         );
+        note(
+            "component.trusted_proxies",
+            networks_fault(&self.component.trusted_proxies),
+        );
         if let Some(clients) = &self.clients {
             let within = |value: u32, most: u32| (1..=most).contains(&value);
             let resources = !within(clients.resources, 1_000);
@@ -135,6 +140,9 @@ impl Config {
             );
             for (key, reason) in clients.web_faults() {
                 note(&format!("clients.{key}"), Some(&reason));
+            }
+            for (key, reason) in clients.proxy_faults() {
+                note(&format!("clients.{key}"), Some(reason));
             }
             for range in clients.ranges() {
                 note(&format!("clients.{}", range.name), range.fault().as_deref());
@@ -243,11 +251,12 @@ impl Config {
 
     /// Two listeners cannot have one address. Port 0 (any free port) never collides.
     fn check_listeners(&self, note: &mut impl FnMut(&str, Option<&str>)) {
-        let clients = self.clients.as_ref().map_or([None; 3], |clients| {
+        let clients = self.clients.as_ref().map_or([None; 4], |clients| {
             [
                 clients.listen,
                 clients.direct_listen,
                 clients.websocket_listen,
+                clients.http_listen,
             ]
         });
         let mut listeners = vec![
@@ -256,6 +265,7 @@ impl Config {
             ("clients.listen", clients[0]),
             ("clients.direct_listen", clients[1]),
             ("clients.websocket_listen", clients[2]),
+            ("clients.http_listen", clients[3]),
             ("peer.listen", Some(self.peer.listen)),
             ("admin.listen", self.admin.listen),
             ("metrics.listen", self.metrics.listen),

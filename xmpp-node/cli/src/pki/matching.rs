@@ -2,6 +2,7 @@
 
 use clap::Args;
 use serde::Serialize;
+use xmpp_node_client::tls::misplaced_text;
 
 use super::facts::{certificate, public_half, request};
 use super::files::{Contents, Dir};
@@ -29,11 +30,15 @@ impl MatchCommand {
             true => (second, first),
             false => (first, second),
         };
-        let matches = private(&key)? == public(&other)?;
+        let own = private(&key)?;
+        let matches = own == public(&other)?;
+        let fits = |der| certificate(der).is_ok_and(|it| it.public_key().raw == own);
+        let place = other.blocks.certificates.iter().position(|der| fits(der));
         let (key, other) = (&key.name, &other.name);
-        let mut answer = Answer::of(output, &Matched { matches }, || match matches {
-            true => format!("Success: {key} is the key of {other}\n"),
-            false => format!(
+        let mut answer = Answer::of(output, &Matched { matches }, || match (matches, place) {
+            (true, _) => format!("Success: {key} is the key of {other}\n"),
+            (false, Some(at)) => format!("Fault: {other}: {}\n", misplaced_text(at + 1)),
+            (false, None) => format!(
                 "Fault: {key} is not the key of {other}\n\
                  Fix: take the key that the certificate was asked for with, or have a request of this key signed\n"
             ),

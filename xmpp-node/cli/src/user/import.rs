@@ -3,6 +3,8 @@
 //! It checks the whole file first, so a fault in it adds no user. Bounds: [`MAX_BYTES`] for the file, [`MAX_LINE`] for
 //! a line.
 
+mod doubts;
+
 use std::borrow::Cow;
 use std::collections::HashSet;
 use std::io::Read as _;
@@ -37,7 +39,13 @@ struct Imported {
     replaced: usize,
     /// Names of skipped users, who existed before.
     kept: Vec<String>,
+    /// The lines whose users will probably not be able to log in, each with the reason.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    doubts: Vec<String>,
 }
+
+/// The users of a file with their passwords, and the doubts about its lines.
+type Users = (Vec<(String, Zeroizing<String>)>, Vec<String>);
 
 /// Adds every user of a file. Existing users get the password of the file if `replace` is set, and are skipped
 /// otherwise.
@@ -47,11 +55,12 @@ pub(super) async fn import(
     file: &Path,
     replace: bool,
 ) -> Result<Answer, Failure> {
-    let users = users(file, &text(file)?)?;
+    let (users, doubts) = users(file, &text(file)?)?;
     let mut imported = Imported {
         added: 0,
         replaced: 0,
         kept: Vec::new(),
+        doubts,
     };
     for (at, (name, password)) in users.iter().enumerate() {
         match put(client, name, password, false).await {
@@ -80,9 +89,22 @@ pub(super) async fn import(
     Answer::of(output, &imported, || {
         let kept = imported.kept.len();
         let mut text = format!(
-            "Success: {} added, {} with a new password, {kept} kept as they were\n",
-            imported.added, imported.replaced
+            "{}: {} added, {} with a new password, {kept} kept as they were\n",
+            if imported.doubts.is_empty() {
+                "Success"
+            } else {
+                "Warning"
+            },
+            imported.added,
+            imported.replaced
         );
+        if !imported.doubts.is_empty() {
+            text += &format!(
+                "These lines were taken as they are, and their users may not be able to log in:\n  {}\n\
+                 Fix: correct the lines that are wrong, and import the file again with --replace\n",
+                listed(imported.doubts.clone())
+            );
+        }
         if kept > 0 {
             text.push_str("Fix: --replace gives those that are there the passwords of the file\n");
         }
@@ -124,7 +146,8 @@ fn text(file: &Path) -> Result<Zeroizing<String>, Failure> {
 }
 
 /// Reads the names and passwords. Empty lines and lines that begin with `#` are skipped.
-fn users(file: &Path, text: &str) -> Result<Vec<(String, Zeroizing<String>)>, Failure> {
+fn users(file: &Path, text: &str) -> Result<Users, Failure> {
+    let mut doubts = Vec::new();
     let (mut users, mut faults, mut names) = (Vec::new(), Vec::new(), HashSet::new());
     for (at, line) in lines(text).enumerate() {
         if line.trim().is_empty() || line.starts_with('#') {
@@ -135,25 +158,34 @@ fn users(file: &Path, text: &str) -> Result<Vec<(String, Zeroizing<String>)>, Fa
             Ok((name, _)) if !names.insert(name.clone()) => {
                 faults.push(format!("line {}: the name is there twice", at + 1));
             }
-            Ok(user) => users.push(user),
+            Ok((name, password)) => {
+                let doubt = doubts::doubt(&name, &password, users.is_empty());
+                doubts.extend(doubt.map(|doubt| format!("line {}: {doubt}", at + 1)));
+                users.push((name, password));
+            }
         }
     }
     if faults.is_empty() && users.is_empty() {
         faults.push("has no users: a line each, name:password".to_owned());
     }
     if faults.is_empty() {
-        return Ok(users);
+        return Ok((users, doubts));
     }
-    let more = faults.len().saturating_sub(TOLD);
-    faults.truncate(TOLD);
-    if more > 0 {
-        faults.push(format!("and {more} lines more"));
-    }
-    let faults = faults.join("\n  ");
+    let faults = listed(faults);
     Err(Failure::Usage(format!(
         "{}: nobody was added\n  {faults}",
         file.display()
     )))
+}
+
+/// The first [`TOLD`] of these lines.
+fn listed(mut lines: Vec<String>) -> String {
+    let more = lines.len().saturating_sub(TOLD);
+    lines.truncate(TOLD);
+    if more > 0 {
+        lines.push(format!("and {more} lines more"));
+    }
+    lines.join("\n  ")
 }
 
 /// Reads one line and checks it as a node would.
@@ -191,7 +223,7 @@ mod tests {
 
     fn read(text: &str) -> Result<Vec<(String, String)>, String> {
         match users(Path::new("users"), text) {
-            Ok(users) => Ok(users
+            Ok((users, _)) => Ok(users
                 .into_iter()
                 .map(|(name, password)| (name, password.to_string()))
                 .collect()),

@@ -9,7 +9,7 @@
 //!
 //! No entry of the log makes these changes, since there is no other member that would have to decide alike.
 
-use super::{Context, Level, NodeRun, Router, SessionId};
+use super::{Context, Level, NodeRun, Queue, Router, SessionId};
 
 /// Stands for the last run of a node that was left behind. No node counts so many starts.
 const LEFT_BEHIND: u64 = u64::MAX;
@@ -48,9 +48,17 @@ impl Router {
     }
 
     /// Becomes the state of the new cluster `cluster`, as of the entry `index` at the time `stamp`.
+    ///
+    /// A recipient may have got a waiting stanza from the former cluster, and knows it by its id. Only the state of
+    /// [`Level::INTEROP`] has a place for such ids, so the level rises to that if anything waits.
     pub fn restore(&mut self, cluster: &str, index: u64, stamp: u64) {
-        cluster.clone_into(&mut self.cluster);
+        let former = std::mem::replace(&mut self.cluster, cluster.to_owned());
         self.end_streams(false, index, stamp);
+        self.former.push((former, index));
+        self.forget_unused_ids();
+        if !self.former.is_empty() {
+            self.level = self.level.max(Level::INTEROP);
+        }
         // Only bridges have sessions now. Lower levels have no place for the time.
         let waiting = self.sessions.values_mut().filter(|it| !it.queue.is_empty());
         for session in waiting.filter(|_| self.level >= Level::DEVICES) {
@@ -58,6 +66,20 @@ impl Router {
         }
         self.nodes.clear();
         self.removed_nodes.clear();
+    }
+
+    /// Forgets the former clusters of which no stanza waits.
+    fn forget_unused_ids(&mut self) {
+        let sessions = self.sessions.values().map(|session| &session.queue);
+        let queues = sessions.chain(self.users.values().map(|user| &*user.offline));
+        let mut start = 0;
+        self.former.retain(|(_, end)| {
+            let entries = std::mem::replace(&mut start, *end)..*end;
+            queues
+                .clone()
+                .flat_map(Queue::items)
+                .any(|item| entries.contains(&item.index))
+        });
     }
 
     /// Ends all streams, and each session that cannot be resumed, as if all nodes had failed. Unless the counters are

@@ -391,6 +391,7 @@ impl Router {
             | Command::RemoveUser { .. }
             | Command::Raise { .. }
             | Command::ServeRooms { .. }
+            | Command::PutRoom { .. }
             | Command::DestroyRoom { .. } => {
                 let result = self.configure(command, context);
                 context.news.push(News::Configured {

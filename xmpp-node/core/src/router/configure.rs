@@ -146,6 +146,7 @@ impl Router {
                 });
                 self.serve_rooms(service, context)
             }
+            Command::PutRoom { room, ref change } => self.put_room(room, change, context),
             Command::DestroyRoom { room } => self.remove_room(room, context),
             _ => Ok(()),
         }

@@ -48,6 +48,7 @@ impl Router {
         let Self {
             level,
             cluster,
+            former,
             domain,
             limits,
             configuration_generation,
@@ -148,6 +149,9 @@ impl Router {
         }
         if *level >= Level::DEPARTURES {
             digest.add(&rooms.departed.checksum());
+        }
+        if *level >= Level::INTEROP {
+            digest.add(former);
         }
         digest.finish()
     }

@@ -19,6 +19,10 @@
 //! - **4**: Rooms act on errors (`rooms::errors`), keep `origin-id`, know no nodes in service discovery, and pass no
 //!   invitations of blocked users. Accounts announce XEP-0359. Copies and chat states fill at most half of a queue,
 //!   and histories at most half of the space for rooms and contacts.
+//! - **5**: version 9 of the state. Clients of one user share a nick. What rooms send has space of its own, and obeys
+//!   blocked addresses. Rooms follow the remaining clauses of XEP-0045, and administrators create and change them. A
+//!   blocked domain does not stand for its subdomains, `<private/>` stays in a message, an unknown relay is an error, and
+//!   restored stanzas keep their ids.
 
 use serde::{Deserialize, Serialize};
 
@@ -34,7 +38,7 @@ impl Level {
     /// The lowest level that this build supports.
     pub const OLDEST: Self = Self(0);
     /// The highest level that this build supports.
-    pub const NEWEST: Self = Self(4);
+    pub const NEWEST: Self = Self(5);
     /// From this level on, the rules for several devices of a user are in force.
     pub const DEVICES: Self = Self(2);
     /// The first level with chat rooms.
@@ -49,6 +53,8 @@ impl Level {
     pub const GUARDS: Self = Self(3);
     /// From this level on, rooms and accounts follow further clauses of their standards.
     pub const CONFORMANCE: Self = Self(4);
+    /// From this level on, rooms and accounts behave as the clients in use expect.
+    pub const INTEROP: Self = Self(5);
 
     /// The next higher level.
     #[must_use]

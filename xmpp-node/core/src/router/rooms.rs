@@ -10,11 +10,13 @@
 //! |---|---|
 //! | `room` | a room and its occupants; no side effects |
 //! | `ranks` | roles and affiliations, and who may change them |
-//! | `settings` | the settings of a room, and the form for them |
+//! | `settings`, `forms` | the settings of a room, and the form for them |
 //! | `history` | the last messages |
 //! | `presence` | leaving, and other changes of presence |
 //! | `entering` | who enters under which nick, and what a newcomer is told |
+//! | `shared_nicks` | several clients of a user under one nick |
 //! | `telling` | what occupants are told |
+//! | `blocking` | what they are not told, because they have blocked its sender |
 //! | `departures` | how occupants leave, also when their queue is full |
 //! | `departed` | departures of which a room is told later, because there are many |
 //! | `messages` | what is said in a room, or passes through it to one occupant |
@@ -22,8 +24,10 @@
 //! | `lists` | roles and affiliations are read and changed |
 //! | `registration` | users become members, and reserve their nicks |
 //! | `owners` | rooms are configured and destroyed |
+//! | `administration` | an administrator creates and changes rooms |
 //! | `discovery` | what a room, and the domain of the rooms, say of themselves |
 //! | `guards` | what is refused to protect occupants and owners |
+//! | `refusals`, `errors` | errors that a room sends, and those that it gets |
 //! | `cost` | the limits, and how many stanzas a command causes |
 //!
 //! # One stanza for all
@@ -41,12 +45,15 @@
 //! most [`AFFILIATION_BYTES`], and a history as `history` says. Rooms count for the quarter of
 //! [`Limits::state_bytes`](super::Limits::state_bytes) that contacts and presences have.
 
+pub(super) mod administration;
+mod blocking;
 pub(super) mod cost;
 pub(super) mod departed;
 mod departures;
 mod discovery;
 mod entering;
 mod errors;
+mod forms;
 mod guards;
 pub(super) mod history;
 mod invitations;
@@ -55,9 +62,11 @@ mod messages;
 mod owners;
 mod presence;
 pub(super) mod ranks;
+mod refusals;
 mod registration;
 pub(super) mod room;
 pub(super) mod settings;
+pub(super) mod shared_nicks;
 mod telling;
 
 use std::borrow::Cow;
@@ -71,7 +80,6 @@ use super::{
 };
 use crate::error::StanzaCondition;
 use crate::jid::Jid;
-use crate::ns;
 use crate::stanza::{Kind, Routed};
 use departed::Departed;
 use room::Counted;
@@ -128,8 +136,10 @@ impl Rooms {
             let addresses = room.affiliations.keys();
             affiliated.extend(addresses.map(|address| (address.clone(), name.clone())));
             for (nick, occupant) in room.occupants.iter() {
-                let of_address = places.entry(occupant.address.clone()).or_default();
-                of_address.insert(name.clone(), nick.clone());
+                for address in occupant.addresses() {
+                    let of_address = places.entry(address.clone()).or_default();
+                    of_address.insert(name.clone(), nick.clone());
+                }
             }
         }
         Self {
@@ -166,6 +176,20 @@ impl Rooms {
     /// The nick of an address in a room.
     fn nick(&self, address: &Jid, room: &str) -> Option<&str> {
         self.places.get(address)?.get(room).map(String::as_str)
+    }
+
+    fn put_place(&mut self, address: &Jid, room: &str, nick: &str) {
+        let places = self.places.entry(address.clone()).or_default();
+        places.insert(room.to_owned(), nick.to_owned());
+    }
+
+    fn remove_place(&mut self, address: &Jid, room: &str) {
+        if let Some(places) = self.places.get_mut(address) {
+            places.remove(room);
+            if places.is_empty() {
+                self.places.remove(address);
+            }
+        }
     }
 
     /// The bare address of a room.
@@ -291,19 +315,6 @@ impl Router {
         Ok(())
     }
 
-    /// Destroys a room because an administrator wants it.
-    pub(super) fn remove_room(
-        &mut self,
-        room: &str,
-        context: &mut Context<'_>,
-    ) -> Result<(), ConfigureError> {
-        if !self.rooms.map.contains_key(room) {
-            return Err(ConfigureError::Unknown);
-        }
-        self.destroy_room(room, "", context);
-        Ok(())
-    }
-
     /// Routes a stanza to a room, to one of its occupants, or to the domain of the rooms.
     pub(super) fn route_to_rooms(
         &mut self,
@@ -312,11 +323,10 @@ impl Router {
         context: &mut Context<'_>,
     ) {
         let address = |text: Option<Cow<'_, str>>| Jid::from_normalized(&text?).ok();
+        let mut text = None;
         let outcome = match (address(stanza.from()), address(stanza.to())) {
             (Some(from), Some(to)) => match to.local() {
-                Some(room) if self.only_room_of(&from).is_some_and(|only| only != room) => {
-                    Err(StanzaCondition::NotAllowed)
-                }
+                Some(room) if !self.may_know(&from, room) => Err(StanzaCondition::NotAllowed),
                 Some(room) => {
                     let visit = Visit {
                         sender,
@@ -325,13 +335,15 @@ impl Router {
                         nick: to.resource(),
                         stanza,
                     };
-                    match stanza.kind {
+                    self.unlock_when_due(room, context);
+                    let outcome = match stanza.kind {
                         Kind::Presence => self.presence_to_room(&visit, context),
                         Kind::Message => self.message_to_room(&visit, context),
                         Kind::Iq => self.request_to_room(&visit, context),
-                    }
+                    };
+                    outcome.inspect_err(|condition| text = self.refusal_text(&visit, *condition))
                 }
-                None => self.request_to_room_service(&from, stanza),
+                None => self.request_to_room_service(&from, stanza, context.stamp),
             },
             _ => Err(StanzaCondition::JidMalformed),
         };
@@ -340,22 +352,8 @@ impl Router {
             Ok(Outcome::Answer(payload)) => self.answer(sender, stanza, Ok(payload), context),
             Ok(Outcome::PassedOn) => {}
             Ok(Outcome::Discarded) => self.ledger.discarded += 1,
-            Err(condition) => match (stanza.kind, stanza.error_reply(condition, None)) {
-                // By this element, clients know an error of a room (XEP-0045, 7.2.5).
-                (Kind::Presence, Some(error)) => {
-                    let x = format!("<x xmlns='{}'/>", ns::MUC);
-                    self.ledger.bounced += 1;
-                    self.reply(sender, error.with(None, &x), context);
-                }
-                _ => self.bounce(sender, stanza, condition, context),
-            },
+            Err(condition) => self.refuse_for_room(sender, stanza, (condition, text), context),
         }
-    }
-
-    /// The room for which a temporary user was admitted; `None` if the address may know of all rooms.
-    fn only_room_of(&self, from: &Jid) -> Option<&str> {
-        let user = self.user_of_address(from.bare_str())?;
-        user.temporary.as_ref()?.room.as_deref()
     }
 
     /// Whether something that a room keeps may be replaced.

@@ -15,15 +15,15 @@
 //! silently while a user is away.
 //!
 //! # Replies have queue space of their own
-//! Replies of the server are queued as well. They may fill a queue to twice the size that it has
-//! for stanzas of others, so a full queue does not swallow errors. If even this space is full, the
+//! Replies of the server are queued as well. They have more space than stanzas of others (see
+//! `space`), so a full queue does not swallow errors. If even this space is full, the
 //! reply is dropped and counted in `replies_dropped`. The outcome of the original stanza never
 //! changes.
 
 use super::bridges::shared::conversation::Request;
 use super::checksum::checksum_numbers;
 use super::entry::packing::Packed;
-use super::space::{fits, share};
+use super::space::fits;
 use super::{Context, Item, Level, News, Router, Session, SessionId, services};
 use crate::error::StanzaCondition;
 use crate::jid::Jid;
@@ -41,11 +41,13 @@ impl Router {
         context: &mut Context<'_>,
     ) {
         let Packed { to, reject, stanza } = packed;
-        if let Some(condition) = reject {
-            self.bounce(sender, &stanza, condition, context);
-            return;
-        }
         let to_room = self.rooms.serves(to);
+        if let Some(condition) = reject {
+            return match to_room && self.level >= Level::INTEROP {
+                true => self.reject_for_room(sender, &stanza, condition, context),
+                false => self.bounce(sender, &stanza, condition, context),
+            };
+        }
         if self.level >= Level::DEVICES
             && let Some(client) = self.sessions.get(&sender)
             && client.is_client()
@@ -63,7 +65,7 @@ impl Router {
             }
             // All clients that are in a room get what is said there.
             if stanza.kind == Kind::Message && !to_room {
-                self.copy_sent(sender, &stanza, context);
+                self.copy_sent(sender, &[sender], &stanza, context);
             }
         }
         if to_room {
@@ -305,7 +307,7 @@ impl Router {
         item: Item,
         context: &mut Context<'_>,
     ) -> Result<(), Item> {
-        if !self.has_space_in_state(to, item.cost(), share(item.original)) {
+        if !self.has_space_in_state(to, item.cost(), item.original) {
             return Err(item);
         }
         self.requeue(to, item, context)
@@ -324,7 +326,7 @@ impl Router {
             return Err(item);
         };
         let cost = item.cost();
-        if !fits(session, &limits, cost, share(item.original)) {
+        if !fits(session, &limits, self.level, cost, item.original) {
             return Err(item);
         }
         // A phone may sleep for hours, while its contacts come and go.

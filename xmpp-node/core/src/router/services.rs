@@ -110,7 +110,11 @@ pub(super) fn reply<'a>(
         ("services" | "credentials", version)
             if level >= Level::RELAYS && ns::RELAYS.contains(&version) =>
         {
-            stanza.children().next()?.whole.to_owned()
+            let answer = stanza.children().next()?;
+            if level >= Level::INTEROP && answer.is_plain("credentials") {
+                return stanza.error_reply(StanzaCondition::ItemNotFound, None);
+            }
+            answer.whole.to_owned()
         }
         ("query", ns::DISCO_ITEMS) if asks_for_node(stanza, level) => {
             return stanza.error_reply(StanzaCondition::ItemNotFound, None);

@@ -5,7 +5,8 @@
 //! ```
 //! Integers are little-endian. The first build reads only version 5, which is written as long as the level is 0. Version 6
 //! has the [`Level`] in front of the outline. Version 7 also has [`Additions`] behind it, and contains a text that several
-//! queues share only where it occurs first. Version 8 has the departures that were put off behind the additions.
+//! queues share only where it occurs first. Version 8 has the departures that were put off behind the additions, and
+//! version 9 has [`Interop`] behind these.
 //!
 //! A snapshot is written and read piece by piece. It is written from a clone of the state that
 //! shares the queues and contact lists with the original. So even a full state does not double in
@@ -34,7 +35,7 @@ use super::{
 use crate::stanza::{Kind, Routed};
 use devices::Devices;
 use outline::Outline;
-use rooms::{DepartedOutline, RoomsOutline};
+use rooms::{DepartedOutline, RoomsOutline, SharedNicksOutline};
 use storage::StorageOutline;
 use temporary::TemporaryUsers;
 
@@ -44,7 +45,9 @@ const WITHOUT_LEVEL: u8 = 5;
 const WITHOUT_ADDITIONS: u8 = 6;
 /// The version without departures, for level 2.
 const WITHOUT_DEPARTURES: u8 = 7;
-const VERSION: u8 = 8;
+/// The version without [`Interop`], for levels 3 and 4.
+const WITHOUT_INTEROP: u8 = 8;
+const VERSION: u8 = 9;
 /// No stanza is longer. The bound protects a reader from damaged lengths.
 const TEXT_BYTES: usize = 16 << 20;
 
@@ -57,6 +60,16 @@ struct Additions {
     temporary: TemporaryUsers,
     storage: StorageOutline,
 }
+
+/// What the state has from level 5 on.
+#[derive(Debug, Default, Serialize, Deserialize)]
+struct Interop {
+    former: Vec<(String, u64)>,
+    shared_nicks: SharedNicksOutline,
+}
+
+/// All that follows the outline, in the order of the versions that added it.
+type Later = (Additions, DepartedOutline, Interop);
 
 impl Router {
     /// Writes the state in the form that [`Self::read_snapshot`] reads. Only the outline is held in
@@ -97,12 +110,17 @@ impl Router {
                     storage: StorageOutline::new(self),
                 };
                 let all = (level, outline, additions);
-                match level < Level::DEPARTURES {
-                    true => (WITHOUT_DEPARTURES, postcard::to_stdvec(&all)),
-                    false => (
-                        VERSION,
-                        postcard::to_stdvec(&(all, DepartedOutline::new(&self.rooms))),
-                    ),
+                let departed = DepartedOutline::new(&self.rooms);
+                if level < Level::DEPARTURES {
+                    (WITHOUT_DEPARTURES, postcard::to_stdvec(&all))
+                } else if level < Level::INTEROP {
+                    (WITHOUT_INTEROP, postcard::to_stdvec(&(all, departed)))
+                } else {
+                    let interop = Interop {
+                        former: self.former.clone(),
+                        shared_nicks: SharedNicksOutline::new(&self.rooms),
+                    };
+                    (VERSION, postcard::to_stdvec(&(all, departed, interop)))
                 }
             }
         };
@@ -124,8 +142,8 @@ impl Router {
     /// Any error of `input`, and [`io::ErrorKind::InvalidData`] with a [`Malformed`] if the
     /// snapshot is incomplete, or with a [`Newer`] if only a newer build can read it.
     pub fn read_snapshot(input: &mut dyn Read) -> io::Result<Self> {
-        let (level, outline, (additions, departed)) = read_outline(input)?;
-        let rooms = additions.rooms.restored(departed);
+        let (level, outline, (additions, departed, interop)) = read_outline(input)?;
+        let rooms = additions.rooms.restored(departed, interop.shared_nicks);
         let mut bridges = outline.bridges;
         let mut texts = Texts::default();
         let mut sessions = BTreeMap::new();
@@ -217,6 +235,7 @@ impl Router {
         Ok(Self {
             level,
             cluster: outline.cluster,
+            former: interop.former,
             domain: outline.domain,
             limits: outline.limits,
             configuration_generation: outline.configuration_generation,
@@ -237,9 +256,7 @@ impl Router {
     }
 }
 
-fn read_outline(
-    input: &mut dyn Read,
-) -> io::Result<(Level, Outline, (Additions, DepartedOutline))> {
+fn read_outline(input: &mut dyn Read) -> io::Result<(Level, Outline, Later)> {
     let (mut version, mut len) = ([0], [0; 8]);
     input.read_exact(&mut version)?;
     if version > [VERSION] {
@@ -258,9 +275,16 @@ fn read_outline(
             let level = level.supported().map_err(invalid)?;
             let (outline, additions) = match version {
                 [VERSION] => decode(outline)?,
+                [WITHOUT_INTEROP] => {
+                    let (outline, additions, departed) = decode(outline)?;
+                    (outline, (additions, departed, Interop::default()))
+                }
                 [WITHOUT_DEPARTURES] => {
                     let (outline, additions) = decode(outline)?;
-                    (outline, (additions, DepartedOutline::default()))
+                    (
+                        outline,
+                        (additions, DepartedOutline::default(), Interop::default()),
+                    )
                 }
                 _ => (decode(outline)?, Default::default()),
             };

@@ -359,7 +359,7 @@ fn check_rooms(router: &Router) -> u64 {
             settings.persistent || !occupants.is_empty(),
             "{name} is empty"
         );
-        for occupant in occupants.values() {
+        for occupant in occupants.values().flat_map(Occupant::recipients) {
             let session = match occupant.session {
                 Some(session) => router.session(session),
                 None => {
@@ -368,7 +368,7 @@ fn check_rooms(router: &Router) -> u64 {
                 }
             };
             let session = session.expect("an occupant has a session");
-            assert!(!session.is_client() || session.name == occupant.address);
+            assert!(!session.is_client() || session.name == *occupant.address);
         }
     }
     rooms.bytes()
@@ -423,8 +423,9 @@ pub(super) fn check(router: &Router) {
         assert_eq!(queue.end(), queue.confirmed() + queue.len() as u64);
         assert!(session.carried <= queue.end());
         assert!(originals <= u64::from(limits.queue_stanzas));
-        assert!(queue.len() as u64 <= 2 * u64::from(limits.queue_stanzas));
-        assert!(cost <= limits.queue_bytes.saturating_mul(2));
+        let times = if router.level < Level::INTEROP { 2 } else { 3 };
+        assert!(queue.len() as u64 <= times * u64::from(limits.queue_stanzas));
+        assert!(cost <= limits.queue_bytes.saturating_mul(times));
         bytes += cost - queue.after(0).map(|item| copies.add(item)).sum::<u64>();
         if let Some(shared) = &session.shared {
             assert_eq!(**shared, (**shared).clone().restored());

@@ -12,7 +12,7 @@ pub(super) mod offline;
 pub(super) mod storage;
 pub(super) mod temporary;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
 
 use super::checksum::{checksum, checksum_numbers};
@@ -83,6 +83,8 @@ pub(super) struct Users {
     map: BTreeMap<String, User>,
     checksums: Checksums,
     origins: Origins,
+    /// The users who block somebody. Rooms ask for each occupant, and they are few.
+    blocking: BTreeSet<String>,
 }
 
 /// The checksums of all users: of everything that they have, and of their credentials alone.
@@ -159,12 +161,23 @@ impl Users {
     ) -> Option<T> {
         let user = self.map.get_mut(name)?;
         self.checksums.subtract(Checksums::of(name, user));
+        let blocked = !user.blocked.is_empty();
         let done = change(user);
+        match (blocked, !user.blocked.is_empty()) {
+            (false, true) => drop(self.blocking.insert(name.to_owned())),
+            (true, false) => drop(self.blocking.remove(name)),
+            (false, false) | (true, true) => {}
+        }
         self.checksums.add(Checksums::of(name, user));
         Some(done)
     }
 
-    /// Adds a user whose name is not in use.
+    /// Whether the user of this name blocks any address.
+    pub(super) fn is_blocking(&self, name: &str) -> bool {
+        self.blocking.contains(name)
+    }
+
+    /// Adds a user whose name is not in use, and who blocks nobody.
     fn insert(&mut self, name: &str, user: User) {
         self.checksums.add(Checksums::of(name, &user));
         self.origins.add(name, &user);
@@ -175,6 +188,7 @@ impl Users {
         let user = self.map.remove(name)?;
         self.checksums.subtract(Checksums::of(name, &user));
         self.origins.remove(name, &user);
+        self.blocking.remove(name);
         Some(user)
     }
 
@@ -199,7 +213,9 @@ impl From<BTreeMap<String, User>> for Users {
             checksums.add(Checksums::of(name, user));
             origins.add(name, user);
         }
+        let blocking = map.iter().filter(|(_, user)| !user.blocked.is_empty());
         Self {
+            blocking: blocking.map(|(name, _)| name.clone()).collect(),
             map,
             checksums,
             origins,

@@ -134,6 +134,8 @@ pub struct ClientStream {
     failures: u32,
     /// The client has tried to log in as a user. If that fails, it must not become a temporary user unnoticed.
     is_somebody: bool,
+    /// Why the client was not admitted as a temporary user, until the caller has taken it.
+    refusal: Option<String>,
     binds: u32,
     error: Option<StreamCondition>,
     state: State,
@@ -158,6 +160,7 @@ impl ClientStream {
             header_sent: false,
             failures: 0,
             is_somebody: false,
+            refusal: None,
             binds: 0,
             error: None,
             state: State::AwaitHeader,

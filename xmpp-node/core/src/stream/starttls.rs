@@ -35,6 +35,7 @@ pub struct StartTls {
     domain: String,
     id: String,
     header_sent: bool,
+    error: Option<StreamCondition>,
 }
 
 impl StartTls {
@@ -45,6 +46,7 @@ impl StartTls {
             domain,
             id,
             header_sent: false,
+            error: None,
         }
     }
 
@@ -59,8 +61,15 @@ impl StartTls {
         }
     }
 
+    /// The error with which the stream was ended, if any.
+    #[must_use]
+    pub fn error(&self) -> Option<StreamCondition> {
+        self.error
+    }
+
     /// Ends the stream with an error.
     pub fn close(&mut self, error: &StreamError, out: &mut String) {
+        self.error = Some(error.condition);
         if !self.header_sent {
             self.write_header(None, out);
         }

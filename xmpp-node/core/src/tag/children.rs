@@ -55,6 +55,12 @@ impl<'a> Child<'a> {
         self.attribute(name).map(|found| found.value())
     }
 
+    /// What stands between the start tag and the end tag, as it was sent.
+    pub(crate) fn inner(&self) -> &'a str {
+        let end = self.content.rfind("</").unwrap_or_default();
+        &self.content[..end]
+    }
+
     /// The character data directly inside the child.
     pub(crate) fn text(&self) -> String {
         text_at(self.whole, &[]).unwrap_or_default().into_owned()

@@ -2,6 +2,7 @@
 
 use xmpp_node_api::config::Fault;
 use xmpp_node_api::time::Timestamp;
+use xmpp_node_client::tls::MISPLACED;
 
 use super::clocks;
 use crate::code::Code;
@@ -86,6 +87,11 @@ fn of_files(files: &KeyFiles, now: Timestamp) -> Vec<Finding> {
                 files.name,
                 alternative(&files.name)
             )),
+        ),
+        Err(reason) if reason.ends_with(MISPLACED) => found.push(
+            Finding::new(Code::ChainOrder, Severity::Fault, format!("file {certificate}"), "its own certificate is not its first one")
+                .seen(reason)
+                .mended_by(format!("order {certificate} so: the certificate of the key, then its issuer, then the issuer of that")),
         ),
         Err(reason) => found.push(unreadable(&files.key_file, reason)),
     }

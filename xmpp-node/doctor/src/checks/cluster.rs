@@ -20,9 +20,29 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
     found.extend(outsiders(&all));
     found.extend(clusters(facts, &all));
     found.extend(size(&all));
+    if is_quorum_lost(&all) {
+        // Each of these is mended by a change of the members, which a cluster without a quorum refuses.
+        let changes = [
+            Code::DuplicateMember,
+            Code::LearnerIdle,
+            Code::LearnerBehind,
+            Code::NotAMember,
+            Code::FewMembers,
+        ]
+        .map(Code::text);
+        for finding in found.iter_mut().filter(|it| changes.contains(&&*it.code)) {
+            finding.fix = "first restore the quorum, as the finding `quorum_lost` says; then run xmpp doctor again".to_owned();
+        }
+    }
     found.extend(releases::skew(&all));
     found.extend(differences(&all));
     found
+}
+
+/// Whether members were asked, and none of them has a quorum.
+fn is_quorum_lost(all: &[&NodeStatus]) -> bool {
+    let mut members = all.iter().filter(|status| is_member(status)).peekable();
+    members.peek().is_some() && members.all(|status| !status.has_quorum())
 }
 
 fn cluster(status: &NodeStatus) -> String {

@@ -99,6 +99,7 @@ fn incomplete(facts: &Facts, service: Service) -> Option<Finding> {
         names.join(", ")
     );
     let severity = match service {
+        _ if facts.is_unused(service) => Severity::Notice,
         Service::Component => Severity::Warning,
         Service::Client | Service::ClientDirect | Service::Browser | Service::Peer => {
             Severity::Notice

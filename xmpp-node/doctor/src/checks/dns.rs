@@ -42,6 +42,7 @@ fn is_served(facts: &Facts, service: Service) -> Option<bool> {
 /// The severity of a service that clients or bridges cannot find.
 fn severity(facts: &Facts, service: Service) -> Severity {
     match (service, is_served(facts, service)) {
+        _ if facts.is_unused(service) => Severity::Notice,
         (Service::Component, _) => Severity::Fault,
         (Service::Client, Some(true)) => Severity::Warning,
         // Clients without this record use STARTTLS.
@@ -96,7 +97,8 @@ fn absent(facts: &Facts, resolver: &Resolver, service: Service) -> Vec<Finding> 
 }
 
 fn missing(facts: &Facts, resolver: &Resolver, service: Service) -> Vec<Finding> {
-    if service != Service::Component && is_served(facts, service) == Some(false) {
+    let is_off = service != Service::Component && is_served(facts, service) == Some(false);
+    if is_off || facts.is_unused(service) {
         return Vec::new();
     }
     let right = facts.owner(service);

@@ -96,6 +96,7 @@ fn finding(facts: &Facts, port: &Port) -> Option<Finding> {
         .iter()
         .any(|other| other.service == port.service && matches!(other.reach, Reach::Served { .. }));
     let severity = match (port.service, elsewhere) {
+        _ if facts.is_unused(port.service) => Severity::Notice,
         (Service::Component | Service::Client, false) => Severity::Fault,
         _ => Severity::Warning,
     };

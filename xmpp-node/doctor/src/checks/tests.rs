@@ -1,6 +1,7 @@
 //! Faults that a test cannot cause in a real cluster, such as wrong clocks and defects of the
 //! server. The tests use statuses as nodes would write them.
 
+mod advice;
 mod health;
 
 use xmpp_node_api::status::{
@@ -36,6 +37,23 @@ fn with(number: u64, change: impl FnOnce(&mut NodeStatus)) -> Facts {
     let changed = statuses.iter_mut().find(|it| it.id == NodeId(number));
     change(changed.expect("one of three"));
     facts(statuses)
+}
+
+fn detached_bridge() -> BridgeStatus {
+    BridgeStatus {
+        name: "cb1".to_owned(),
+        jid: "cb1.example.test".to_owned(),
+        shared: false,
+        connections: Vec::new(),
+        attached: None,
+        state: BridgeState::Detached,
+        since: Some(Timestamp::from_unix_ms(NOW.unix_ms() - 6_000)),
+        queue: QueueStatus::default(),
+        room: None,
+        secret_generations: vec![1],
+        unconfirmed: false,
+        refusal: None,
+    }
 }
 
 fn codes(facts: &Facts) -> Vec<(String, String)> {
@@ -234,20 +252,7 @@ fn a_bridge_that_all_nodes_miss_is_one_finding_with_each_ones_words() {
     let mut facts = facts((1..=3).map(sample));
     for node in &mut facts.nodes {
         let status = node.said.as_mut().expect("it answered");
-        status.bridges.push(BridgeStatus {
-            name: "cb1".to_owned(),
-            jid: "cb1.example.test".to_owned(),
-            shared: false,
-            connections: Vec::new(),
-            attached: None,
-            state: BridgeState::Detached,
-            since: Some(Timestamp::from_unix_ms(NOW.unix_ms() - 6_000)),
-            queue: QueueStatus::default(),
-            room: None,
-            secret_generations: vec![1],
-            unconfirmed: false,
-            refusal: None,
-        });
+        status.bridges.push(detached_bridge());
     }
     let finding = only(&facts, Code::BridgeDetached, "bridge cb1");
     assert_eq!(finding.evidence.len(), 3);

@@ -8,7 +8,7 @@ use rustls::pki_types::CertificateDer;
 use rustls::sign::CertifiedKey;
 use rustls::{Error, InconsistentKeys, RootCertStore};
 use xmpp_files::pem::{self, Reading, Wanted};
-use xmpp_node_client::tls::provider;
+use xmpp_node_client::tls::{misplaced, misplaced_text, provider};
 
 use crate::facts::{Certificate, KeyFiles};
 use crate::trust;
@@ -130,6 +130,13 @@ fn key(reading: Reading, path: &Path, chain: &[Certificate]) -> Result<bool, Str
         // Another finding reports the missing certificate.
         return Ok(true);
     };
+    let all: Vec<_> = chain
+        .iter()
+        .map(|it| CertificateDer::from(it.der.clone()))
+        .collect();
+    if let Some(place) = misplaced(&all, &key) {
+        return Err(misplaced_text(place));
+    }
     let leaf = CertificateDer::from(leaf.der.clone());
     match CertifiedKey::from_der(vec![leaf], key, &provider()) {
         Ok(_) => Ok(true),

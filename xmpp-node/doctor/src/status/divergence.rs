@@ -23,7 +23,7 @@ pub(super) fn findings(status: &NodeStatus) -> Vec<Finding> {
         let differing = status.peers.iter().filter(|peer| peer.differs);
         let found = differing.map(|peer| {
             finding(&peer.name)
-                .seen(format!("{}: {} counts as missing", status.name, peer.name))
+                .seen(format!("{} counts as missing", peer.name))
                 .mended_by(match status.ready.ok {
                     true => removal(&peer.name),
                     false => format!("`xmpp doctor` on {} says what to do", peer.name),

@@ -1,5 +1,7 @@
 //! Requests about chat rooms. Any member fulfils them.
 
+mod changes;
+
 use xmpp_core::jid::Jid;
 use xmpp_core::router::{self, Command, ConfigureError, Level};
 use xmpp_node_api::admin::{
@@ -23,10 +25,10 @@ impl Node {
         owners: &[String],
     ) -> Result<(), AdminError> {
         let domain = domain.unwrap_or_else(|| format!("conference.{}", self.settings.domain));
-        let (creators, owners) = (
-            normalised("creators", creators)?,
-            normalised("owners", owners)?,
-        );
+        let all = |field, addresses: &[String]| -> Result<Vec<Jid>, AdminError> {
+            addresses.iter().map(|it| normalised(field, it)).collect()
+        };
+        let (creators, owners) = (all("creators", creators)?, all("owners", owners)?);
         let salt = sealing::random()
             .map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))?;
         let command = Command::ServeRooms {
@@ -35,13 +37,13 @@ impl Node {
             creators: creators.iter().map(Jid::as_str).collect(),
             owners: owners.iter().map(Jid::as_str).collect(),
         };
-        match self.configure_rooms(&command).await {
+        match self.configure_rooms(&command, Level::ROOMS).await {
             Err(ConsensusError::Refused(ConfigureError::Exists)) => Err(AdminError::new(
                 ErrorCode::Conflict,
                 format!("domain: {domain} is the XMPP domain, or that of a bridge"),
             )
             .with_fix("choose another domain, such as conference.<domain>, or remove the bridge")),
-            other => other.map_err(|error| self.room_failure(error)),
+            other => other.map_err(|error| self.room_failure(error, Level::ROOMS)),
         }
     }
 
@@ -53,19 +55,19 @@ impl Node {
             creators: Vec::new(),
             owners: Vec::new(),
         };
-        let done = self.configure_rooms(&command).await;
-        done.map_err(|error| self.room_failure(error))
+        let done = self.configure_rooms(&command, Level::ROOMS).await;
+        done.map_err(|error| self.room_failure(error, Level::ROOMS))
     }
 
     pub(super) async fn destroy_room(&self, name: &str) -> Result<(), AdminError> {
         let room = self.known_room(name)?;
         match self
-            .configure_rooms(&Command::DestroyRoom { room: &room })
+            .configure_rooms(&Command::DestroyRoom { room: &room }, Level::ROOMS)
             .await
         {
             // It has just ended by itself.
             Err(ConsensusError::Refused(ConfigureError::Unknown)) => Ok(()),
-            other => other.map_err(|error| self.room_failure(error)),
+            other => other.map_err(|error| self.room_failure(error, Level::ROOMS)),
         }
     }
 
@@ -80,7 +82,7 @@ impl Node {
             creators: service.creators.clone(),
             owners: service.owners.clone(),
             rooms: rooms
-                .map(|(name, room)| shown(name, &service.domain, room))
+                .map(|(name, room)| shown(&router, name, room))
                 .collect(),
         }
     }
@@ -88,46 +90,56 @@ impl Node {
     pub(super) fn show_room(&self, name: &str) -> Result<RoomDetails, AdminError> {
         let name = self.known_room(name)?;
         let router = self.streams.applied.router();
-        let domain = router.room_service().map(|service| service.domain.clone());
         let Some(room) = router.room(&name) else {
             drop(router);
             return Err(self.unknown_room(&name));
         };
-        let occupant = |(nick, occupant): (&String, &router::Occupant)| Occupant {
-            nick: nick.clone(),
-            jid: occupant.address.to_string(),
-            role: occupant.role.as_str().to_owned(),
-        };
+        let occupants = room.occupants.iter().flat_map(|(nick, occupant)| {
+            occupant.addresses().map(|address| Occupant {
+                nick: nick.clone(),
+                jid: address.to_string(),
+                role: occupant.role.as_str().to_owned(),
+            })
+        });
         let affiliation = |(jid, affiliation): (&String, &router::Affiliation)| Affiliation {
             jid: jid.clone(),
             affiliation: affiliation.as_str().to_owned(),
         };
         Ok(RoomDetails {
-            room: shown(&name, &domain.unwrap_or_default(), room),
-            occupants: room.occupants.iter().map(occupant).collect(),
+            room: shown(&router, &name, room),
+            settings: changes::settings(&room.settings),
+            occupants: occupants.collect(),
             affiliations: room.affiliations.iter().map(affiliation).collect(),
         })
     }
 
-    async fn configure_rooms(&self, command: &Command<'_>) -> Result<(), ConsensusError> {
+    async fn configure_rooms(
+        &self,
+        command: &Command<'_>,
+        needed: Level,
+    ) -> Result<(), ConsensusError> {
         // A member of an older release could not read the command in the log.
-        if self.streams.applied.router().level() < Level::ROOMS {
+        if self.streams.applied.router().level() < needed {
             return Err(ConsensusError::Refused(ConfigureError::LevelTooLow));
         }
         self.consensus.configure(command).await
     }
 
-    fn room_failure(&self, error: ConsensusError) -> AdminError {
+    fn room_failure(&self, error: ConsensusError, needed: Level) -> AdminError {
         if self.consensus.members().is_empty() {
             return not_initialized();
         }
         match error {
             ConsensusError::Refused(ConfigureError::LevelTooLow) => {
                 let level = self.streams.applied.router().level();
-                let text = format!(
-                    "chat rooms need level {} of the cluster, which has level {level}",
-                    Level::ROOMS
-                );
+                let text = match needed {
+                    Level::ROOMS => format!(
+                        "chat rooms need level {needed} of the cluster, which has level {level}"
+                    ),
+                    _ => format!(
+                        "this request needs level {needed} of the cluster, which has level {level}"
+                    ),
+                };
                 AdminError::new(ErrorCode::Conflict, text).with_fix(
                     "`xmpp cluster level` shows what it waits for, and `xmpp cluster level raise` raises it",
                 )
@@ -156,7 +168,14 @@ impl Node {
     }
 }
 
-fn shown(name: &str, domain: &str, room: &router::Room) -> Room {
+fn shown(router: &router::Router, name: &str, room: &router::Room) -> Room {
+    let service = router.room_service();
+    let domain = service.map_or("", |service| &service.domain);
+    let has_owner = service.is_some_and(|service| !service.owners.is_empty())
+        || room
+            .affiliations
+            .values()
+            .any(|it| *it == router::Affiliation::Owner);
     let settings = &room.settings;
     Room {
         name: name.to_owned(),
@@ -168,19 +187,18 @@ fn shown(name: &str, domain: &str, room: &router::Room) -> Room {
         members_only: settings.members_only,
         password: !settings.password.is_empty(),
         public: settings.public,
+        locked: room.is_locked(router.level(), Timestamp::now().unix_ms()),
+        ownerless: !has_owner,
     }
 }
 
-/// The addresses as they are in the state.
-fn normalised(field: &str, addresses: &[String]) -> Result<Vec<Jid>, AdminError> {
-    let address = |text: &String| {
-        let address = Jid::parse(text).ok().filter(Jid::is_bare);
-        address.ok_or_else(|| {
-            let text = format!("{field}: {text:?} is no address without a resource");
-            AdminError::new(ErrorCode::Invalid, text).with_fix("write it like focus@example.test")
-        })
-    };
-    addresses.iter().map(address).collect()
+/// An address as it is in the state.
+fn normalised(field: &str, text: &str) -> Result<Jid, AdminError> {
+    let address = Jid::parse(text).ok().filter(Jid::is_bare);
+    address.ok_or_else(|| {
+        let text = format!("{field}: {text:?} is no address without a resource");
+        AdminError::new(ErrorCode::Invalid, text).with_fix("write it like focus@example.test")
+    })
 }
 
 #[cfg(test)]
@@ -189,9 +207,9 @@ mod tests {
 
     #[test]
     fn creators_and_owners_are_addresses_without_a_resource() {
-        let read = |text: &str| normalised("owners", &[text.to_owned()]);
+        let read = |text: &str| normalised("owners", text);
         let good = read("Focus@Example.test").expect("an address");
-        assert_eq!(good[0].as_str(), "focus@example.test");
+        assert_eq!(good.as_str(), "focus@example.test");
         for bad in ["", "@", "a@b/c", "a b@c"] {
             let error = read(bad).expect_err("no bare address");
             assert!(error.message.starts_with("owners: "), "{}", error.message);

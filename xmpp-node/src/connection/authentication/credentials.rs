@@ -95,7 +95,7 @@ pub(super) fn count_attempt(
     });
     drop(throttle);
     if outcome == Ok(Outcome::Proved) {
-        info!(user, mechanism, "authenticated");
+        info!(user, mechanism, from = %source, "authenticated");
     } else if outcome == Ok(Outcome::Failed)
         && let Some(untold) = context.refusals.may_tell(Timestamp::now())
     {

@@ -6,9 +6,10 @@
 //! | any other stanza of a blocked address | discarded |
 //! | a stanza that the user sends to a blocked address | `not-acceptable` with `<blocked/>` |
 //! | presence between the two that the server sends | is not sent |
+//! | what a room sends from a blocked address: its own, or that of an occupant | is not sent |
 //!
 //! An entry of the list is a full address, a bare address, or a domain. A domain stands for all
-//! addresses at it and at its subdomains. The user's own address and the XMPP domain itself are never
+//! addresses at it, and below [`Level::INTEROP`] also at its subdomains. The user's own address and the XMPP domain itself are never
 //! blocked, because a client needs both.
 //!
 //! # Bounds
@@ -24,7 +25,7 @@ use super::roster::{LIST_BYTES, OVERHEAD};
 use crate::error::StanzaCondition;
 use crate::jid::Jid;
 use crate::ns;
-use crate::router::{ChecksummedMap, Context, Router, SessionId};
+use crate::router::{ChecksummedMap, Context, Level, Router, SessionId};
 use crate::stanza::{Kind, Routed};
 use crate::text::escape;
 
@@ -40,9 +41,11 @@ pub struct Blocklist {
 
 impl Blocklist {
     /// Whether an address is blocked.
-    pub(crate) fn contains(&self, address: &Jid) -> bool {
-        let mut domains =
-            std::iter::successors(Some(address.domain()), |at| Some(at.split_once('.')?.1));
+    pub(crate) fn contains(&self, address: &Jid, level: Level) -> bool {
+        let mut domains = std::iter::successors(Some(address.domain()), |at| {
+            let (_, parent) = at.split_once('.').filter(|_| level < Level::INTEROP)?;
+            Some(parent)
+        });
         !self.is_empty()
             && (self.contains_key(address.as_str())
                 || self.contains_key(address.bare_str())
@@ -105,7 +108,8 @@ impl Router {
         let Some(user) = user.filter(|user| !user.blocked.is_empty()) else {
             return false;
         };
-        let blocked = |other: Jid| other.bare_str() != owner && user.blocked.contains(&other);
+        let blocked =
+            |other: Jid| other.bare_str() != owner && user.blocked.contains(&other, self.level);
         other != self.domain && Jid::from_normalized(other).is_ok_and(blocked)
     }
 
@@ -209,12 +213,13 @@ impl Router {
         self.set_blocked(username, left);
         self.push_blocking(username, "unblock", &addresses.items(), context);
         self.appear(username, &unblocked, context);
+        self.show_unblocked_occupants(username, &unblocked, context);
     }
 
     /// Shows a user as unavailable to those who will be blocked.
     fn disappear(&mut self, username: &str, before: &Blocklist, context: &mut Context<'_>) {
         for contact in self.contacts(username, |contact| contact.from) {
-            if matches(before, &contact) {
+            if matches(before, &contact, self.level) {
                 self.hide_presence(username, &contact, context);
             }
         }
@@ -223,7 +228,10 @@ impl Router {
                 continue;
             };
             let full = session.name.as_str().to_owned();
-            let told = session.directed.keys().filter(|to| matches(before, to));
+            let told = session
+                .directed
+                .keys()
+                .filter(|to| matches(before, to, self.level));
             let told: Vec<String> = told.cloned().collect();
             for address in &told {
                 session.directed.remove(address.as_str());
@@ -238,13 +246,13 @@ impl Router {
     /// Shows a user and those who were blocked to each other, as far as they are subscribed.
     fn appear(&mut self, username: &str, unblocked: &Blocklist, context: &mut Context<'_>) {
         for contact in self.contacts(username, |contact| contact.from) {
-            if matches(unblocked, &contact) {
+            if matches(unblocked, &contact, self.level) {
                 self.show_presence(username, &contact, context);
             }
         }
         let own = self.address_of(username);
         for contact in self.contacts(username, |contact| contact.to) {
-            if !matches(unblocked, &contact) {
+            if !matches(unblocked, &contact, self.level) {
                 continue;
             }
             // A contact that has gone meanwhile still seems to be there.
@@ -300,8 +308,8 @@ impl Router {
 }
 
 /// Whether an address that was normalised before is in a list.
-fn matches(list: &Blocklist, address: &str) -> bool {
-    Jid::from_normalized(address).is_ok_and(|address| list.contains(&address))
+fn matches(list: &Blocklist, address: &str, level: Level) -> bool {
+    Jid::from_normalized(address).is_ok_and(|address| list.contains(&address, level))
 }
 
 #[cfg(test)]
@@ -320,17 +328,17 @@ mod tests {
             ("b.c/r", &["b.c/r"], &["b.c", "a@b.c/r"]),
             (
                 "b.c",
-                &["b.c", "b.c/r", "a@b.c", "a@x.b.c/r"],
-                &["c", "xb.c"],
+                &["b.c", "b.c/r", "a@b.c"],
+                &["c", "xb.c", "a@x.b.c/r"],
             ),
         ] {
             let list = Blocklist::from_iter([entry.to_owned()]);
-            let found = |jid: &&str| list.contains(&Jid::parse(jid).expect("an address"));
+            let found = |jid: &&str| matches(&list, jid, Level::NEWEST);
             assert!(blocked.iter().all(found), "{entry}");
             assert!(!free.iter().any(found), "{entry}");
         }
         let nobody = Blocklist::default();
-        assert!(!nobody.contains(&Jid::parse("a@b").expect("an address")));
+        assert!(!matches(&nobody, "a@b", Level::NEWEST));
         assert_eq!((nobody.checksum(), nobody.cost()), (0, 0));
     }
 }

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use crate::router::{BridgeLimits, Level, Limits, Newer, SessionId};
+use crate::router::{BridgeLimits, Level, Limits, Newer, RoomChange, SessionId};
 
 /// One change for `apply` to decide on.
 ///
@@ -264,6 +264,13 @@ pub enum Command<'a> {
     },
     /// Tells rooms of some of the departures that earlier commands have put off. Needs level 3.
     TellDepartures,
+    /// Creates or changes a chat room. Needs level 5.
+    PutRoom {
+        /// The name of the room: the localpart of its address.
+        room: &'a str,
+        /// What it gets.
+        change: Box<RoomChange>,
+    },
 }
 
 /// What the node knows of a client that wants to be a temporary user.
@@ -278,8 +285,8 @@ pub struct Visitor<'a> {
     pub identity: &'a str,
 }
 
-/// The place of the last command, [`Command::TellDepartures`], in the enum.
-const LAST: u32 = 29;
+/// The place of the last command, [`Command::PutRoom`], in the enum.
+const LAST: u32 = 30;
 
 /// The choices for a resource that is bound already (RFC 6120, 7.7.2.2).
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -7,8 +7,8 @@ use super::history::{HISTORY, HISTORY_BYTES};
 use super::lists::CHANGES;
 use super::{AFFILIATIONS, OCCUPANTS, ROOMS, ROOMS_OF_ONE};
 use crate::jid::Jid;
-use crate::router::Router;
 use crate::router::contacts::presence::PRESENCE_BYTES;
+use crate::router::{Occupant, Router, SessionId, space};
 use crate::stanza::{Kind, Stanza};
 
 /// The fixed limits of rooms, by their names in metrics.
@@ -70,6 +70,45 @@ impl Router {
     }
 
     pub(super) fn size_of_room(&self, name: &str) -> usize {
-        self.room(name).map_or(0, |room| room.occupants.len())
+        let occupants = self
+            .room(name)
+            .into_iter()
+            .flat_map(|room| room.occupants.values());
+        occupants.map(|it| 1 + it.others.len()).sum()
+    }
+
+    /// The room to all of whose occupants a stanza may go, unless its sender owns all rooms.
+    #[must_use]
+    pub fn audience<'a>(&self, stanza: &'a Stanza) -> Option<&'a str> {
+        let to = stanza
+            .to
+            .as_ref()
+            .filter(|to| self.rooms.serves(to.domain()))?;
+        let to_all = stanza.kind == Kind::Presence || to.is_bare();
+        let from = stanza.from.as_ref()?;
+        to.local()
+            .filter(|_| to_all && !self.rooms.owns_all(from.bare_str()))
+    }
+
+    /// How far the slowest reader of a room is behind, as a part of the limits of its queue. At 1.5 it must leave. Neither
+    /// the session `except` counts, nor one that waits to be resumed.
+    #[must_use]
+    pub fn backlog(&self, room: &str, except: SessionId) -> f64 {
+        let occupants = self
+            .room(room)
+            .into_iter()
+            .flat_map(|room| room.occupants.values());
+        let of_bridge = |address: &Jid| self.bridges.get(address.domain())?.session;
+        occupants
+            .flat_map(Occupant::recipients)
+            .filter_map(|it| it.session.or_else(|| of_bridge(it.address)))
+            .filter(|id| *id != except)
+            .filter_map(|id| self.session(id).filter(|it| it.attached.is_some()))
+            .map(|session| {
+                let (stanzas, bytes) = session.queue_limits(&self.limits);
+                let load = space::load(&session.queue, self.level, false);
+                (load.stanzas as f64 / stanzas as f64).max(load.bytes as f64 / bytes as f64)
+            })
+            .fold(0.0, f64::max)
     }
 }

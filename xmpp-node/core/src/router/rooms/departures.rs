@@ -19,6 +19,8 @@ use crate::tag::Child;
 #[derive(Default)]
 pub(super) struct Departure {
     pub(super) nick: String,
+    /// The client that leaves. `None` if all leave that share the nick.
+    pub(super) client: Option<Jid>,
     /// The status code, if it does not leave of its own accord.
     pub(super) code: Option<u16>,
     pub(super) actor: String,
@@ -29,16 +31,12 @@ pub(super) struct Departure {
     pub(super) over: bool,
 }
 
-impl Departure {
-    /// An occupant that has no space for what is said.
-    pub(super) fn overflowed(nick: String) -> Self {
-        Self {
-            nick,
-            code: Some(333),
-            reason: "too much waits for this occupant".to_owned(),
-            ..Self::default()
-        }
-    }
+/// A departure that is still to be told.
+struct Gone {
+    departure: Departure,
+    occupant: Occupant,
+    /// Whether other clients keep the nick.
+    stays: bool,
 }
 
 impl Router {
@@ -54,6 +52,7 @@ impl Router {
         for (room, nick) in places.into_iter().flatten() {
             let departure = Departure {
                 nick,
+                client: Some(address.clone()),
                 said: farewell(said),
                 over: said.is_none(),
                 ..Departure::default()
@@ -84,11 +83,24 @@ impl Router {
     }
 
     /// Removes occupants that had no space for what was said.
-    pub(super) fn remove_full(&mut self, room: &str, full: Vec<String>, context: &mut Context<'_>) {
+    pub(super) fn remove_full(&mut self, room: &str, full: Vec<Jid>, context: &mut Context<'_>) {
         if !full.is_empty() {
-            let full = full.into_iter().map(Departure::overflowed);
-            self.remove_occupants(room, full.collect(), context);
+            let full = self.overflowed(room, full);
+            self.remove_occupants(room, full, context);
         }
+    }
+
+    fn overflowed(&self, room: &str, full: Vec<Jid>) -> Vec<Departure> {
+        let departure = |address: Jid| {
+            Some(Departure {
+                nick: self.rooms.nick(&address, room)?.to_owned(),
+                client: Some(address),
+                code: Some(333),
+                reason: "too much waits for this occupant".to_owned(),
+                ..Departure::default()
+            })
+        };
+        full.into_iter().filter_map(departure).collect()
     }
 
     /// Removes occupants, and tells them and all who stay. Whoever has no space for that leaves too. The room ends with
@@ -100,11 +112,11 @@ impl Router {
         context: &mut Context<'_>,
     ) {
         let address = self.rooms.address(room);
-        let mut gone = self.take_occupants(room, leaving.into_iter());
-        while let Some((departure, occupant)) = gone.pop_front() {
-            let full = self.tell_departure(room, &address, &departure, &occupant, context);
-            let full = full.into_iter().map(Departure::overflowed);
-            gone.extend(self.take_occupants(room, full));
+        let mut gone = self.take_occupants(room, leaving, context);
+        while let Some(next) = gone.pop_front() {
+            let full = self.tell_departure(room, &address, &next, context);
+            let full = self.overflowed(room, full);
+            gone.extend(self.take_occupants(room, full, context));
         }
         self.end_if_empty(room);
     }
@@ -118,16 +130,20 @@ impl Router {
         }
     }
 
-    /// Tells an occupant that it has left a room, and all others who are in it, now or later. Returns the nicks of those who
+    /// Tells an occupant that it has left a room, and all others who are in it, now or later. Returns the real addresses of those who
     /// have no space for that.
     fn tell_departure(
         &mut self,
         room: &str,
         address: &str,
-        departure: &Departure,
-        occupant: &Occupant,
+        gone: &Gone,
         context: &mut Context<'_>,
-    ) -> Vec<String> {
+    ) -> Vec<Jid> {
+        let Gone {
+            departure,
+            occupant,
+            stays,
+        } = gone;
         let nick = departure.nick.as_str();
         let from = format!("{address}/{nick}");
         let id = self.occupant_id(room, occupant.address.bare_str());
@@ -157,25 +173,38 @@ impl Router {
             self.tell_finally(occupant, &notice.seen(sees, true), context);
         }
         if self.must_put_off(context) {
-            if occupant.shown {
+            if occupant.shown && !stays {
                 let forms = [false, true].map(|with_address| notice.seen(with_address, false));
                 self.put_off(room, nick, Departed(forms));
             }
             return Vec::new();
         }
         context.departures_told += self.size_of_room(room);
-        self.tell_notice(room, &notice, context)
+        match stays {
+            true => self.tell_presence(room, nick, context),
+            false => self.tell_notice(room, &notice, context),
+        }
     }
 
     /// Takes those occupants out of a room, without a word, that are still in it.
     fn take_occupants(
         &mut self,
         room: &str,
-        leaving: impl Iterator<Item = Departure>,
-    ) -> VecDeque<(Departure, Occupant)> {
-        let taken = leaving.filter_map(|one| {
-            let occupant = self.take_occupant(room, &one.nick)?;
-            Some((one, occupant))
+        leaving: Vec<Departure>,
+        context: &mut Context<'_>,
+    ) -> VecDeque<Gone> {
+        let taken = leaving.into_iter().filter_map(|departure| {
+            let mut client = None;
+            if let Some(address) = &departure.client {
+                // A client may be named twice, and must not take the others of its nick along.
+                self.rooms.nick(address, room)?;
+                client = self.take_client(room, &departure.nick, address, context);
+            }
+            Some(Gone {
+                stays: client.is_some(),
+                occupant: client.or_else(|| self.take_occupant(room, &departure.nick))?,
+                departure,
+            })
         });
         taken.collect()
     }
@@ -183,11 +212,8 @@ impl Router {
     /// Takes an occupant out of a room without a word.
     pub(super) fn take_occupant(&mut self, room: &str, nick: &str) -> Option<Occupant> {
         let occupant = self.change_room(room, |room| room.occupants.remove(nick))??;
-        if let Some(places) = self.rooms.places.get_mut(&occupant.address) {
-            places.remove(room);
-            if places.is_empty() {
-                self.rooms.places.remove(&occupant.address);
-            }
+        for address in occupant.addresses() {
+            self.rooms.remove_place(address, room);
         }
         Some(occupant)
     }

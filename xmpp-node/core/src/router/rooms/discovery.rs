@@ -1,6 +1,8 @@
 //! What a room, and the domain of the rooms, say of themselves (XEP-0045, 6; XEP-0030).
 
-use super::settings::field;
+use std::ops::Range;
+
+use super::forms::field;
 use super::{Outcome, Visit};
 use crate::error::StanzaCondition;
 use crate::jid::Jid;
@@ -20,6 +22,7 @@ impl Router {
         &self,
         from: &Jid,
         stanza: &Routed,
+        now: u64,
     ) -> Result<Outcome, StanzaCondition> {
         let payload = stanza.payload();
         let namespace = payload
@@ -36,7 +39,8 @@ impl Router {
             ns::DISCO_INFO => {
                 let known = [ns::DISCO_INFO, ns::DISCO_ITEMS, ns::MUC, ns::PING];
                 let more = self.has_guards().then_some(ns::OCCUPANT_ID);
-                let known = features(known.into_iter().chain(more));
+                let pages = (self.level >= Level::INTEROP).then_some(ns::RESULT_SET);
+                let known = features(known.into_iter().chain(more).chain(pages));
                 format!(
                     "<query xmlns='{}'><identity category='conference' type='text' name='Chat rooms'/>{known}</query>",
                     ns::DISCO_INFO
@@ -48,19 +52,20 @@ impl Router {
                 let guest = self.has_guards() && user.is_some_and(|user| user.temporary.is_some());
                 // A hidden room is shown to those who are in it.
                 let shown = |name: &str, room: &Room| {
-                    !guest && !room.locked && room.settings.public
+                    !guest && !room.is_locked(self.level, now) && room.settings.public
                         || self.rooms.nick(from, name).is_some()
                 };
-                let only = self.only_room_of(from);
                 let rooms = self
                     .rooms()
-                    .filter(|(name, _)| only.is_none_or(|only| only == *name))
+                    .filter(|(name, _)| self.may_know(from, name))
                     .filter(|(name, room)| shown(name, room));
-                let items: String = rooms
-                    .take(LISTED)
-                    .map(|(name, room)| self.item(name, room))
-                    .collect();
-                format!("<query xmlns='{}'>{items}</query>", ns::DISCO_ITEMS)
+                let (names, rooms): (Vec<&str>, Vec<&Room>) = rooms.unzip();
+                let (range, set) = match self.level >= Level::INTEROP {
+                    true => page(&names, stanza)?,
+                    false => (0..names.len().min(LISTED), String::new()),
+                };
+                let items: String = range.map(|at| self.item(names[at], rooms[at])).collect();
+                format!("<query xmlns='{}'>{items}{set}</query>", ns::DISCO_ITEMS)
             }
             _ => return Err(StanzaCondition::ServiceUnavailable),
         };
@@ -158,8 +163,15 @@ impl Router {
                 settings.writers(),
             ),
         ];
-        let about = about
-            .map(|(name, label, value)| field(&format!("muc#{name}"), "text-single", label, value));
+        let about = about.map(|(name, label, value)| {
+            let is_list = name == "roomconfig_allowpm" && self.level >= Level::INTEROP;
+            let kind = if is_list {
+                "list-single"
+            } else {
+                "text-single"
+            };
+            field(&format!("muc#{name}"), kind, label, value)
+        });
         let may = [
             (
                 "roominfo_changesubject",
@@ -224,6 +236,42 @@ impl Router {
         let room = self.room(visit.room).filter(|room| !room.locked || inside);
         room.ok_or(StanzaCondition::ItemNotFound)
     }
+}
+
+/// The part of a sorted list that a request asks for, and the element that says which part that is (XEP-0059). There is no
+/// such element if the whole list answers a plain request.
+fn page(names: &[&str], request: &Routed) -> Result<(Range<usize>, String), StanzaCondition> {
+    let query = request.children().next();
+    let set = query.and_then(|query| query.children().find(|it| it.is("set", ns::RESULT_SET)));
+    let text = |name: &str| set.as_ref()?.text_of(name);
+    let number = |name: &str| {
+        let number = text(name).map(|it| it.trim().parse::<usize>());
+        number.transpose().map_err(|_| StanzaCondition::BadRequest)
+    };
+    let (count, most) = (names.len(), number("max")?.unwrap_or(LISTED).min(LISTED));
+    let from = |start: usize| start..count.min(start + most);
+    let range = match (text("after"), text("before")) {
+        (Some(after), _) => from(names.partition_point(|it| *it <= after.as_str())),
+        (None, Some(before)) => {
+            let end = names.partition_point(|it| before.is_empty() || *it < before.as_str());
+            end.saturating_sub(most)..end
+        }
+        (None, None) => from(number("index")?.unwrap_or(0).min(count)),
+    };
+    if set.is_none() && range.len() == count {
+        return Ok((range, String::new()));
+    }
+    let listed = &names[range.clone()];
+    let ends = listed.first().zip(listed.last()).map(|(first, last)| {
+        let (index, first, last) = (range.start, escape(first), escape(last));
+        format!("<first index='{index}'>{first}</first><last>{last}</last>")
+    });
+    let set = format!(
+        "<set xmlns='{}'>{}<count>{count}</count></set>",
+        ns::RESULT_SET,
+        ends.unwrap_or_default()
+    );
+    Ok((range, set))
 }
 
 fn features(names: impl Iterator<Item = &'static str>) -> String {

@@ -1,8 +1,8 @@
 //! Occupants enter a room (XEP-0045, 7.1 and 7.2).
 //!
-//! A client may ask for a nick that another client of the same user has. If that other client is
-//! disconnected and waits to be resumed, the new client takes the nick over. Otherwise the new
-//! client gets a nick with a number, and the code 210. An owner of all rooms always gets its nick,
+//! A client may ask for a nick that another client of the same user has: see `shared_nicks`. Two addresses at a bridge
+//! cannot share a nick, so the second one gets a nick with a number, and the code 210. Below [`Level::INTEROP`] a client
+//! does too, unless the other one waits to be resumed and gives the nick up. An owner of all rooms always gets its nick,
 //! because clients know a program such as Jitsi's focus by it.
 
 use std::collections::BTreeMap;
@@ -11,12 +11,12 @@ use super::history::Wanted;
 use super::lists::removed;
 use super::presence::introduction;
 use super::room::Occupant;
-use super::telling::Notice;
+use super::telling::{Notice, absent};
 use super::{ROOMS, ROOMS_OF_ONE, ROOMS_OF_TEMPORARY, Visit};
 use crate::error::StanzaCondition;
 use crate::jid::MAX_PART_BYTES;
 use crate::ns;
-use crate::router::{Affiliation, Context, Role, Room, Router, Session};
+use crate::router::{Affiliation, Context, Level, Role, Room, Router, Session};
 use crate::stanza::{Kind, Routed};
 
 /// The highest number behind a nick.
@@ -33,7 +33,17 @@ impl Router {
         let mut children = visit.stanza.children();
         // Without this element, the client believes that it is in the room.
         let x = children.find(|child| child.is("x", ns::MUC));
-        let x = x.ok_or(StanzaCondition::ItemNotFound)?;
+        let x = match x {
+            Some(x) => x,
+            None if self.level < Level::INTEROP => return Err(StanzaCondition::ItemNotFound),
+            // Clients act on a kick, but not on an error (XEP-0045, 7.2.18).
+            None => {
+                let from = format!("{}/{wanted}", self.rooms.address(visit.room));
+                let kick = absent(&from, &[110, 307, 333]).with(Some(visit.from.as_str()), "");
+                self.reply_with_own_id(visit.sender, kick, context);
+                return Ok(());
+            }
+        };
         let bare = visit.bare();
         let elsewhere = self.rooms.places.get(&visit.from).map_or(0, BTreeMap::len);
         let most = match self.is_temporary(visit.sender) {
@@ -47,6 +57,20 @@ impl Router {
             return Err(StanzaCondition::Forbidden);
         }
         self.vacate(visit, wanted, context);
+        if let Some(room) = self
+            .room(visit.room)
+            .filter(|_| self.shares_nick(visit, wanted))
+        {
+            room.admits(
+                self.affiliation(visit.room, bare),
+                x.text_of("password").as_deref(),
+            )?;
+            self.put_client(visit, wanted, context);
+            let codes = self.codes_of_entry(visit, wanted, false);
+            let history = Wanted::read(&x, context.stamp);
+            self.introduce(visit.room, wanted, &codes, &history, context);
+            return Ok(());
+        }
         let replaced = self.own_occupant(visit, wanted);
         let replaced = replaced.filter(|old| self.has_guards() && self.is_detached(old));
         let inherited = replaced.map(|old| (old.role, old.shown));
@@ -82,6 +106,7 @@ impl Router {
             shown,
             presence: self.presence_in_room(visit, &nick),
             introduction: introduction(affiliation, context),
+            others: Vec::new(),
         };
         self.put_occupant(visit.room, &nick, occupant);
         let codes = self.codes_of_entry(visit, &nick, created);
@@ -147,15 +172,20 @@ impl Router {
         if self.rooms.map.len() >= ROOMS {
             return Err(StanzaCondition::ResourceConstraint);
         }
+        self.put_new_room(visit.room, context);
+        self.affiliate(visit.room, visit.bare(), Affiliation::Owner);
+        Ok(())
+    }
+
+    /// Adds a room that is not configured yet.
+    pub(super) fn put_new_room(&mut self, name: &str, context: &Context<'_>) {
         let room = Room {
             locked: true,
             created: context.stamp,
             ..Room::default()
         };
         self.kept_bytes += room.bytes();
-        self.rooms.map.insert(visit.room.to_owned(), room.into());
-        self.affiliate(visit.room, visit.bare(), Affiliation::Owner);
-        Ok(())
+        self.rooms.map.insert(name.to_owned(), room.into());
     }
 
     /// The nick that a newcomer gets: the wanted one, or one with a number if another client of the same user has it.
@@ -205,7 +235,7 @@ impl Router {
     }
 
     /// Tells a newcomer who is there, all others that it has come, and the newcomer what was said: in this order
-    /// (XEP-0045, 7.1).
+    /// (XEP-0045, 7.1). Of several clients under the nick, the newcomer is the one that sent its presence last.
     pub(super) fn introduce(
         &mut self,
         name: &str,
@@ -221,10 +251,10 @@ impl Router {
             return;
         };
         let with_address = room.shows_addresses_to(newcomer.role);
-        let mut fits = true;
+        let (to, mut fits) = (newcomer.recipient(), true);
         let others = room.occupants.iter();
         for (other, occupant) in others.filter(|(other, one)| *other != nick && one.shown) {
-            fits &= self.tell_of(newcomer, (other, occupant), with_address, context);
+            fits &= self.tell_of(to, (other, occupant), with_address, context);
         }
         let notice = Notice {
             own_codes,
@@ -236,7 +266,9 @@ impl Router {
         };
         let mut full = self.tell_notice(name, &notice, context);
         let address = self.rooms.address(name);
-        let subject = match &room.subject {
+        // Clients wait for some subject, since it ends the history.
+        let subject = room.subject.as_ref();
+        let subject = match subject.filter(|it| !self.is_blocked_by(to, &it.stanza)) {
             Some(subject) => subject.told_later(&address),
             None => {
                 let attributes = [("from", address.as_str()), ("type", "groupchat")];
@@ -248,11 +280,11 @@ impl Router {
             .wanted(wanted)
             .map(|said| said.told_later(&address));
         for message in said.chain([subject]) {
-            fits &= self.tell(newcomer, &message, context);
+            fits &= self.tell(to, &message, context);
             context.offset += 1;
         }
-        if !fits && !full.iter().any(|full| full == nick) {
-            full.push(nick.to_owned());
+        if !fits && !full.contains(to.address) {
+            full.push(to.address.clone());
         }
         // Otherwise a change would have to copy the whole room.
         drop(room);

@@ -1,14 +1,15 @@
 //! Errors with which occupants answer messages and presences.
 //!
 //! An occupant at a bridge stays in its rooms when the bridge restarts. If the bridge no longer knows that address, it answers
-//! with a delivery error, and the occupant is removed (XEP-0045, "Ghost Users"). Clients need no such rule, since they leave
-//! with their sessions. Other errors to a nick reach that occupant like a private message.
+//! with a delivery error, and the occupant is removed (XEP-0045, "Ghost Users"). From [`Level::INTEROP`] on, so is a
+//! client that answers like that, or by an error without a condition. Other errors to a nick reach that occupant like a private message.
 
 use super::departures::Departure;
 use super::{Outcome, Visit};
 use crate::error::StanzaCondition;
 use crate::router::{Context, Level, Router};
 use crate::stanza::Kind;
+use crate::tag::Child;
 
 /// The conditions that say that nobody is at an address.
 const UNDELIVERED: [&str; 6] = [
@@ -34,13 +35,23 @@ impl Router {
         let occupant = self.room(visit.room).and_then(|it| it.occupants.get(own));
         let errors = visit.stanza.children().filter(|it| it.name == "error");
         let mut conditions = errors.flat_map(|error| error.children());
-        if occupant.is_some_and(|it| it.session.is_none())
-            && conditions.any(|it| UNDELIVERED.contains(&it.name))
-        {
+        let is_undelivered = |it: Child<'_>| UNDELIVERED.contains(&it.name);
+        let at_bridge = occupant.is_some_and(|it| it.session.is_none());
+        let is_ghost = match self.level >= Level::INTEROP {
+            true => {
+                conditions
+                    .clone()
+                    .all(|it| it.name == "undefined-condition")
+                    || conditions.any(is_undelivered)
+            }
+            false => at_bridge && conditions.any(is_undelivered),
+        };
+        if is_ghost {
             let departure = Departure {
                 nick: own.to_owned(),
+                client: Some(visit.from.clone()),
                 code: Some(333),
-                over: true,
+                over: at_bridge,
                 ..Departure::default()
             };
             self.remove_occupants(visit.room, vec![departure], context);

@@ -8,7 +8,7 @@ use super::Visit;
 use super::lists::Change;
 use super::room::Occupant;
 use crate::error::StanzaCondition;
-use crate::jid::Jid;
+use crate::jid::{Jid, percent_encoded};
 use crate::ns;
 use crate::router::{Affiliation, Level, Role, Room, Router};
 
@@ -22,6 +22,17 @@ const OUTSIDERS_PART: u64 = 16;
 impl Router {
     pub(in crate::router) fn has_guards(&self) -> bool {
         self.level >= Level::GUARDS
+    }
+
+    /// Whether a room exists for an address. A temporary user may have been admitted for one room only, which a web app
+    /// may spell with percent signs.
+    pub(super) fn may_know(&self, from: &Jid, room: &str) -> bool {
+        let user = self.user_of_address(from.bare_str());
+        let only = user.and_then(|user| user.temporary.as_ref()?.room.as_deref());
+        only.is_none_or(|only| {
+            only == room
+                || self.level >= Level::INTEROP && !only.is_ascii() && percent_encoded(only) == room
+        })
     }
 
     /// Whether an address is banned: itself, or its domain if it has no affiliation of its own (XEP-0045, 9.2).

@@ -1,6 +1,6 @@
 //! Messages to a room itself: invitations (XEP-0045, 7.8.2), and requests for the right to speak (XEP-0045, 7.13 and 8.6).
 
-use super::settings::{field, fields};
+use super::forms::{choice, field, fields};
 use super::{Outcome, Visit, bare_address};
 use crate::error::StanzaCondition;
 use crate::jid::Jid;
@@ -209,14 +209,19 @@ impl Router {
         if role != Role::Visitor {
             return Err(StanzaCondition::BadRequest);
         }
+        let asked = Role::Participant.as_str();
         let fields = [
             field("FORM_TYPE", "hidden", "", ns::MUC_REQUEST),
-            field(
-                "muc#role",
-                "text-single",
-                "Role",
-                Role::Participant.as_str(),
-            ),
+            match self.level >= Level::INTEROP {
+                true => choice(
+                    "muc#role",
+                    "list-single",
+                    "Role",
+                    &[asked],
+                    &[(asked, "Participant")],
+                ),
+                false => field("muc#role", "text-single", "Role", asked),
+            },
             field("muc#jid", "jid-single", "User", visit.from.as_str()),
             field("muc#roomnick", "text-single", "Nick", &nick),
             field(

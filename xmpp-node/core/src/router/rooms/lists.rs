@@ -9,7 +9,7 @@ use super::departures::Departure;
 use super::{AFFILIATION_BYTES, AFFILIATIONS, Outcome, Visit, bare_address};
 use crate::error::StanzaCondition;
 use crate::ns;
-use crate::router::{Affiliation, Context, Role, Router};
+use crate::router::{Affiliation, Context, Level, Role, Router};
 use crate::tag::Child;
 use crate::text::escape;
 
@@ -43,8 +43,11 @@ impl Router {
                 .iter()
                 .map(|(nick, owner)| (owner, nick))
                 .collect();
-            // Who may enter a members-only room is no secret among its members.
-            let open = room.settings.members_only && wanted >= Affiliation::Member;
+            // Who may enter a members-only room is no secret among its members, unless it hides real addresses from them
+            // (XEP-0045, 9.5).
+            let open = room.settings.members_only
+                && wanted >= Affiliation::Member
+                && (room.settings.shows_addresses || self.level < Level::INTEROP);
             if own < Affiliation::Admin && !(open && own >= Affiliation::Member) {
                 return Err(StanzaCondition::Forbidden);
             }
@@ -100,6 +103,7 @@ impl Router {
             .collect();
         let changes = changes?;
         self.guard_changes(visit, &changes)?;
+        let nicks = self.nicks_to_reserve(visit, &changes, &items)?;
         let actor = self
             .rooms
             .nick(&visit.from, visit.room)
@@ -117,7 +121,47 @@ impl Router {
                 }
             }
         }
+        self.change_room(visit.room, |room| {
+            for (nick, address) in nicks {
+                if room.affiliations.get(&address) >= Some(&Affiliation::Member) {
+                    room.reserve(&nick, &address);
+                }
+            }
+        });
         Ok(Outcome::Answer(String::new()))
+    }
+
+    /// The nicks that items name beside an address, with these addresses (XEP-0045, 9.3 and 9.5).
+    fn nicks_to_reserve(
+        &self,
+        visit: &Visit<'_>,
+        changes: &[Change],
+        items: &[Child<'_>],
+    ) -> Result<Vec<(String, String)>, StanzaCondition> {
+        let mut nicks: Vec<(String, String)> = Vec::new();
+        let Some(room) = self
+            .room(visit.room)
+            .filter(|_| self.level >= Level::INTEROP)
+        else {
+            return Ok(nicks);
+        };
+        for (change, item) in changes.iter().zip(items) {
+            if let Change::Affiliation(address, new) = change
+                && let Some(nick) = item.value("nick")
+                && *new >= Affiliation::Member
+                && item.attribute("jid").is_some()
+            {
+                if !nick.is_empty() {
+                    self.may_reserve(room, &nick, address)?;
+                    self.may_replace(0, nick.len() as u64)?;
+                    if nicks.iter().any(|(other, _)| *other == nick) {
+                        return Err(StanzaCondition::Conflict);
+                    }
+                }
+                nicks.push((nick.into_owned(), address.clone()));
+            }
+        }
+        Ok(nicks)
     }
 
     /// Reads one change, if the sender may make it.
@@ -129,7 +173,10 @@ impl Router {
         let nick = item.value("nick");
         let target = nick.as_deref().and_then(|nick| room.occupants.get(nick));
         if let Some(role) = item.value("role") {
-            let role = Role::from_name(&role).ok_or(bad)?;
+            let interop = self.level >= Level::INTEROP;
+            // An item changes either a role or an affiliation (XEP-0045, 17.4).
+            let is_clear = !interop || item.attribute("affiliation").is_none();
+            let role = Role::from_name(&role).filter(|_| is_clear).ok_or(bad)?;
             let actor = self.rooms.nick(&visit.from, visit.room);
             let actor = actor.and_then(|actor| room.occupants.get(actor));
             if actor.is_none_or(|actor| actor.role < Role::Moderator) {
@@ -138,6 +185,10 @@ impl Router {
             let target = target.ok_or(StanzaCondition::ItemNotFound)?;
             let theirs = self.affiliation(visit.room, target.address.bare_str());
             own.may_change_role(theirs, target.role, role)?;
+            // Nobody takes the voice of an equal (XEP-0045, 8.4).
+            if interop && role == Role::Visitor && theirs >= own {
+                return Err(StanzaCondition::NotAllowed);
+            }
             return Ok(Change::Role(nick.unwrap_or_default().into_owned(), role));
         }
         let affiliation = item.value("affiliation");

@@ -6,13 +6,14 @@
 use std::borrow::Cow;
 
 use super::history::Said;
+use super::room::Occupant;
 use super::{Outcome, Visit, bare_address};
 use crate::error::StanzaCondition;
 use crate::jid::Jid;
 use crate::ns;
 use crate::router::bridges::shared::conversation::Request;
 use crate::router::contacts::presence::PRESENCE_BYTES;
-use crate::router::{Context, Level, Role, Router};
+use crate::router::{Context, Level, Role, Router, SessionId};
 use crate::stanza::{Kind, Routed};
 use crate::tag::Child;
 use crate::text::escape;
@@ -86,7 +87,13 @@ impl Router {
             .get(nick)
             .map_or(Role::None, |occupant| occupant.role);
         let body = visit.stanza.has_plain_child("body");
-        let changes_subject = !body && visit.stanza.has_plain_child("subject");
+        let interop = self.level >= Level::INTEROP;
+        // A subject with a thread is that of the thread (XEP-0045, 8.1).
+        let changes_subject = !body
+            && visit.stanza.has_plain_child("subject")
+            && !(interop && visit.stanza.has_plain_child("thread"));
+        let hint = |name: &str| interop && visit.stanza.has_child(name, ns::HINTS);
+        let kept = (body || hint("store")) && !hint("no-store") && !hint("no-permanent-store");
         let least = match changes_subject && !room.settings.open_subject {
             true => Role::Moderator,
             false => Role::Participant,
@@ -106,14 +113,14 @@ impl Router {
         if changes_subject {
             self.may_replace(room.subject.as_ref().map_or(0, Said::cost), said.cost())?;
             self.change_room(visit.room, |room| room.subject = Some(said));
-        } else if body
+        } else if kept
             && self.level >= Level::CONFORMANCE
             && self.kept_bytes >= self.limits.kept_bytes() / 2
         {
             // Histories do not age, so they must never take the space that occupants and contacts need.
             let before = room.history.bytes();
             self.change_room(visit.room, |room| room.history.push_within(said, before));
-        } else if body && !self.is_full() {
+        } else if kept && !self.is_full() {
             self.change_room(visit.room, |room| room.history.push(said));
         }
         let full = self.tell_each(visit.room, |_, _, _| Some((0, stanza.clone())), context);
@@ -160,13 +167,13 @@ impl Router {
         context: &mut Context<'_>,
     ) -> Result<Outcome, StanzaCondition> {
         let own = self.rooms.nick(&visit.from, visit.room);
-        let own = own.ok_or(StanzaCondition::NotAcceptable)?;
+        let own = own.ok_or(StanzaCondition::NotAcceptable)?.to_owned();
         let room = self.rooms.address(visit.room);
         let from = format!("{room}/{own}");
         let found = self.rooms.map.get(visit.room);
         let found = found.ok_or(StanzaCondition::ItemNotFound)?;
         let message = visit.stanza.kind == Kind::Message;
-        let role = found.occupants.get(own).map(|occupant| occupant.role);
+        let role = found.occupants.get(&own).map(|occupant| occupant.role);
         let may_write = |least| role.unwrap_or_default() >= least;
         if message && !found.settings.private_messages.is_some_and(may_write) {
             return Err(StanzaCondition::Forbidden);
@@ -192,21 +199,52 @@ impl Router {
         };
         let forged = |child: &Child<'_>| message && self.is_forged(child);
         let passed = visit.stanza.passed_on(&from, Some(to), &insert, forged);
-        let session = match target.session {
-            Some(session) => Some(session),
-            None => self.session_of(&target.address, &passed),
-        };
-        let session = session.ok_or(StanzaCondition::RecipientUnavailable)?;
-        let Ok(()) = self.enqueue(session, context.item(passed.clone(), true), context) else {
-            return Err(StanzaCondition::ResourceConstraint);
-        };
-        self.note_sent(session, &passed);
+        self.queue_passed(&target, &passed, context)?;
+        if message && own != nick {
+            self.copy_private(visit, &own, context);
+        }
         if context.from_shared
             && let Some(request) = Request::sent(visit.stanza)
         {
             self.remember_request(visit.sender, request, context);
         }
         Ok(Outcome::PassedOn)
+    }
+
+    /// Queues a stanza for one client of an occupant, if possible for one with a stream. The others get copies of a
+    /// message, and of an answer, since the room does not know which of them has asked.
+    fn queue_passed(
+        &mut self,
+        target: &Occupant,
+        passed: &Routed,
+        context: &mut Context<'_>,
+    ) -> Result<(), StanzaCondition> {
+        let mut sessions: Vec<SessionId> = match target.session {
+            Some(_) => target.recipients().filter_map(|it| it.session).collect(),
+            None => self
+                .session_of(&target.address, passed)
+                .into_iter()
+                .collect(),
+        };
+        if sessions.is_empty() {
+            return Err(StanzaCondition::RecipientUnavailable);
+        }
+        sessions.sort_by_key(|id| self.session(*id).is_none_or(|it| it.attached.is_none()));
+        let takes = |id: &SessionId| {
+            self.enqueue(*id, context.item(passed.clone(), true), context)
+                .is_ok()
+        };
+        let first = sessions.iter().copied().find(takes);
+        let first = first.ok_or(StanzaCondition::ResourceConstraint)?;
+        self.note_sent(first, passed);
+        if passed.kind == Kind::Message || !passed.answerable {
+            for other in sessions {
+                if other != first && !self.is_half_full(other) {
+                    self.reply(other, passed.clone(), context);
+                }
+            }
+        }
+        Ok(())
     }
 
     /// Brings an error back to the occupant that sent what it answers. Returns false if that is not in the room any more.
@@ -233,8 +271,9 @@ impl Router {
             None if self.rooms.serves(from.domain()) => from.as_str().to_owned(),
             None => return false,
         };
-        let error = error.readdressed(&from, asker.address.as_str());
-        self.tell_finally(&asker, &error, context);
+        for to in asker.recipients() {
+            self.tell_one_finally(to, &error.readdressed(&from, to.address.as_str()), context);
+        }
         true
     }
 }

@@ -13,7 +13,7 @@ impl Router {
     /// Answers with the form that configures a room.
     pub(super) fn show_settings(&self, visit: &Visit<'_>) -> Result<Outcome, StanzaCondition> {
         let settings = self.settings_of_own(visit)?;
-        let form = settings.form();
+        let form = settings.form(self.level);
         let answer = format!("<query xmlns='{}'>{form}</query>", ns::MUC_OWNER);
         Ok(Outcome::Answer(answer))
     }
@@ -82,7 +82,15 @@ impl Router {
         }
     }
 
-    fn configure_room(
+    /// Opens a room whose creator has had its time to configure it.
+    pub(super) fn unlock_when_due(&mut self, name: &str, context: &Context<'_>) {
+        let room = self.room(name);
+        if room.is_some_and(|room| room.locked && !room.is_locked(self.level, context.stamp)) {
+            self.change_room(name, |room| room.locked = false);
+        }
+    }
+
+    pub(super) fn configure_room(
         &mut self,
         name: &str,
         old: &RoomSettings,

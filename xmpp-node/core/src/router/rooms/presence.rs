@@ -36,6 +36,7 @@ impl Router {
             (Some("unavailable"), Some(nick)) => {
                 let departure = Departure {
                     nick,
+                    client: Some(visit.from.clone()),
                     said: farewell(Some(visit.stanza)),
                     ..Departure::default()
                 };
@@ -47,7 +48,8 @@ impl Router {
             (Some(_), _) => Err(StanzaCondition::ServiceUnavailable),
             (None, present) => {
                 let nick = visit.nick.ok_or(StanzaCondition::JidMalformed)?;
-                if visit.stanza.bytes.len() > PRESENCE_BYTES {
+                let is_new = present.as_deref() != Some(nick);
+                if visit.stanza.bytes.len() > PRESENCE_BYTES || is_new && self.is_blank(nick) {
                     return Err(StanzaCondition::NotAcceptable);
                 }
                 match present {
@@ -55,7 +57,8 @@ impl Router {
                     Some(same) if same == nick => self.update(visit, nick, context)?,
                     // The client does not know that it is in the room, under another nick.
                     Some(old) if self.has_guards() && visit.stanza.has_child("x", ns::MUC) => {
-                        let numbered = self.own_occupant(visit, nick).is_some();
+                        let numbered = self.own_occupant(visit, nick).is_some()
+                            && !self.shares_nick(visit, nick);
                         if !numbered {
                             self.rename(visit, &old, nick, context)?;
                         }
@@ -97,7 +100,7 @@ impl Router {
         let old = room.and_then(|room| room.occupants.get(nick));
         let old = old.map_or(0, |occupant| occupant.presence.bytes.len());
         self.may_replace(old as u64, presence.bytes.len() as u64)?;
-        let change = |occupant: &mut Occupant| occupant.presence = presence;
+        let change = |occupant: &mut Occupant| occupant.update(visit, presence);
         self.change_occupant(visit.room, nick, change, context);
         let mut children = visit.stanza.children();
         match children.find(|child| child.is("x", ns::MUC)) {
@@ -129,13 +132,23 @@ impl Router {
     ) -> Result<(), StanzaCondition> {
         self.vacate(visit, new, context);
         let found = self.rooms.map.get(visit.room);
-        let taken = found.is_some_and(|room| {
-            room.occupants.contains_key(new) || room.keeps_nick_from(new, visit.bare())
-        });
-        let occupant = found.and_then(|room| room.occupants.get(old)).cloned();
-        let Some(mut occupant) = occupant.filter(|_| !taken) else {
+        let shares = self.shares_nick(visit, new);
+        let taken = !shares
+            && found.is_some_and(|room| {
+                room.occupants.contains_key(new) || room.keeps_nick_from(new, visit.bare())
+            });
+        let occupant = found.and_then(|room| room.occupants.get(old));
+        let Some((room, occupant)) = found.zip(occupant).filter(|_| !taken) else {
             return Err(StanzaCondition::Conflict);
         };
+        // The old nick stays with the other clients that share it.
+        let stays = !occupant.others.is_empty();
+        let affiliation = self.affiliation(visit.room, visit.bare());
+        if stays && !shares && !room.has_place_for(affiliation) {
+            return Err(StanzaCondition::ServiceUnavailable);
+        }
+        let with_address = room.shows_addresses_to(occupant.role);
+        let mut occupant = occupant.only(&visit.from);
         let presence = self.presence_in_room(visit, new);
         let sizes = [&occupant.presence, &presence].map(|it| it.bytes.len() as u64);
         self.may_replace(sizes[0], sizes[1])?;
@@ -143,23 +156,31 @@ impl Router {
         let attributes = [("from", from.as_str()), ("type", "unavailable")];
         let id = self.occupant_id(visit.room, visit.bare());
         let gone = Routed::made(Kind::Presence, &attributes, &id);
-        let affiliation = self.affiliation(visit.room, visit.bare());
         let notice = Notice {
             presence: &gone,
             new_nick: Some(new),
             codes: &[303],
             ..Notice::of(old, &occupant, affiliation)
         };
-        let mut full = self.tell_notice(visit.room, &notice, context);
-        self.take_occupant(visit.room, old);
-        occupant.presence = presence;
-        occupant.introduction = introduction(affiliation, context);
-        self.put_occupant(visit.room, new, occupant.clone());
-        if let Some(renamed) = full.iter_mut().find(|nick| *nick == old) {
-            new.clone_into(renamed);
+        let mut full = Vec::new();
+        if stays {
+            self.tell_finally(&occupant, &notice.seen(with_address, true), context);
+            self.take_client(visit.room, old, &visit.from, context);
+        } else {
+            full = self.tell_notice(visit.room, &notice, context);
+            self.take_occupant(visit.room, old);
         }
-        let notice = Notice::of(new, &occupant, affiliation);
-        full.extend(self.tell_notice(visit.room, &notice, context));
+        if shares {
+            self.put_client(visit, new, context);
+        } else {
+            occupant.presence = presence;
+            occupant.introduction = introduction(affiliation, context);
+            self.put_occupant(visit.room, new, occupant);
+        }
+        full.extend(self.tell_presence(visit.room, new, context));
+        if stays {
+            full.extend(self.tell_presence(visit.room, old, context));
+        }
         self.remove_full(visit.room, full, context);
         Ok(())
     }

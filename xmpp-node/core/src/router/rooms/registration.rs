@@ -4,10 +4,10 @@
 //! to everybody; in other rooms a user can reserve a nick only after an admin has made that user a
 //! member. A nick stays reserved as long as the affiliation lasts. Temporary users reserve none.
 
-use super::settings::{field, fields};
+use super::forms::{field, fields};
 use super::{Outcome, Visit};
 use crate::error::StanzaCondition;
-use crate::jid::Jid;
+use crate::jid::MAX_PART_BYTES;
 use crate::ns;
 use crate::router::{Affiliation, Context, Room, Router};
 use crate::text::escape;
@@ -62,15 +62,7 @@ impl Router {
             None => query.text_of("username"),
         };
         let nick = nick.unwrap_or_default();
-        let address = format!("{}/{nick}", self.rooms.address(visit.room));
-        if nick.is_empty() || Jid::from_normalized(&address).is_err() {
-            return Err(StanzaCondition::NotAcceptable);
-        }
-        let occupant = room.occupants.get(&nick);
-        let taken = occupant.is_some_and(|one| one.address.bare_str() != visit.bare());
-        if taken || room.keeps_nick_from(&nick, visit.bare()) {
-            return Err(StanzaCondition::Conflict);
-        }
+        self.may_reserve(room, &nick, visit.bare())?;
         let own = self.affiliation(visit.room, visit.bare());
         let new = own.max(Affiliation::Member);
         self.check_space_for_affiliation(visit.room, visit.bare(), new)?;
@@ -78,16 +70,29 @@ impl Router {
             old.as_ref().map_or(0, String::len) as u64,
             nick.len() as u64,
         )?;
-        self.change_room(visit.room, |room| {
-            if let Some(old) = old {
-                room.reserved_nicks.remove(&old);
-            }
-            room.reserved_nicks.insert(&nick, visit.bare().to_owned());
-        });
+        self.change_room(visit.room, |room| room.reserve(&nick, visit.bare()));
         if new != own {
             self.change_affiliation(visit.room, visit.bare(), new, ("", ""), context);
         }
         Ok(Outcome::Answer(String::new()))
+    }
+
+    /// Whether a nick can be reserved for a bare address.
+    pub(super) fn may_reserve(
+        &self,
+        room: &Room,
+        nick: &str,
+        address: &str,
+    ) -> Result<(), StanzaCondition> {
+        if !(1..=MAX_PART_BYTES).contains(&nick.len()) || self.is_blank(nick) {
+            return Err(StanzaCondition::NotAcceptable);
+        }
+        let occupant = room.occupants.get(nick);
+        let taken = occupant.is_some_and(|one| one.address.bare_str() != address);
+        match taken || room.keeps_nick_from(nick, address) {
+            true => Err(StanzaCondition::Conflict),
+            false => Ok(()),
+        }
     }
 
     /// The addressed room, if the sender may register with it.

@@ -5,13 +5,17 @@ use std::ops::Deref;
 use std::sync::OnceLock;
 
 use super::history::{History, Said};
+use super::shared_nicks::Client;
 use super::{Affiliation, OCCUPANTS, Role, RoomSettings};
 use crate::error::StanzaCondition;
 use crate::jid::Jid;
 use crate::router::checksum::{checksum, checksum_numbers};
-use crate::router::{ChecksumHasher, ChecksumInput, Checksummed, ChecksummedMap, SessionId};
+use crate::router::{ChecksumHasher, ChecksumInput, Checksummed, ChecksummedMap, Level, SessionId};
 use crate::stanza::Routed;
 
+/// A room opens with its default settings if its creator has not configured it within this time, in milliseconds. Some
+/// clients never do.
+const LOCKED_MS: u64 = 60_000;
 /// Admins and owners who may enter beyond the most occupants.
 const RESERVED: usize = 20;
 /// The bytes that a room counts for in addition to its content.
@@ -24,7 +28,8 @@ const ENTRY_OVERHEAD: u64 = 96;
 pub struct Room {
     /// What owners can change.
     pub settings: RoomSettings,
-    /// Whether its creator has not configured it yet. Only owners may enter until then (XEP-0045, 10.1).
+    /// Whether its creator has not configured it yet. Only owners may enter until then (XEP-0045, 10.1), but see
+    /// [`Self::is_locked`].
     pub locked: bool,
     /// When it was created, in milliseconds since 1970.
     pub created: u64,
@@ -38,7 +43,8 @@ pub struct Room {
     pub(crate) history: History,
 }
 
-/// Somebody who is in a room.
+/// Somebody who is in a room. Of several clients that share the nick, `address`, `session` and `presence` are those of
+/// the one that sent its presence last.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Occupant {
     /// The real address.
@@ -52,6 +58,8 @@ pub struct Occupant {
     /// Its last presence: from its address in the room, to nobody, without extended information.
     pub(crate) presence: Checksummed<Routed>,
     pub(crate) introduction: Introduction,
+    /// The other clients that share the nick, in the order of their last presences.
+    pub(crate) others: Vec<Client>,
 }
 
 /// What newcomers are told of an occupant.
@@ -109,7 +117,13 @@ pub trait Counts {
 impl Counts for Occupant {
     fn bytes(&self) -> usize {
         // The address is also in the index of all places.
-        2 * self.address.as_str().len() + self.presence.bytes.len()
+        let bytes =
+            |address: &Jid, presence: &Routed| 2 * address.as_str().len() + presence.bytes.len();
+        let others = self
+            .others
+            .iter()
+            .map(|it| bytes(&it.address, &it.presence));
+        bytes(&self.address, &self.presence) + others.sum::<usize>()
     }
 }
 
@@ -134,6 +148,7 @@ impl ChecksumInput for Occupant {
             shown,
             presence,
             introduction,
+            others,
         } = self;
         hasher.bytes(address.as_str().as_bytes());
         session.unwrap_or(SessionId(0)).feed(hasher);
@@ -141,6 +156,7 @@ impl ChecksumInput for Occupant {
         hasher.number(presence.checksum());
         introduction.place.feed(hasher);
         introduction.affiliation.feed(hasher);
+        others.iter().for_each(|client| client.feed(hasher));
     }
 }
 
@@ -206,6 +222,12 @@ impl<V: Counts + ChecksumInput> FromIterator<(String, V)> for Counted<V> {
 }
 
 impl Room {
+    /// Whether only owners may enter at the time `now`, in milliseconds since 1970.
+    #[must_use]
+    pub fn is_locked(&self, level: Level, now: u64) -> bool {
+        self.locked && (level < Level::INTEROP || now < self.created.saturating_add(LOCKED_MS))
+    }
+
     /// The bytes that the room counts for.
     pub(crate) fn bytes(&self) -> u64 {
         let subject = self.subject.as_ref().map_or(0, Said::cost);
@@ -257,10 +279,18 @@ impl Room {
         if new != Affiliation::None {
             self.affiliations.insert(address, new);
         }
-        if new <= Affiliation::None
-            && let Some(nick) = self.nick_reserved_for(address).map(str::to_owned)
-        {
-            self.reserved_nicks.remove(&nick);
+        if new <= Affiliation::None {
+            self.reserve("", address);
+        }
+    }
+
+    /// Reserves a nick for a bare address in place of its former one. An empty nick reserves none.
+    pub(super) fn reserve(&mut self, nick: &str, address: &str) {
+        if let Some(old) = self.nick_reserved_for(address).map(str::to_owned) {
+            self.reserved_nicks.remove(&old);
+        }
+        if !nick.is_empty() {
+            self.reserved_nicks.insert(nick, address.to_owned());
         }
     }
 

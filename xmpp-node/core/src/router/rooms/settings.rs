@@ -1,16 +1,20 @@
 //! The settings of a room, and the form by which owners change them (XEP-0045, 10.2; XEP-0004).
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 use super::OCCUPANTS;
+use super::forms::{choice, field, fields};
 use crate::error::StanzaCondition;
 use crate::ns;
-use crate::router::{ChecksumHasher, ChecksumInput, Role};
+use crate::router::{ChecksumHasher, ChecksumInput, Level, Role};
 use crate::tag::Child;
-use crate::text::escape;
 
 /// The longest name, description or password of a room, in bytes.
 const TEXT_BYTES: usize = 1023;
+/// The numbers of occupants that the form offers.
+const SIZES: [u32; 9] = [2, 10, 20, 30, 50, 100, 200, 500, OCCUPANTS];
 
 /// The settings of a room.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -168,7 +172,7 @@ impl RoomSettings {
     }
 
     /// The form for owners.
-    pub(super) fn form(&self) -> String {
+    pub(super) fn form(&self, level: Level) -> String {
         let mut form = format!(
             "<x xmlns='{}' type='form'><title>Configuration of the room</title>{}",
             ns::FORM,
@@ -187,17 +191,16 @@ impl RoomSettings {
         let (label, protected) = ("A password is needed to enter", !self.password.is_empty());
         form += &config_field("passwordprotectedroom", "boolean", label, digit(protected));
         form += &config_field("roomsecret", "text-private", "Password", &self.password);
-        let most = self.most_occupants.to_string();
-        form += &config_field("maxusers", "text-single", "Most occupants", &most);
+        form += &self.size_field(level);
         form += &choice(
-            "whois",
+            "muc#roomconfig_whois",
             "list-single",
             "Who sees the real addresses of occupants",
             &[self.whois()],
             &[("moderators", "Moderators"), ("anyone", "All occupants")],
         );
         form += &choice(
-            "allowpm",
+            "muc#roomconfig_allowpm",
             "list-single",
             "Who may send private messages",
             &[self.writers()],
@@ -206,13 +209,31 @@ impl RoomSettings {
         let shown = ROLES.iter().filter(|(role, _)| self.shows(*role));
         let shown: Vec<&str> = shown.map(|(role, _)| role.as_str()).collect();
         form += &choice(
-            "presencebroadcast",
+            "muc#roomconfig_presencebroadcast",
             "list-multi",
             "Whose presence all occupants see",
             &shown,
             &ROLES.map(|(role, label)| (role.as_str(), label)),
         );
         form + "</x>"
+    }
+
+    /// The field for the most occupants. Any number is taken, but XEP-0045 registers the field as a list.
+    fn size_field(&self, level: Level) -> String {
+        let (label, most) = ("Most occupants", self.most_occupants.to_string());
+        if level < Level::INTEROP {
+            return config_field("maxusers", "text-single", label, &most);
+        }
+        let sizes: BTreeSet<u32> = SIZES.into_iter().chain([self.most_occupants]).collect();
+        let sizes: Vec<String> = sizes.iter().map(u32::to_string).collect();
+        let options: Vec<(&str, &str)> = sizes.iter().map(|it| (&**it, &**it)).collect();
+        choice(
+            "muc#roomconfig_maxusers",
+            "list-single",
+            label,
+            &[&most],
+            &options,
+        )
     }
 
     /// Whether other occupants see the presence of an occupant with this role.
@@ -348,44 +369,6 @@ fn silent_roles(form: &Child<'_>) -> Result<Vec<Role>, StanzaCondition> {
     let shown = shown.ok_or(StanzaCondition::NotAcceptable)?;
     let silent = ROLES.iter().map(|(role, _)| *role);
     Ok(silent.filter(|role| !shown.contains(role)).collect())
-}
-
-/// The fields of a form with their first values.
-pub(super) fn fields(form: &Child<'_>) -> Vec<(String, String)> {
-    let fields = form.children().filter(|field| field.name == "field");
-    let values = fields.filter_map(|field| {
-        let name = field.value("var")?.into_owned();
-        Some((name, field.text_of("value").unwrap_or_default()))
-    });
-    values.collect()
-}
-
-/// A field of a form with one value.
-pub(super) fn field(name: &str, kind: &str, label: &str, value: &str) -> String {
-    let label = match label {
-        "" => String::new(),
-        label => format!(" label='{}'", escape(label)),
-    };
-    let value = escape(value);
-    format!("<field var='{name}' type='{kind}'{label}><value>{value}</value></field>")
-}
-
-/// A field of the form for owners that offers some values.
-fn choice(
-    name: &str,
-    kind: &str,
-    label: &str,
-    chosen: &[&str],
-    options: &[(&str, &str)],
-) -> String {
-    let mut field = format!("<field var='muc#roomconfig_{name}' type='{kind}' label='{label}'>");
-    for value in chosen {
-        field += &format!("<value>{value}</value>");
-    }
-    for (value, label) in options {
-        field += &format!("<option label='{label}'><value>{value}</value></option>");
-    }
-    field + "</field>"
 }
 
 fn config_field(name: &str, kind: &str, label: &str, value: &str) -> String {

@@ -9,6 +9,7 @@
 use ring::digest::{SHA256, digest};
 
 use super::room::Occupant;
+use super::shared_nicks::Recipient;
 use crate::jid::Jid;
 use crate::ns;
 use crate::router::{Affiliation, Context, Item, Role, Room, Router};
@@ -111,16 +112,34 @@ impl<'a> Notice<'a> {
     }
 }
 
+/// The presence that says that nobody is at this address in a room.
+pub(super) fn absent(address: &str, codes: &[u16]) -> Routed {
+    let codes: String = codes
+        .iter()
+        .map(|code| format!("<status code='{code}'/>"))
+        .collect();
+    let x = format!(
+        "<x xmlns='{}'><item affiliation='none' role='none'/>{codes}</x>",
+        ns::MUC_USER
+    );
+    Routed::made(
+        Kind::Presence,
+        &[("from", address), ("type", "unavailable")],
+        &x,
+    )
+}
+
 impl Router {
-    /// Queues a stanza for an occupant. Returns false if there is no space for it. The caller gives each text an offset of its
+    /// Queues a stanza for a recipient. Returns false if there is no space for it. The caller gives each text an offset of its
     /// own.
     pub(super) fn tell(
         &mut self,
-        occupant: &Occupant,
+        to: Recipient<'_>,
         stanza: &Routed,
         context: &mut Context<'_>,
     ) -> bool {
-        match occupant.session {
+        match to.session {
+            Some(_) if self.is_blocked_by(to, stanza) => true,
             Some(session) => {
                 let place = (context.index, context.offset);
                 let item = Item::for_all(stanza.clone(), place, context.stamp);
@@ -131,8 +150,8 @@ impl Router {
             }
             None => {
                 // The text is not shared: several occupants may have the queue of this bridge, and each needs its address.
-                let stanza = stanza.with(Some(occupant.address.as_str()), "");
-                let Some(session) = self.session_of(&occupant.address, &stanza) else {
+                let stanza = stanza.with(Some(to.address.as_str()), "");
+                let Some(session) = self.session_of(to.address, &stanza) else {
                     // Its last session has just ended, so it is about to leave.
                     return true;
                 };
@@ -150,7 +169,7 @@ impl Router {
     /// Tells a newcomer who is in the room. Returns false if there is no space for it.
     pub(super) fn tell_of(
         &mut self,
-        newcomer: &Occupant,
+        newcomer: Recipient<'_>,
         (nick, occupant): (&str, &Occupant),
         with_address: bool,
         context: &mut Context<'_>,
@@ -179,25 +198,57 @@ impl Router {
         stanza: &Routed,
         context: &mut Context<'_>,
     ) {
-        match occupant.session {
+        for to in occupant.recipients() {
+            self.tell_one_finally(to, stanza, context);
+        }
+    }
+
+    /// The same for one of those that share its nick.
+    pub(super) fn tell_one_finally(
+        &mut self,
+        to: Recipient<'_>,
+        stanza: &Routed,
+        context: &mut Context<'_>,
+    ) {
+        match to.session {
+            Some(_) if self.is_blocked_by(to, stanza) => {}
             Some(session) => {
                 self.reply_with_own_id(session, stanza.clone(), context);
             }
             None => {
-                let to = occupant.address.as_str();
+                let to = to.address.as_str();
                 self.send_to(to, &stanza.with(Some(to), ""), context);
             }
         }
     }
 
-    /// Tells a notice to its audience. Returns the nicks of those who have no space for it.
+    /// Tells everybody the presence of an occupant. Returns the real addresses of those who have no space for it.
+    #[must_use]
+    pub(super) fn tell_presence(
+        &mut self,
+        room: &str,
+        nick: &str,
+        context: &mut Context<'_>,
+    ) -> Vec<Jid> {
+        let Some(occupant) = self
+            .room(room)
+            .and_then(|it| it.occupants.get(nick))
+            .cloned()
+        else {
+            return Vec::new();
+        };
+        let affiliation = self.affiliation(room, occupant.address.bare_str());
+        self.tell_notice(room, &Notice::of(nick, &occupant, affiliation), context)
+    }
+
+    /// Tells a notice to its audience. Returns the real addresses of those who have no space for it.
     #[must_use]
     pub(super) fn tell_notice(
         &mut self,
         room: &str,
         notice: &Notice<'_>,
         context: &mut Context<'_>,
-    ) -> Vec<String> {
+    ) -> Vec<Jid> {
         let (mut hidden, mut open) = (None, None);
         self.tell_each(
             room,
@@ -224,14 +275,14 @@ impl Router {
     }
 
     /// Tells each occupant what `choose` returns for it, if anything: one of several texts, with its number below
-    /// [`FORMS`]. Returns the nicks of those who have no space for it.
+    /// [`FORMS`]. Returns the real addresses of those who have no space for it.
     #[must_use]
     pub(super) fn tell_each(
         &mut self,
         room: &str,
         mut choose: impl FnMut(&Room, &str, &Occupant) -> Option<(u32, Routed)>,
         context: &mut Context<'_>,
-    ) -> Vec<String> {
+    ) -> Vec<Jid> {
         let Some(room) = self.rooms.map.get(room).cloned() else {
             return Vec::new();
         };
@@ -248,8 +299,10 @@ impl Router {
                 context.offset = next;
                 next += 1;
             }
-            if !self.tell(occupant, &stanza, context) {
-                full.push(nick.clone());
+            for to in occupant.recipients() {
+                if !self.tell(to, &stanza, context) {
+                    full.push(to.address.clone());
+                }
             }
         }
         context.offset = next;
@@ -302,9 +355,7 @@ impl Router {
 
     /// Puts an occupant into a room without a word.
     pub(super) fn put_occupant(&mut self, room: &str, nick: &str, occupant: Occupant) {
-        let places = self.rooms.places.entry(occupant.address.clone());
-        let places = places.or_default();
-        places.insert(room.to_owned(), nick.to_owned());
+        self.rooms.put_place(&occupant.address, room, nick);
         self.change_room(room, |room| room.occupants.insert(nick, occupant));
     }
 

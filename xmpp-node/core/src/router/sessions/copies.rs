@@ -7,7 +7,7 @@
 
 use std::collections::BTreeMap;
 
-use super::item::Item;
+use super::item::{Item, OVERHEAD};
 
 /// The text of an item that other queues may have too.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -19,12 +19,20 @@ pub(crate) struct SharedText {
 
 /// In how many queues each shared text waits. Follows from the queues.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Copies(BTreeMap<(u64, u32), u32>);
+pub(crate) struct Copies {
+    queues: BTreeMap<(u64, u32), u32>,
+    bytes: u64,
+}
 
 impl Copies {
+    /// The bytes that all of them count for in the state.
+    pub(crate) fn bytes(&self) -> u64 {
+        self.bytes
+    }
+
     /// Whether the text waits in some queue already.
     pub(crate) fn contain(&self, place: (u64, u32)) -> bool {
-        self.0.contains_key(&place)
+        self.queues.contains_key(&place)
     }
 
     /// Notes that an item entered a queue. Returns the bytes of it that are counted already.
@@ -32,21 +40,27 @@ impl Copies {
         let Some(text) = item.shared_text() else {
             return 0;
         };
-        let count = self.0.entry(text.place).or_default();
+        let count = self.queues.entry(text.place).or_default();
         *count += 1;
-        if *count > 1 { text.bytes } else { 0 }
+        let known = if *count > 1 { text.bytes } else { 0 };
+        self.bytes += item.cost() - known;
+        known
     }
 
     /// Notes that texts left a queue. Returns the bytes of them that still wait elsewhere.
     pub(crate) fn remove(&mut self, texts: &[SharedText]) -> u64 {
         let mut stay = 0;
         for text in texts {
-            match self.0.get_mut(&text.place) {
+            self.bytes -= OVERHEAD;
+            match self.queues.get_mut(&text.place) {
                 Some(count) if *count > 1 => {
                     *count -= 1;
                     stay += text.bytes;
                 }
-                _ => drop(self.0.remove(&text.place)),
+                _ => {
+                    self.queues.remove(&text.place);
+                    self.bytes -= text.bytes;
+                }
             }
         }
         stay

@@ -7,7 +7,7 @@ use super::copies::SharedText;
 use crate::stanza::{Kind, Routed};
 
 /// The bytes that a queued stanza counts for in addition to its text.
-const OVERHEAD: u64 = 96;
+pub(super) const OVERHEAD: u64 = 96;
 
 /// A stanza in a queue.
 ///

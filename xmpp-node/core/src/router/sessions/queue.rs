@@ -4,7 +4,7 @@
 //! Positions count from 1 during the life of a session. `confirmed` is the position of the last
 //! stanza that the peer confirmed. No other queue exists: a stream only keeps a cursor into this
 //! one. [`Limits`](crate::router::Limits) bound it: accepted stanzas may take `queue_stanzas` and
-//! `queue_bytes`, and replies of the server may take as much again. `state_bytes` bounds all queues
+//! `queue_bytes`, and `space` says what the server's own may take. `state_bytes` bounds all queues
 //! together. If an accepted stanza finds no space, its sender gets `resource-constraint`.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -34,6 +34,36 @@ pub(crate) struct Gone {
     pub(crate) shared: Vec<SharedText>,
 }
 
+/// Some of the items of a queue: their number, and the bytes that they count for.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct Load {
+    pub(crate) stanzas: u64,
+    pub(crate) bytes: u64,
+}
+
+impl Load {
+    /// An item, if it is among those that are counted.
+    fn of(item: &Item, counted: bool) -> Self {
+        let stanzas = u64::from(counted);
+        let bytes = stanzas * item.cost();
+        Self { stanzas, bytes }
+    }
+
+    fn with(self, other: Self) -> Self {
+        Self {
+            stanzas: self.stanzas + other.stanzas,
+            bytes: self.bytes + other.bytes,
+        }
+    }
+
+    pub(crate) fn without(self, other: Self) -> Self {
+        Self {
+            stanzas: self.stanzas - other.stanzas,
+            bytes: self.bytes - other.bytes,
+        }
+    }
+}
+
 /// The queue of a session.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Queue {
@@ -41,7 +71,8 @@ pub struct Queue {
     items: Arc<VecDeque<Item>>,
     confirmed: u64,
     cost: u64,
-    originals: u64,
+    originals: Load,
+    from_rooms: Load,
     /// The sum of the checksums of all items but the first, each combined with its predecessor. So
     /// the digest covers which items wait, and in which order.
     links: u64,
@@ -90,7 +121,25 @@ impl Queue {
     /// The number of accepted stanzas among the items, which the ledger counts as queued.
     #[must_use]
     pub fn originals(&self) -> u64 {
+        self.originals.stanzas
+    }
+
+    /// All items.
+    pub(crate) fn load(&self) -> Load {
+        Load {
+            stanzas: self.items.len() as u64,
+            bytes: self.cost,
+        }
+    }
+
+    /// The accepted stanzas.
+    pub(crate) fn accepted_load(&self) -> Load {
         self.originals
+    }
+
+    /// What rooms have sent to a client.
+    pub(crate) fn room_load(&self) -> Load {
+        self.from_rooms
     }
 
     /// The bytes that all items count for.
@@ -128,16 +177,19 @@ impl Queue {
             confirmed,
             cost,
             originals,
+            // Follows from the items.
+            from_rooms: _,
             links,
             unpinned: _,
         } = self;
         let first = items.front().map_or(0, |item| link(None, item));
-        checksum_numbers([*confirmed, *cost, *originals, *links, first])
+        checksum_numbers([*confirmed, *cost, originals.stanzas, *links, first])
     }
 
     pub(crate) fn push(&mut self, item: Item) {
         self.cost += item.cost();
-        self.originals += u64::from(item.original);
+        self.originals = self.originals.with(Load::of(&item, item.original));
+        self.from_rooms = self.from_rooms.with(Load::of(&item, item.shared));
         if let Some(last) = self.items.back() {
             self.links = self.links.wrapping_add(link(Some(last), &item));
         }
@@ -164,7 +216,8 @@ impl Queue {
         if let Some(next) = items.front() {
             self.links = self.links.wrapping_sub(link(Some(&item), next));
         }
-        self.originals -= u64::from(item.original);
+        self.originals = self.originals.without(Load::of(&item, item.original));
+        self.from_rooms = self.from_rooms.without(Load::of(&item, item.shared));
         self.cost -= item.cost();
         // A queue that was long once does not keep its memory for ever.
         if items.capacity() > KEPT_CAPACITY && items.len() < items.capacity() / 4 {
@@ -232,7 +285,7 @@ impl Queue {
 
     /// Removes all items up to `position`.
     pub(crate) fn confirm(&mut self, position: u64) -> Gone {
-        let (originals, cost) = (self.originals, self.cost);
+        let (originals, cost) = (self.originals(), self.cost);
         let mut shared = Vec::new();
         while self.confirmed < position
             && let Some(item) = self.pop()
@@ -241,7 +294,7 @@ impl Queue {
             shared.extend(item.shared_text());
         }
         Gone {
-            originals: originals - self.originals,
+            originals: originals - self.originals(),
             cost: cost - self.cost,
             shared,
         }
@@ -250,7 +303,7 @@ impl Queue {
     /// The whole queue as what will be gone when its session ends.
     pub(crate) fn all(&self) -> Gone {
         Gone {
-            originals: self.originals,
+            originals: self.originals(),
             cost: self.cost,
             shared: self.items.iter().filter_map(Item::shared_text).collect(),
         }
@@ -259,7 +312,7 @@ impl Queue {
     /// Empties the queue and returns its items, oldest first.
     pub(crate) fn take(&mut self) -> VecDeque<Item> {
         self.cost = 0;
-        self.originals = 0;
+        (self.originals, self.from_rooms) = Default::default();
         self.links = 0;
         Arc::unwrap_or_clone(std::mem::take(&mut self.items))
     }
@@ -275,7 +328,11 @@ impl Queue {
 
     pub(crate) fn restore(confirmed: u64, items: VecDeque<Item>) -> Self {
         let cost = items.iter().map(Item::cost).sum();
-        let originals = items.iter().filter(|item| item.original).count() as u64;
+        let load = |counted: fn(&Item) -> bool| {
+            let each = items.iter().map(|item| Load::of(item, counted(item)));
+            each.fold(Load::default(), Load::with)
+        };
+        let (originals, from_rooms) = (load(|item| item.original), load(|item| item.shared));
         let links = items.iter().zip(items.iter().skip(1));
         let links = links.map(|(before, item)| link(Some(before), item));
         let links = links.fold(0, u64::wrapping_add);
@@ -285,6 +342,7 @@ impl Queue {
             confirmed,
             cost,
             originals,
+            from_rooms,
             links,
             unpinned,
         }

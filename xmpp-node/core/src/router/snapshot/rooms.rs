@@ -2,6 +2,8 @@
 //!
 //! Every later build reads these bytes, so neither the types below nor those of their fields may change; see `outline`.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 use crate::jid::Jid;
@@ -9,6 +11,7 @@ use crate::router::rooms::Rooms;
 use crate::router::rooms::departed::Departed;
 use crate::router::rooms::history::{History, Said};
 use crate::router::rooms::room::Introduction;
+use crate::router::rooms::shared_nicks::Client;
 use crate::router::{Affiliation, Occupant, Role, Room, RoomService, RoomSettings, SessionId};
 use crate::stanza::{Kind, Routed};
 
@@ -57,6 +60,44 @@ impl DepartedOutline {
     pub(super) fn new(rooms: &Rooms) -> Self {
         let one = |(key, it): (&String, &Departed)| (key.clone(), it.0.each_ref().map(Text::new));
         Self(rooms.departed.iter().map(one).collect())
+    }
+}
+
+/// The further clients of occupants, by room and nick, from version 9 on.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(super) struct SharedNicksOutline(BTreeMap<(String, String), Vec<ClientOutline>>);
+
+/// The real address, the session and the presence.
+#[derive(Debug, Serialize, Deserialize)]
+struct ClientOutline(Jid, SessionId, Text);
+
+impl SharedNicksOutline {
+    pub(super) fn new(rooms: &Rooms) -> Self {
+        let client =
+            |it: &Client| ClientOutline(it.address.clone(), it.session, Text::new(&it.presence));
+        let all = rooms.map.iter().flat_map(|(name, room)| {
+            let shared = room
+                .occupants
+                .iter()
+                .filter(|(_, it)| !it.others.is_empty());
+            shared.map(move |(nick, it)| {
+                (
+                    (name.clone(), nick.clone()),
+                    it.others.iter().map(client).collect(),
+                )
+            })
+        });
+        Self(all.collect())
+    }
+
+    fn take(&mut self, room: &str, nick: &str) -> Vec<Client> {
+        let clients = self.0.remove(&(room.to_owned(), nick.to_owned()));
+        let client = |ClientOutline(address, session, presence)| Client {
+            address,
+            session,
+            presence: presence.restored(Kind::Presence).into(),
+        };
+        clients.into_iter().flatten().map(client).collect()
     }
 }
 
@@ -139,8 +180,12 @@ impl RoomsOutline {
         }
     }
 
-    pub(super) fn restored(self, departed: DepartedOutline) -> Rooms {
-        let occupant = |(nick, outline): (String, OccupantOutline)| {
+    pub(super) fn restored(
+        self,
+        departed: DepartedOutline,
+        mut shared: SharedNicksOutline,
+    ) -> Rooms {
+        let mut occupant = |room: &str, (nick, outline): (String, OccupantOutline)| {
             let occupant = Occupant {
                 address: outline.address,
                 session: outline.session,
@@ -151,6 +196,7 @@ impl RoomsOutline {
                     let (place, affiliation) = outline.introduction;
                     Introduction::new(place, affiliation)
                 },
+                others: shared.take(room, &nick),
             };
             (nick, occupant)
         };
@@ -162,7 +208,11 @@ impl RoomsOutline {
                 settings: outline.settings,
                 locked: outline.locked,
                 created: outline.created,
-                occupants: outline.occupants.into_iter().map(occupant).collect(),
+                occupants: outline
+                    .occupants
+                    .into_iter()
+                    .map(|it| occupant(&name, it))
+                    .collect(),
                 affiliations: outline.affiliations.into_iter().collect(),
                 reserved_nicks: outline.reserved_nicks.into_iter().collect(),
                 subject: outline.subject.map(SaidOutline::restored),

@@ -137,3 +137,24 @@ fn a_restored_state_survives_a_snapshot() {
     let read = restored(&snapshot(&cluster.router)).expect("whole");
     assert_eq!(read, cluster.router);
 }
+
+#[test]
+fn a_waiting_stanza_keeps_its_id_through_any_number_of_restores() {
+    let mut router = busy().router;
+    let ids = |router: &Router| -> Vec<String> {
+        let items = router.sessions().flat_map(|(_, it)| it.queue.after(0));
+        let accepted = items.filter(|it| it.original);
+        let ids: BTreeSet<_> = accepted
+            .map(|it| router.stanza_id(it.index, it.offset))
+            .collect();
+        ids.into_iter().collect()
+    };
+    router.restore("second", 1000, 7);
+    let before = ids(&router);
+    assert!(before.len() > 2 && before.iter().all(|it| it.starts_with("cluster-")));
+    router.restore("third", 2000, 8);
+    let router = restored(&snapshot(&router)).expect("whole");
+    assert_eq!(ids(&router), before);
+    assert_eq!(router.stanza_id(2001, 0), "third-2001-0");
+    assert_eq!(router.former.len(), 1, "nothing of the second one waits");
+}

@@ -7,10 +7,11 @@ use super::rooms::state::everything as rooms;
 use super::snapshots::everything;
 use super::*;
 use crate::router::rooms::departed::Departed;
+use crate::router::rooms::shared_nicks::Client;
 use crate::stanza::{Kind, Routed};
 
 /// The newest version, if it is not released yet.
-const UNRELEASED: Option<u8> = Some(8);
+const UNRELEASED: Option<u8> = Some(9);
 
 /// Every build must read and write these bytes. If this test fails, a type that the snapshot contains has changed. If
 /// its version is released, the state needs a new version, see ARCHITECTURE.md.
@@ -23,6 +24,7 @@ fn a_snapshot_keeps_its_bytes() {
         (6, leveled),
         (7, with_rooms_and_devices()),
         (8, with_departures()),
+        (9, with_shared_nick()),
     ] {
         let bytes = snapshot(&state);
         assert_eq!(bytes[0], version);
@@ -113,6 +115,24 @@ fn with_departures() -> Router {
     router.level = Level(3);
     let forms = ["", "<x/>"].map(|content| Routed::made(Kind::Presence, &[], content));
     router.rooms.departed.insert("hall/cat", Departed(forms));
+    restored(&snapshot(&router)).expect("readable")
+}
+
+/// The same with what version 9 adds.
+fn with_shared_nick() -> Router {
+    let mut router = with_departures();
+    router.level = Level(5);
+    router.former = vec![("former".to_owned(), 3)];
+    let room = router.rooms.map.get_mut("hall").expect("it is there");
+    let occupants = &mut std::sync::Arc::make_mut(room).occupants;
+    let (nick, first) = occupants.iter().next().expect("it has some");
+    let (nick, mut first) = (nick.clone(), first.clone());
+    first.others.push(Client {
+        address: crate::jid::Jid::parse("ann@example.test/phone").expect("an address"),
+        session: id(77),
+        presence: first.presence.clone(),
+    });
+    occupants.insert(&nick, first);
     restored(&snapshot(&router)).expect("readable")
 }
 

@@ -69,13 +69,14 @@ fn what_a_newer_release_wrote_is_called_that() {
     batch[0] += 1;
     let batch = Router::new().apply(1, &batch.into(), &mut Vec::new());
     let mut version = snapshot(&Router::new()).to_vec();
-    version[0] = 9;
+    version[0] = 10;
     let mut level = Router::new();
     level.level = Level::NEWEST.next();
     let raise = Command::Raise {
         to: Level::NEWEST.next(),
     };
-    let command = Command::TellDepartures.encode()[0] + 1;
+    // `PutRoom`, the last command, follows this one.
+    let command = Command::TellDepartures.encode()[0] + 2;
     for text in [
         batch.expect_err("is refused").to_string(),
         restored(&version).expect_err("is refused").to_string(),

@@ -2,6 +2,9 @@
 //!
 //! Length: the harness that all tests of rooms share.
 
+mod administration;
+mod blocking;
+mod clauses;
 mod conformance;
 mod crowds;
 mod departed;
@@ -17,6 +20,8 @@ mod presence;
 mod registration;
 mod service;
 mod sessions;
+mod shared_nicks;
+mod space;
 pub(super) mod state;
 
 use super::*;
@@ -131,6 +136,12 @@ impl Place {
         }
         place.forget();
         place
+    }
+
+    /// The same place under the rules of an earlier level.
+    pub(super) fn at_level(mut self, level: Level) -> Self {
+        self.harness.router.level = level;
+        self
     }
 
     pub(super) fn send(&mut self, user: &str, text: &str) {

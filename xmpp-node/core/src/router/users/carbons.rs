@@ -52,10 +52,19 @@ impl Router {
         true
     }
 
-    /// Copies a message that a client has sent to the user's other clients.
+    /// A message as its recipient gets it. Only early versions of XEP-0280 remove `<private/>`.
+    pub(super) fn as_delivered(&self, message: Routed) -> Routed {
+        match (Level::DEVICES..Level::INTEROP).contains(&self.level) {
+            true => message.without_child("private", ns::CARBONS),
+            false => message,
+        }
+    }
+
+    /// Copies a message that a client has sent to all clients of its user but `except`, among which the sender is.
     pub(crate) fn copy_sent(
         &mut self,
         sender: SessionId,
+        except: &[SessionId],
         message: &Routed,
         context: &mut Context<'_>,
     ) {
@@ -71,7 +80,7 @@ impl Router {
         // What the user's own clients receive is copied then.
         if !to_itself {
             let user = user.clone();
-            self.copy("sent", &user, &[sender], message, context);
+            self.copy("sent", &user, except, message, context);
         }
     }
 
@@ -93,7 +102,7 @@ impl Router {
         }
         // The text is shared, not copied.
         let message = stanza.clone();
-        let stanza = stanza.without_child("private", ns::CARBONS);
+        let stanza = self.as_delivered(stanza);
         if self.deliver_or_bounce(sender, recipient, stanza, context)
             && let Some(user) = self
                 .sessions
@@ -102,16 +111,6 @@ impl Router {
         {
             self.copy("received", &user, &[sender, recipient], &message, context);
         }
-    }
-
-    /// Whether what is left of a client's queue is kept for stanzas that matter.
-    fn is_half_full(&self, client: SessionId) -> bool {
-        let session = self.sessions.get(&client);
-        self.level >= Level::CONFORMANCE
-            && session.is_some_and(|session| {
-                let (stanzas, bytes) = session.queue_limits(&self.limits);
-                session.queue.len() as u64 >= stanzas / 2 || session.queue.cost() >= bytes / 2
-            })
     }
 
     /// Copies a message to all clients of a user but `except`. `direction` is the name of the element

@@ -156,11 +156,7 @@ impl Router {
                 return self.bounce(sender, &stanza, condition, context);
             }
         }
-        let stanza = match self.level >= Level::DEVICES {
-            true => stanza.without_child("private", ns::CARBONS),
-            false => stanza,
-        };
-        let item = context.item(stanza, true);
+        let item = context.item(self.as_delivered(stanza), true);
         if let Err(item) = self.store_offline(username, item) {
             let condition = StanzaCondition::ResourceConstraint;
             self.bounce(sender, &item.stanza, condition, context);
@@ -283,7 +279,7 @@ impl Router {
         let bytes = user.offline.cost() + own.bytes + cost;
         let fits = stanzas < u64::from(limits.queue_stanzas)
             && bytes <= limits.queue_bytes
-            && self.queued_bytes + cost <= limits.state_bytes
+            && self.personal_bytes() + cost <= limits.state_bytes
             && self.has_share(username, own.bytes + cost, limits.state_bytes / 2);
         if !fits {
             return Err(item);

@@ -134,10 +134,16 @@ impl ClientStream {
         }
     }
 
+    /// Why the client was not admitted as a temporary user, if that has happened since the last call.
+    pub fn take_refusal(&mut self) -> Option<String> {
+        self.refusal.take()
+    }
+
     /// Lets a client in that proves nothing, under a random name (XEP-0175, 3).
     fn admit(&mut self, out: &mut Vec<Action>) -> Result<State, StreamError> {
         if let Anonymous::Refused(reason) = &self.server.anonymous {
             let text = format!("<text xml:lang='en'>{}</text>", escape(reason));
+            self.refusal = Some(reason.clone());
             return self.failure_with("not-authorized", &text, out);
         }
         out.push(Action::Admitted);

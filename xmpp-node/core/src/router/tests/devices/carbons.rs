@@ -85,7 +85,7 @@ fn xep_0280_8_a_sent_message_is_copied_to_the_other_clients() {
 }
 
 #[test]
-fn xep_0280_9_a_private_message_is_not_copied_and_does_not_say_so() {
+fn xep_0280_9_a_private_message_is_not_copied_and_stays_as_it_is() {
     let mut place = Place::new();
     let [main, phone, silent, other] = four(&mut place);
     for (sender, to) in [(other, main), (main, other)] {
@@ -94,8 +94,7 @@ fn xep_0280_9_a_private_message_is_not_copied_and_does_not_say_so() {
             to.full()
         );
         place.send(sender, &text);
-        let expected = text.replace(PRIVATE, "");
-        let expected = expected.replacen(" to=", &format!(" from='{}' to=", sender.full()), 1);
+        let expected = text.replacen(" to=", &format!(" from='{}' to=", sender.full()), 1);
         assert_eq!(place.got(to), [expected]);
         assert_eq!(place.got(phone), [""; 0]);
         assert_eq!(place.got(silent), [""; 0]);
@@ -189,8 +188,10 @@ fn copies_and_chat_states_leave_half_of_a_queue_to_messages() {
 }
 
 #[test]
-fn at_level_0_a_private_message_waits_unchanged_as_in_the_first_release() {
-    for (mut place, stays) in [(Place::at_level_0(), true), (Place::new(), false)] {
+fn only_levels_2_to_4_remove_private_from_a_message_that_waits() {
+    for (level, stays) in [(0, true), (2, false), (4, false), (5, true)] {
+        let mut place = Place::at_level_0();
+        place.harness.router.level = Level(level);
         let friend = place.client("v", "r");
         let content = format!("<body>b</body><private xmlns='{}'/>", ns::CARBONS);
         place.send(

@@ -16,7 +16,7 @@ fn ranks() -> Place {
 fn each_change_needs_its_rank() {
     for (who, item, expected) in [
         ("cat", "role='none' nick='dan'", ""),
-        ("cat", "role='visitor' nick='dan'", ""),
+        ("bob", "role='visitor' nick='dan'", ""),
         ("cat", "role='moderator' nick='dan'", "forbidden"),
         ("cat", "role='none' nick='bob'", "not-allowed"),
         ("cat", "role='participant' nick='bob'", "not-allowed"),

@@ -54,7 +54,7 @@ fn xep_0045_7_2_who_may_not_enter_gets_the_right_error() {
     for (settings, items, content, expected) in [
         (&[][..], "", X, "+bob none participant 110"),
         (&[], banned, X, "bob!forbidden"),
-        (&[], "", "", "bob!item-not-found"),
+        (&[], "", "", "-bob none none 110 307 333"),
         (
             &[("membersonly", "1")],
             member,
@@ -119,8 +119,8 @@ fn a_nick_belongs_to_one_user_at_a_time() {
 }
 
 #[test]
-fn a_second_client_of_a_user_gets_a_nick_with_a_number_or_replaces_one_that_waits() {
-    let mut place = Place::with_room(&["ann", "bob"]);
+fn at_level_4_a_second_client_gets_a_nick_with_a_number_or_replaces_one_that_waits() {
+    let mut place = Place::with_room(&["ann", "bob"]).at_level(Level::CONFORMANCE);
     let second = 50;
     let stream = place.harness.propose(3, &client("ann", second, "phone"));
     let enter = format!("<presence from='ann@{DOMAIN}/phone' to='{ROOM}/ann'>{X}</presence>");

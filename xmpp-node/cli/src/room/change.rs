@@ -1,0 +1,127 @@
+//! The options of `xmpp room create` and `xmpp room set`.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use serde::de::DeserializeOwned;
+use xmpp_node_api::admin::{AffiliationName, Affiliations, RoleName, RoomSettings, Secret};
+
+use crate::{Failure, prompt};
+
+#[derive(Debug, Args)]
+pub(crate) struct Change {
+    /// Name of the room, the part of the address before `@`.
+    pub(super) name: String,
+    /// Make this address an owner. This option and the next four can be given several times.
+    #[arg(long, value_name = "ADDRESS")]
+    owner: Vec<String>,
+    /// Make this address an admin.
+    // `--admin` names the node that is asked.
+    #[arg(long, value_name = "ADDRESS")]
+    room_admin: Vec<String>,
+    /// Make this address a member.
+    #[arg(long, value_name = "ADDRESS")]
+    member: Vec<String>,
+    /// Ban this address or domain.
+    #[arg(long, value_name = "ADDRESS")]
+    outcast: Vec<String>,
+    /// Take the affiliation of this address away.
+    #[arg(long, value_name = "ADDRESS")]
+    unaffiliate: Vec<String>,
+    /// Name of the room for people.
+    #[arg(long, value_name = "TEXT")]
+    title: Option<String>,
+    /// What the room is for.
+    #[arg(long, value_name = "TEXT")]
+    description: Option<String>,
+    /// File with the password that is needed to enter, `-` for standard input.
+    #[arg(long, value_name = "FILE")]
+    password_file: Option<PathBuf>,
+    /// Ask for no password.
+    #[arg(long, conflicts_with = "password_file")]
+    no_password: bool,
+    /// The most occupants [new room: 1000].
+    #[arg(long, value_name = "NUMBER")]
+    max_occupants: Option<u32>,
+    /// Keep the room when it is empty [new room: true].
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    persistent: Option<bool>,
+    /// Show the room in the list of rooms [new room: true].
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    public: Option<bool>,
+    /// Let only members enter.
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    members_only: Option<bool>,
+    /// Let only members speak, and others whom a moderator lets speak.
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    moderated: Option<bool>,
+    /// Show real addresses to all occupants, not only to moderators.
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    non_anonymous: Option<bool>,
+    /// Let all who may speak change the subject.
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    change_subject: Option<bool>,
+    /// Let all occupants of a members-only room invite others.
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    allow_invites: Option<bool>,
+    /// Tell occupants that somebody logs the room.
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    logged: Option<bool>,
+    /// The lowest role that may send private messages: visitor, participant, moderator, or none for nobody [new room: visitor].
+    #[arg(long, value_name = "ROLE", value_parser = named::<RoleName>)]
+    private_messages: Option<RoleName>,
+    /// The roles whose presence all occupants see, with commas between them [new room: all three].
+    #[arg(long, value_name = "ROLES", value_delimiter = ',', value_parser = named::<RoleName>)]
+    broadcast_presence: Option<Vec<RoleName>>,
+}
+
+impl Change {
+    pub(super) fn read(self) -> Result<(RoomSettings, Affiliations), Failure> {
+        let mut affiliations = Affiliations::new();
+        for (addresses, affiliation) in [
+            (self.owner, AffiliationName::Owner),
+            (self.room_admin, AffiliationName::Admin),
+            (self.member, AffiliationName::Member),
+            (self.outcast, AffiliationName::Outcast),
+            (self.unaffiliate, AffiliationName::None),
+        ] {
+            for address in addresses {
+                if affiliations
+                    .insert(address.clone(), affiliation)
+                    .is_some_and(|other| other != affiliation)
+                {
+                    return Err(Failure::Usage(format!(
+                        "{address} is given two affiliations"
+                    )));
+                }
+            }
+        }
+        let password = self
+            .password_file
+            .as_deref()
+            .map(prompt::read_secret)
+            .transpose()?;
+        let settings = RoomSettings {
+            title: self.title,
+            description: self.description,
+            password: password.or_else(|| self.no_password.then(|| Secret::new(String::new()))),
+            max_occupants: self.max_occupants,
+            persistent: self.persistent,
+            public: self.public,
+            members_only: self.members_only,
+            moderated: self.moderated,
+            non_anonymous: self.non_anonymous,
+            change_subject: self.change_subject,
+            allow_invites: self.allow_invites,
+            logged: self.logged,
+            private_messages: self.private_messages,
+            broadcast_presence: self.broadcast_presence,
+        };
+        Ok((settings, affiliations))
+    }
+}
+
+/// Reads a value by the name that it has in the admin API.
+fn named<T: DeserializeOwned>(text: &str) -> Result<T, String> {
+    serde_json::from_value(text.into()).map_err(|error| error.to_string())
+}

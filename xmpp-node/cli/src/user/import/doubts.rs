@@ -1,0 +1,117 @@
+//! Lines of a list of users that are very likely not meant as they are read. They are imported all the same, since a
+//! password can be any text.
+
+/// Words in the first line of a table, beside those that are refused.
+const HEADINGS: [[&str; 8]; 2] = [
+    [
+        "name", "user", "username", "login", "jid", "email", "account", "benutzer",
+    ],
+    [
+        "password", "pass", "passwd", "pw", "pwd", "secret", "passwort", "kennwort",
+    ],
+];
+
+/// Why the user of a line will probably not be able to log in. `name` is normalised.
+pub(super) fn doubt(name: &str, password: &str, is_first: bool) -> Option<&'static str> {
+    let quoted = |(open, close): (char, char)| {
+        password.chars().count() > 2 && password.starts_with(open) && password.ends_with(close)
+    };
+    let quotes = [
+        ('"', '"'),
+        ('\'', '\''),
+        ('\u{201c}', '\u{201d}'),
+        ('\u{201e}', '\u{201c}'),
+        ('\u{2018}', '\u{2019}'),
+    ];
+    if is_first
+        && HEADINGS[0].contains(&name)
+        && HEADINGS[1].contains(&password.trim().to_lowercase().as_str())
+    {
+        Some("it looks like a heading, and is now a user whose password everybody can guess")
+    } else if password.trim() != password {
+        Some("the password begins or ends with a blank, which is a part of it")
+    } else if quotes.into_iter().any(quoted) {
+        Some("the password is in quotation marks, which are a part of it")
+    } else if is_hash(password) {
+        Some("the password looks like a hash; the user would have to type the hash itself")
+    } else if password.split(':').count() >= 6 {
+        Some(
+            "it looks like a line of /etc/passwd or /etc/shadow; all that follows the first colon is the password",
+        )
+    } else if !name.is_ascii() && stringprep::nodeprep(name).is_ok_and(|old| old != name) {
+        Some(
+            "clients that follow RFC 6122 spell this name differently, for example with ss for a sharp s, and cannot log in",
+        )
+    } else {
+        None
+    }
+}
+
+/// Whether a text has the form of crypt(3), of LDAP and htpasswd, of Django, or of ejabberd's SCRAM keys.
+fn is_hash(text: &str) -> bool {
+    let schemes = [
+        "$1$",
+        "$2a$",
+        "$2b$",
+        "$2x$",
+        "$2y$",
+        "$5$",
+        "$6$",
+        "$7$",
+        "$y$",
+        "$apr1$",
+        "$argon2",
+        "$pbkdf2",
+        "$scrypt$",
+        "$P$",
+        "pbkdf2_",
+        "scram:",
+        "SCRAM-SHA-",
+    ];
+    let in_braces = text.strip_prefix('{').and_then(|rest| rest.split_once('}'));
+    let is_scheme = |(name, _): (&str, &str)| {
+        name.len() > 2
+            && name
+                .bytes()
+                .all(|it| it.is_ascii_uppercase() || it.is_ascii_digit() || b"-_".contains(&it))
+    };
+    text.len() >= 20 && (schemes.iter().any(|it| text.starts_with(it)) || in_braces.is_some_and(is_scheme))
+        // Random passwords often have 32 hexadecimal digits too, such as those of Jitsi.
+        || matches!(text.len(), 40 | 64 | 128) && text.bytes().all(|it| it.is_ascii_hexdigit())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_is_hardly_a_password_raises_a_doubt() {
+        let long = "x".repeat(30);
+        for (name, password, word) in [
+            ("jid", "Pass", "heading"),
+            ("romeo", " horse", "blank"),
+            ("romeo", "horse\u{a0}", "blank"),
+            ("romeo", "\"horse\"", "quotation"),
+            ("romeo", "\u{201c}horse\u{201d}", "quotation"),
+            ("romeo", &format!("$2y$05${long}"), "hash"),
+            ("romeo", &format!("{{SSHA}}{long}"), "hash"),
+            ("romeo", &"0a".repeat(20), "hash"),
+            ("romeo", "x:1000:1000::/home/romeo:/bin/sh", "/etc/passwd"),
+            ("strau\u{df}", "horse", "RFC 6122"),
+        ] {
+            assert!(
+                doubt(name, password, true).is_some_and(|it| it.contains(word)),
+                "{name}:{password}"
+            );
+        }
+        for (name, password) in [
+            ("user", "secret"),
+            ("m\u{fc}ller", "horse battery"),
+            ("romeo", "a:b\""),
+            ("romeo", "$5$"),
+            ("jvb", &"0a".repeat(16)),
+        ] {
+            assert_eq!(doubt(name, password, false), None, "{name}:{password}");
+        }
+    }
+}

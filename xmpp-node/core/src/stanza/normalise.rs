@@ -1,0 +1,198 @@
+//! Normalises the addresses and nicks inside stanzas before they enter the log (RFC 6121, 2.1.5; XEP-0191; XEP-0045).
+//!
+//! This must happen before the log, as for `from` and `to`. Nodes of two releases may know different versions of Unicode,
+//! but must apply the same entry alike.
+
+use std::borrow::Cow;
+
+use bytes::{BufMut, BytesMut};
+
+use super::{Kind, Stanza};
+use crate::error::StanzaCondition;
+use crate::jid::{Jid, JidError, Part};
+use crate::ns;
+use crate::tag::{Child, Children, TagReader, checked};
+use crate::text::escape;
+
+/// The fields of forms that hold a nick.
+const NICK_FIELDS: [&str; 2] = ["muc#register_roomnick", "muc#roomnick"];
+
+impl Stanza {
+    /// Normalises the addresses in a request to change a contact list or affiliations with a room, or to block or unblock
+    /// addresses. Other stanzas stay as they are.
+    ///
+    /// # Errors
+    /// `bad-request` if an address is not valid.
+    pub fn normalise_contacts(&mut self) -> Result<(), StanzaCondition> {
+        if self.kind != Kind::Iq || self.stanza_type().as_deref() != Some("set") {
+            return Ok(());
+        }
+        let mut edits = Edits::new(&self.content);
+        let request = self.children().next().filter(|request| {
+            let namespace = request.namespace();
+            matches!(namespace, Some(ns::ROSTER | ns::BLOCKING | ns::MUC_ADMIN))
+        });
+        let items = request.iter().flat_map(Child::children);
+        for item in items.filter(|item| item.name == "item") {
+            edits.attribute(&item, "jid", address)?;
+        }
+        if let Some(content) = edits.finish() {
+            self.content = content.freeze();
+        }
+        Ok(())
+    }
+
+    /// Normalises all addresses and nicks in a stanza to a room at `domain`. Other stanzas stay as they are.
+    ///
+    /// If the nick in `to` is not valid, the room becomes the recipient, so that the error comes from there.
+    ///
+    /// # Errors
+    /// `bad-request` if an address is not valid, and `not-acceptable` if a nick is not.
+    pub fn normalise_for_rooms(&mut self, domain: &str) -> Result<(), StanzaCondition> {
+        if let Some(
+            JidError::Empty(Part::Resource)
+            | JidError::TooLong(Part::Resource)
+            | JidError::Disallowed(Part::Resource),
+        ) = self.to_fault
+        {
+            let tag = TagReader::new(checked(&self.tag)).ok();
+            let to = tag.and_then(|tag| tag.find(|name| name.is("to")));
+            self.to = to
+                .and_then(|to| Jid::parse_valid(&to.value()))
+                .filter(|to| to.domain() == domain);
+            return Ok(());
+        }
+        let to_room = self
+            .to
+            .as_ref()
+            .is_some_and(|to| to.domain() == domain && to.is_bare());
+        if !to_room || !self.answerable || self.stanza_type().as_deref() == Some("groupchat") {
+            return Ok(());
+        }
+        let mut edits = Edits::new(&self.content);
+        for payload in self.children() {
+            if payload.is("x", ns::FORM) {
+                edits.form(&payload)?;
+                continue;
+            }
+            for child in payload.children() {
+                match (payload.namespace(), child.name) {
+                    (Some(ns::MUC_USER), "invite" | "decline") => {
+                        edits.attribute(&child, "to", address)?
+                    }
+                    (Some(ns::MUC_OWNER), "destroy") => {
+                        edits.attribute(&child, "jid", address_or_none)?
+                    }
+                    (Some(ns::MUC_ADMIN), "item") => {
+                        edits.attribute(&child, "jid", address)?;
+                        edits.attribute(&child, "nick", nick)?;
+                    }
+                    (Some(ns::REGISTER), "username") => edits.nick_in(&child)?,
+                    (Some(ns::REGISTER), "x") => edits.form(&child)?,
+                    _ => {}
+                }
+            }
+        }
+        if let Some(content) = edits.finish() {
+            self.content = content.freeze();
+        }
+        Ok(())
+    }
+
+    fn children(&self) -> Children<'_> {
+        Children::new(checked(&self.tag), checked(&self.content))
+    }
+}
+
+fn address(text: &str) -> Result<String, StanzaCondition> {
+    let jid = Jid::parse(text).map_err(|_| StanzaCondition::BadRequest)?;
+    Ok(jid.as_str().to_owned())
+}
+
+fn address_or_none(text: &str) -> Result<String, StanzaCondition> {
+    match text {
+        "" => Ok(String::new()),
+        text => address(text),
+    }
+}
+
+/// An empty nick stays, since it has a meaning in lists.
+fn nick(text: &str) -> Result<String, StanzaCondition> {
+    match Jid::resourcepart(text) {
+        Err(JidError::Empty(_)) => Ok(String::new()),
+        other => other
+            .map(Cow::into_owned)
+            .map_err(|_| StanzaCondition::NotAcceptable),
+    }
+}
+
+/// Parts of a stanza's content that do not overlap, and what replaces each.
+struct Edits<'a> {
+    content: &'a [u8],
+    parts: Vec<(&'a str, String)>,
+}
+
+impl<'a> Edits<'a> {
+    fn new(content: &'a [u8]) -> Self {
+        Self {
+            content,
+            parts: Vec::new(),
+        }
+    }
+
+    fn attribute(
+        &mut self,
+        element: &Child<'a>,
+        name: &str,
+        normalise: fn(&str) -> Result<String, StanzaCondition>,
+    ) -> Result<(), StanzaCondition> {
+        if let Some(attribute) = element.attribute(name) {
+            let normalised = normalise(&attribute.value())?;
+            let normalised = escape(&normalised);
+            if normalised != attribute.raw() {
+                self.parts
+                    .push((attribute.quoted, format!("'{normalised}'")));
+            }
+        }
+        Ok(())
+    }
+
+    /// Normalises the nick that is the text of an element.
+    fn nick_in(&mut self, element: &Child<'a>) -> Result<(), StanzaCondition> {
+        let text = element.text();
+        let normalised = nick(&text)?;
+        if normalised != text {
+            self.parts
+                .push((element.inner(), escape(&normalised).into_owned()));
+        }
+        Ok(())
+    }
+
+    fn form(&mut self, form: &Child<'a>) -> Result<(), StanzaCondition> {
+        let is_nick = |field: &Child<'_>| {
+            field
+                .value("var")
+                .is_some_and(|name| NICK_FIELDS.contains(&&*name))
+        };
+        let mut values = form
+            .children()
+            .filter(is_nick)
+            .filter_map(|it| it.child("value"));
+        values.try_for_each(|value| self.nick_in(&value))
+    }
+
+    /// The new content; `None` if nothing changes.
+    fn finish(mut self) -> Option<BytesMut> {
+        self.parts.first()?;
+        self.parts.sort_by_key(|(old, _)| old.as_ptr());
+        let (mut changed, mut kept_from) = (BytesMut::new(), 0);
+        for (old, new) in self.parts {
+            let start = old.as_ptr() as usize - self.content.as_ptr() as usize;
+            changed.put_slice(&self.content[kept_from..start]);
+            changed.put_slice(new.as_bytes());
+            kept_from = start + old.len();
+        }
+        changed.put_slice(&self.content[kept_from..]);
+        Some(changed)
+    }
+}

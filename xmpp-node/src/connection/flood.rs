@@ -1,0 +1,111 @@
+//! Slows a stream down that sends to a room faster than another occupant reads, before that one must leave the room.
+//!
+//! While all connected occupants keep up, nothing waits. Once one of them is behind, each sender may fill a queue only at
+//! the pace of [`PACES`]. People who type never reach that pace, so a reader that has stalled does not silence the room.
+//! Nothing is refused: the node reads the stream more slowly.
+
+use std::time::Duration;
+
+use tokio::time::Instant;
+use xmpp_core::router::Limits;
+
+/// From each backlog on, which is a part of the limits of a queue: the time in which one sender may send as much as these
+/// limits. With the defaults, that is 140 kB or 83 stanzas a second, and then 9 kB or 5 stanzas.
+const PACES: [(f64, Duration); 2] = [
+    (0.5, Duration::from_secs(120)),
+    (1.0, Duration::from_secs(1800)),
+];
+/// The backlog is looked up each time that a stream has sent this part of the limits, since that reads all occupants.
+const STEP: f64 = 1.0 / 512.0;
+
+/// What one stream has sent to rooms since their backlogs were looked up.
+#[derive(Debug)]
+pub(super) struct Flood {
+    /// A part of the limits of a queue.
+    sent: f64,
+    rooms: Vec<String>,
+    /// When they were looked up, or when the wait after that ends.
+    since: Instant,
+    waits: bool,
+}
+
+impl Flood {
+    pub(super) const fn new(now: Instant) -> Self {
+        Self {
+            sent: 0.0,
+            rooms: Vec::new(),
+            since: now,
+            waits: false,
+        }
+    }
+
+    /// Counts a stanza to all occupants of a room, and returns whether the stream must wait now.
+    pub(super) fn sent(
+        &mut self,
+        room: &str,
+        bytes: usize,
+        limits: Limits,
+        now: Instant,
+        backlog: impl Fn(&str) -> f64,
+    ) -> bool {
+        self.sent +=
+            (bytes as f64 / limits.queue_bytes as f64).max(1.0 / f64::from(limits.queue_stanzas));
+        if !self.rooms.iter().any(|known| known == room) {
+            self.rooms.push(room.to_owned());
+        }
+        if self.sent < STEP {
+            return false;
+        }
+        let backlog = self
+            .rooms
+            .drain(..)
+            .map(|room| backlog(&room))
+            .fold(0.0, f64::max);
+        let pace = PACES.iter().rfind(|(from, _)| backlog >= *from);
+        // With very small limits, one stanza is a large part of them, and must not stop its stream for minutes.
+        let sent = std::mem::take(&mut self.sent).min(8.0 * STEP);
+        let due = self.since + pace.map_or(Duration::ZERO, |(_, time)| time.mul_f64(sent));
+        (self.since, self.waits) = (due.max(now), due > now);
+        self.waits
+    }
+
+    /// When more may be read; `None`: now.
+    pub(super) fn waits_until(&mut self) -> Option<Instant> {
+        self.waits = self.waits && self.since > Instant::now();
+        self.waits.then_some(self.since)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The seconds that 1000 stanzas take, if the sender pauses for so many milliseconds before each. The last of each
+    /// hundred goes to a room without a backlog.
+    fn seconds(bytes: usize, pause: u64, backlog: f64) -> u64 {
+        let start = Instant::now();
+        let (mut flood, mut now) = (Flood::new(start), start);
+        for number in 1..=1000 {
+            now += Duration::from_millis(pause);
+            let room = if number % 100 == 0 { "quiet" } else { "hall" };
+            let backlog = |room: &str| if room == "hall" { backlog } else { 0.0 };
+            if flood.sent(room, bytes, Limits::default(), now, backlog) {
+                now = flood.since;
+            }
+        }
+        (now - start).as_secs_f64().round() as u64
+    }
+
+    #[test]
+    fn only_a_fast_sender_waits_and_only_while_a_reader_is_behind() {
+        assert_eq!(
+            [0.49, 0.5, 1.0].map(|backlog| seconds(100, 0, backlog)),
+            [0, 12, 180]
+        );
+        assert_eq!(
+            [0.49, 0.5].map(|backlog| seconds(100_000, 0, backlog)),
+            [0, 708]
+        );
+        assert_eq!(seconds(500, 1000, 1.4), 1000, "who types is not slowed");
+    }
+}

@@ -1,0 +1,213 @@
+//! The address of a peer behind trusted proxies, by the PROXY protocol (versions 1 and 2) or by `X-Forwarded-For`.
+//!
+//! The PROXY protocol is read only at listeners for which the configuration says that proxies use it. Anywhere else, a proxy
+//! that passes bytes on unread would let each peer write a header of its own. At such a listener the header is optional,
+//! so that health checks and the doctor can come from the host of a proxy.
+
+use std::io;
+use std::net::{IpAddr, SocketAddr};
+
+use hyper::HeaderMap;
+use ppp::{v1, v2};
+use tokio::io::AsyncReadExt as _;
+use tokio::net::TcpStream;
+use xmpp_node_api::config::Network;
+
+/// The longest header of version 1, and the shortest.
+const V1_BYTES: (usize, usize) = (107, 15);
+/// The longest header of version 2 that is read. Its extensions may hold a certificate chain.
+const V2_BYTES: usize = 16 << 10;
+
+/// The proxies in front of one listener.
+#[derive(Debug, Clone, Default)]
+pub struct Proxies {
+    /// Their addresses.
+    pub trusted: Vec<Network>,
+    /// Whether they use the PROXY protocol.
+    pub proxy_protocol: bool,
+}
+
+impl Proxies {
+    pub(crate) fn trusts(&self, address: IpAddr) -> bool {
+        self.trusted.iter().any(|network| network.contains(address))
+    }
+
+    /// The address of the client for which `peer` sends a request. Each proxy appends the address of its own peer, so the
+    /// list is read from its end, up to the first address that is not trusted. What stands before it may be forged.
+    pub(crate) fn forwarded_for(&self, peer: IpAddr, headers: &HeaderMap) -> IpAddr {
+        let values = headers.get_all("x-forwarded-for").iter().rev();
+        let hops = values.flat_map(|value| value.as_bytes().rsplit(|byte| *byte == b','));
+        let mut client = peer;
+        for hop in hops {
+            match hop_address(hop) {
+                Some(hop) if self.trusts(client) => client = hop,
+                _ => break,
+            }
+        }
+        client
+    }
+}
+
+/// Some proxies add the port, or brackets.
+fn hop_address(hop: &[u8]) -> Option<IpAddr> {
+    let hop = str::from_utf8(hop).ok()?.trim();
+    let with_port = || hop.parse().map(|it: SocketAddr| it.ip());
+    hop.trim_matches(['[', ']'])
+        .parse()
+        .or_else(|_| with_port())
+        .ok()
+}
+
+/// Whether these first bytes of a connection can only be those of the PROXY protocol.
+pub(crate) fn is_header(first: &[u8]) -> bool {
+    let begins = |prefix: &[u8]| first.len() >= 4 && first.iter().zip(prefix).all(|(a, b)| a == b);
+    begins(b"PROXY ") || begins(v2::PROTOCOL_PREFIX)
+}
+
+/// Reads the header that a connection begins with, and nothing after it. Returns the address in it; `None` if there is no
+/// header, or if the proxy speaks for itself.
+///
+/// # Errors
+/// [`io::ErrorKind::InvalidData`] if the header is malformed, and any error of the socket.
+pub(crate) async fn read_header(socket: &mut TcpStream) -> io::Result<Option<IpAddr>> {
+    let mut first = [0; V1_BYTES.0];
+    let peeked = socket.peek(&mut first).await?;
+    let (first, malformed) = (&first[..peeked], || {
+        io::Error::from(io::ErrorKind::InvalidData)
+    });
+    // A header may come in pieces. Neither TLS, nor XML, nor a GET begins like one.
+    let begins = |prefix: &[u8]| peeked > 0 && first.iter().zip(prefix).all(|(a, b)| a == b);
+    if begins(b"PROXY ") {
+        let whole = first.iter().position(|byte| *byte == b'\n');
+        let mut header = vec![0; whole.map_or(V1_BYTES.1, |end| end + 1)];
+        socket.read_exact(&mut header).await?;
+        while !header.ends_with(b"\n") && header.len() < V1_BYTES.0 {
+            header.push(socket.read_u8().await?);
+        }
+        return Ok(
+            match v1::Header::try_from(&header[..])
+                .map_err(|_| malformed())?
+                .addresses
+            {
+                v1::Addresses::Tcp4(both) => Some(both.source_address.into()),
+                v1::Addresses::Tcp6(both) => Some(both.source_address.into()),
+                v1::Addresses::Unknown => None,
+            },
+        );
+    }
+    if !begins(v2::PROTOCOL_PREFIX) {
+        return Ok(None);
+    }
+    let mut header = vec![0; 16];
+    socket.read_exact(&mut header).await?;
+    let length = 16 + usize::from(u16::from_be_bytes([header[14], header[15]]));
+    if length > V2_BYTES {
+        return Err(malformed());
+    }
+    header.resize(length, 0);
+    socket.read_exact(&mut header[16..]).await?;
+    let header = v2::Header::try_from(&header[..]).map_err(|_| malformed())?;
+    Ok(match (header.command, header.addresses) {
+        (v2::Command::Proxy, v2::Addresses::IPv4(both)) => Some(both.source_address.into()),
+        (v2::Command::Proxy, v2::Addresses::IPv6(both)) => Some(both.source_address.into()),
+        _ => None,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::io::AsyncWriteExt as _;
+    use tokio::net::TcpListener;
+
+    use super::*;
+
+    #[test]
+    fn the_client_is_the_last_address_that_no_trusted_proxy_has() {
+        let proxies = Proxies {
+            trusted: vec!["10.0.0.0/8".parse().expect("a network")],
+            proxy_protocol: false,
+        };
+        for (peer, values, client) in [
+            ("10.0.0.1", &[][..], "10.0.0.1"),
+            ("192.0.2.9", &["192.0.2.1"], "192.0.2.9"),
+            ("10.0.0.1", &["192.0.2.1"], "192.0.2.1"),
+            ("10.0.0.1", &["10.0.0.5, 192.0.2.1, 10.0.0.2"], "192.0.2.1"),
+            ("10.0.0.1", &["198.51.100.1", "192.0.2.1:4711"], "192.0.2.1"),
+            ("10.0.0.1", &["\u{e9}, [2001:db8::1]:4711"], "2001:db8::1"),
+            ("10.0.0.1", &["[2001:db8::1]"], "2001:db8::1"),
+            ("10.0.0.1", &["192.0.2.1, unknown"], "10.0.0.1"),
+        ] {
+            let mut headers = HeaderMap::new();
+            for value in values {
+                headers.append(
+                    "x-forwarded-for",
+                    value.as_bytes().try_into().expect("a value"),
+                );
+            }
+            let found = proxies.forwarded_for(peer.parse().expect("an address"), &headers);
+            assert_eq!(found.to_string(), client, "{values:?}");
+        }
+    }
+
+    /// The address in what a peer sends in pieces of so many bytes, and what is left for the stream.
+    async fn read(bytes: &[u8], piece: usize) -> io::Result<(Option<String>, String)> {
+        let listener = TcpListener::bind("127.0.0.1:0").await?;
+        let mut peer = TcpStream::connect(listener.local_addr()?).await?;
+        peer.set_nodelay(true)?;
+        let (mut socket, _) = listener.accept().await?;
+        let sending = async move {
+            for piece in bytes.chunks(piece) {
+                let _ = peer.write_all(piece).await;
+                tokio::task::yield_now().await;
+            }
+        };
+        let ((), address) = tokio::join!(sending, read_header(&mut socket));
+        let mut rest = String::new();
+        let address = address?.map(|it| it.to_string());
+        socket.read_to_string(&mut rest).await?;
+        Ok((address, rest))
+    }
+
+    #[tokio::test]
+    async fn a_header_is_read_to_its_end_and_no_further() {
+        let v2 = |rest: &[u8]| [v2::PROTOCOL_PREFIX, rest].concat();
+        for (header, address) in [
+            (b"".to_vec(), None),
+            (
+                b"PROXY TCP4 192.0.2.1 192.0.2.2 4711 5222\r\n".to_vec(),
+                Some("192.0.2.1"),
+            ),
+            (
+                b"PROXY TCP6 2001:db8::1 ::1 4711 5222\r\n".to_vec(),
+                Some("2001:db8::1"),
+            ),
+            (b"PROXY UNKNOWN\r\n".to_vec(), None),
+            (
+                v2(b"\x21\x11\0\x10\xc0\0\x02\x01\xc0\0\x02\x02\0\x01\0\x02\x04\0\x01x"),
+                Some("192.0.2.1"),
+            ),
+            (v2(b"\x20\0\0\0"), None),
+        ] {
+            for piece in [1, 7, 1000] {
+                let found = read(&[&header[..], b"<stream>"].concat(), piece)
+                    .await
+                    .expect("readable");
+                assert_eq!(
+                    (found.0.as_deref(), &*found.1),
+                    (address, "<stream>"),
+                    "{header:?}"
+                );
+            }
+        }
+        let endless = [&b"PROXY "[..], &[b'x'; 200]].concat();
+        for bad in [
+            b"PROXY TCP4 a b c d\r\n".to_vec(),
+            endless,
+            v2(b"\x21\x11\xff\xff"),
+            v2(b"\x21\x11\0\x01x"),
+        ] {
+            let error = read(&bad, 1000).await.expect_err("malformed");
+            assert_eq!(error.kind(), io::ErrorKind::InvalidData, "{bad:?}");
+        }
+    }
+}
