@@ -183,9 +183,9 @@ spec:
                         - message: a CA must have exactly one of secretRef and configMapRef
                           rule: has(self.secretRef) != has(self.configMapRef)
                       credentialsRef:
-                        description: A Secret with the keys `AWS_ACCESS_KEY_ID` and
-                          `AWS_SECRET_ACCESS_KEY`, and `AWS_SESSION_TOKEN` if there
-                          is one.
+                        description: |-
+                          A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`, and `AWS_SESSION_TOKEN` if there is one. Default: the
+                          identity that the cloud gives to the service account in `podTemplate.spec.serviceAccountName`.
                         properties:
                           name:
                             description: Name of the Secret.
@@ -204,6 +204,14 @@ spec:
                         nullable: true
                         pattern: ^https?://[^\s@]+$
                         type: string
+                      env:
+                        additionalProperties:
+                          type: string
+                        description: Further variables for `xmpp backup`, at most
+                          16, such as `HTTPS_PROXY` or `AWS_VIRTUAL_HOSTED_STYLE_REQUEST`.
+                          Not for secrets.
+                        maxProperties: 16
+                        type: object
                       prefix:
                         description: 'Folder in the bucket, such as `xmpp/calls`.
                           Default: none.'
@@ -221,7 +229,6 @@ spec:
                         type: string
                     required:
                     - bucket
-                    - credentialsRef
                     type: object
                   schedule:
                     description: |-
@@ -612,6 +619,15 @@ spec:
                       cannot.'
                     nullable: true
                     properties:
+                      appProtocol:
+                        description: |-
+                          `appProtocol` of the port in the Service `<cluster>-websocket`, by which a proxy chooses how it speaks to members. Default:
+                          `kubernetes.io/wss`, or `kubernetes.io/ws` with `plainHttp`.
+                        maxLength: 253
+                        minLength: 1
+                        nullable: true
+                        pattern: ^[-./_a-zA-Z0-9]+$
+                        type: string
                       enabled:
                         description: Lets browsers connect by WebSocket, inside TLS.
                           The path is `/xmpp-websocket`.
@@ -705,6 +721,11 @@ spec:
                           type: string
                         maxItems: 64
                         type: array
+                      plainHttp:
+                        description: |-
+                          The port speaks plain HTTP, for proxies that end TLS and cannot begin it again. Only trusted proxies get a WebSocket there, and
+                          passwords cross the pod network unencrypted. Default false.
+                        type: boolean
                       port:
                         description: Port of the members for it. Default 5443.
                         format: int32
@@ -725,6 +746,13 @@ spec:
                 required:
                 - enabled
                 type: object
+              config:
+                description: |-
+                  Further settings of the members, by the sections and keys of a node's configuration file, such as
+                  `limits: {connections_per_address: 5000}`. They are checked before any pod is replaced. Keys that the operator owns, such as
+                  ports and certificates, are refused.
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
               domain:
                 description: The XMPP domain, a DNS name in lower case and ASCII form.
                   The address of a bridge is `<bridge>.<domain>`. Immutable.
@@ -1081,9 +1109,9 @@ spec:
                         - message: a CA must have exactly one of secretRef and configMapRef
                           rule: has(self.secretRef) != has(self.configMapRef)
                       credentialsRef:
-                        description: A Secret with the keys `AWS_ACCESS_KEY_ID` and
-                          `AWS_SECRET_ACCESS_KEY`, and `AWS_SESSION_TOKEN` if there
-                          is one.
+                        description: |-
+                          A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`, and `AWS_SESSION_TOKEN` if there is one. Default: the
+                          identity that the cloud gives to the service account in `podTemplate.spec.serviceAccountName`.
                         properties:
                           name:
                             description: Name of the Secret.
@@ -1102,6 +1130,14 @@ spec:
                         nullable: true
                         pattern: ^https?://[^\s@]+$
                         type: string
+                      env:
+                        additionalProperties:
+                          type: string
+                        description: Further variables for `xmpp backup`, at most
+                          16, such as `HTTPS_PROXY` or `AWS_VIRTUAL_HOSTED_STYLE_REQUEST`.
+                          Not for secrets.
+                        maxProperties: 16
+                        type: object
                       prefix:
                         description: 'Folder in the bucket, such as `xmpp/calls`.
                           Default: none.'
@@ -1119,7 +1155,6 @@ spec:
                         type: string
                     required:
                     - bucket
-                    - credentialsRef
                     type: object
                   volume:
                     description: The volume with the backup.

@@ -9,16 +9,16 @@ spec:
   replicas: 3
   clients:
     enabled: true
-    # wss://meet.example.test/xmpp-websocket, by way of the Ingress.
+    # wss://meet.example.test/xmpp-websocket, by way of a Gateway.
     webSocket:
       enabled: true
       # Only pages from here may connect.
       origins:
         - https://meet.example.test
-      # Or `httpRoute`, for a Gateway.
-      ingress:
-        className: nginx
-        tlsSecretName: meet-tls
+      # Or `ingress`, for an ingress controller.
+      httpRoute:
+        parentRefs:
+          - name: public
     anonymous:
       enabled: true
     relays:

@@ -126,6 +126,10 @@ spec:
     sessionQueueStanzas: 20000
     sessionQueueBytes: 33554432
     detachTimeoutSeconds: 60
+  # Any other key of a node's configuration, see docs/configuration.md.
+  config:
+    limits:
+      connections_per_address: 2000
   # Exactly one of `s3` and `volume`, and exactly one of `recipients` and `passphraseRef`.
   backup:
     schedule: "0 3 * * *"

@@ -7,6 +7,7 @@ mod browsers;
 mod config;
 mod foreign;
 mod network;
+mod overrides;
 mod pods;
 mod services;
 mod template;
@@ -55,12 +56,12 @@ impl Inputs {
 /// StatefulSet are left out as long as a CA or a key that they need is not known.
 ///
 /// # Errors
-/// An addition to pods or Services is refused.
+/// An addition to pods, Services or the configuration is refused.
 pub fn objects(cluster: &Cluster, inputs: &Inputs) -> anyhow::Result<Vec<Value>> {
     let release = inputs.release(cluster.image());
     let as_known = known(cluster, release);
     let cluster = as_known.as_ref().unwrap_or(cluster);
-    let (config, configuration) = config::config_map(cluster, &inputs.cas)?;
+    let (config, configuration) = config::config_map(cluster, &inputs.cas, release)?;
     let complete = inputs.cas.are_known() && !inputs.lacks_keys;
     let mut objects = Vec::new();
     objects.extend(complete.then_some(config));
@@ -96,9 +97,13 @@ pub fn objects(cluster: &Cluster, inputs: &Inputs) -> anyhow::Result<Vec<Value>>
 
 /// *Pure.* The cluster without what members of an older release do not know, if the spec asks for any of it. They would not start.
 fn known(cluster: &Cluster, release: Option<Release>) -> Option<Cluster> {
-    unknown_field(cluster, release)?;
+    newer_field(cluster, release)?;
     let mut known = cluster.clone();
-    if let Some(clients) = &mut known.spec.clients {
+    known.spec.config = None;
+    let Some(clients) = &mut known.spec.clients else {
+        return Some(known);
+    };
+    if unknown_field(cluster, release).is_some() {
         *clients = ClientsSpec {
             enabled: clients.enabled,
             plain: clients.plain,
@@ -106,10 +111,31 @@ fn known(cluster: &Cluster, release: Option<Release>) -> Option<Cluster> {
             ..ClientsSpec::default()
         };
     }
+    if let Some(browsers) = &mut clients.web_socket {
+        browsers.plain_http = false;
+    }
     Some(known)
 }
 
-/// *Pure.* A field of the spec that members of this release do not know.
+/// *Pure.* A field of the spec that members of this release do not know, with the first release that does.
+pub(crate) fn newer_field(
+    cluster: &Cluster,
+    release: Option<Release>,
+) -> Option<(String, Release)> {
+    if let Some(field) = unknown_field(cluster, release) {
+        return Some((format!("spec.clients.{field}"), Release::BROWSERS));
+    }
+    release.filter(|release| *release < Release::PROXIES)?;
+    let spec = &cluster.spec;
+    let field = match spec.web_socket() {
+        _ if spec.config.is_some() => "spec.config",
+        Some(browsers) if browsers.plain_http => "spec.clients.webSocket.plainHttp",
+        _ => return None,
+    };
+    Some((field.to_owned(), Release::PROXIES))
+}
+
+/// *Pure.* A field of `spec.clients` that members of release 0.1 do not know, if this is their release.
 #[must_use]
 pub fn unknown_field(cluster: &Cluster, release: Option<Release>) -> Option<&'static str> {
     if release.is_none_or(|release| release >= Release::BROWSERS) {

@@ -167,6 +167,13 @@ pub struct XmppClusterSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limits: Option<LimitsSpec>,
 
+    /// Further settings of the members, by the sections and keys of a node's configuration file, such as
+    /// `limits: {connections_per_address: 5000}`. They are checked before any pod is replaced. Keys that the operator owns, such as
+    /// ports and certificates, are refused.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "template::node_config")]
+    pub config: Option<serde_json::Map<String, serde_json::Value>>,
+
     /// Makes backups on a schedule. Default: none are made.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backup: Option<BackupSpec>,

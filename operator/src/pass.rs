@@ -60,6 +60,7 @@ mod keep;
 mod memory;
 mod report;
 mod rooms;
+mod route;
 mod step;
 #[cfg(test)]
 mod tests;
@@ -366,6 +367,8 @@ fn requeue(found: &Findings<'_>, changed: bool, complete: bool) -> Requeue {
         Step::Rest if found.waits_for_time() => Requeue::Slowly,
         Step::Rest if !found.rotating.is_empty() || !complete => Requeue::Later,
         Step::Rest if dns.is_some_and(|dns| dns.holds != Some(true)) => Requeue::Slowly,
+        // The operator does not watch routes, whose kind may be missing.
+        Step::Rest if found.copies.told.iter().any(|it| it.kind == route::KIND) => Requeue::Slowly,
         Step::Rest => Requeue::Rest,
         Step::Wait(Waiting::Drain | Waiting::Controllers) => Requeue::Soon,
         Step::Wait(_) if starting => Requeue::Soon,

@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 
 use crate::api::{Object, covers, hash};
 use crate::cluster::Cluster;
-use crate::crd::{UpdatePolicy, XmppClusterSpec};
+use crate::crd::{UpdatePolicy, WebSocketSpec, XmppClusterSpec};
 use crate::names::{CONTAINER, UPDATE};
 use crate::release::Release;
 
@@ -26,6 +26,8 @@ pub mod window;
 const ASKED: &str = "xmppcluster.dev/asked";
 /// Annotation of the StatefulSet: the hash of the template as it was built.
 const BUILT: &str = "xmppcluster.dev/built";
+/// Key among what concerns pods: an Ingress or a route is in front of them.
+const PROXIED: &str = "proxied";
 /// Digits of a hash that are enough to name an update.
 const ID_DIGITS: usize = 8;
 
@@ -93,7 +95,7 @@ pub fn build(
     else {
         return Ok((objects, None));
     };
-    if running.was_built_for(&asked) {
+    if running.was_built_for(&asked, &cluster.spec) {
         running.keep(&mut objects, &asked);
         return Ok((objects, Some(update)));
     }
@@ -172,9 +174,15 @@ impl Running<'_> {
     }
 
     /// Whether the present template was built for what the spec says about pods.
-    fn was_built_for(&self, asked: &str) -> bool {
-        let before = self.annotation(ASKED);
-        before.map_or(self.spec_was_seen, |before| before == asked)
+    fn was_built_for(&self, asked: &str, spec: &XmppClusterSpec) -> bool {
+        // The hash of operator 0.2.0 does not say whether a proxy is in front.
+        let mut former = concerns_pods(spec);
+        former.as_object_mut().map(|it| it.remove(PROXIED));
+        match self.annotation(ASKED) {
+            Some(before) if before == asked => true,
+            Some(before) if before != hash(&former) => false,
+            _ => self.spec_was_seen,
+        }
     }
 
     /// Puts the present template and configuration files into the place of those that were built.
@@ -248,7 +256,11 @@ pub fn image(template: &Value) -> &str {
 /// The spec without the fields that never change a pod or its configuration file. A field that is not listed here counts as one that
 /// does.
 fn concerns_pods(spec: &XmppClusterSpec) -> Value {
+    let is_proxied = spec.web_socket().is_some_and(WebSocketSpec::is_proxied);
     let mut spec = json!(spec);
+    if is_proxied {
+        spec[PROXIED] = true.into();
+    }
     if let Some(fields) = spec.as_object_mut() {
         for other in [
             "replicas",
@@ -272,6 +284,7 @@ fn concerns_pods(spec: &XmppClusterSpec) -> Value {
     if let Some(browsers) = browsers.and_then(Value::as_object_mut) {
         browsers.remove("ingress");
         browsers.remove("httpRoute");
+        browsers.remove("appProtocol");
     }
     spec
 }

@@ -250,9 +250,11 @@ impl<'a> Pod<'a> {
                 "name": s3.credentials_ref.name, "key": key, "optional": optional,
             } } })
         };
-        let needed = S3Spec::CREDENTIALS.map(|key| secret(key, false));
-        self.env.extend(needed);
-        self.env.push(secret("AWS_SESSION_TOKEN", true));
+        if !s3.credentials_ref.is_absent() {
+            let needed = S3Spec::CREDENTIALS.map(|key| secret(key, false));
+            self.env.extend(needed);
+            self.env.push(secret("AWS_SESSION_TOKEN", true));
+        }
         if let Some(ca) = &s3.ca {
             let (kind, name, key) = ca.place();
             let named = Named {
@@ -264,6 +266,11 @@ impl<'a> Pod<'a> {
             let file = self.file("store-ca", named, CA_DIR);
             self.env
                 .push(json!({ "name": "AWS_CA_BUNDLE", "value": file }));
+        }
+        for (name, value) in &s3.env {
+            // The API server refuses a name that occurs twice.
+            self.env.retain(|known| known["name"] != **name);
+            self.env.push(json!({ "name": name, "value": value }));
         }
         if let Some(endpoint) = &s3.endpoint {
             self.words(["--endpoint", endpoint]);

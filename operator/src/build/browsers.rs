@@ -1,4 +1,4 @@
-//! Adds to a member's configuration what concerns browsers: origins, clients without a password, tokens and relays.
+//! Adds to a member's configuration what concerns browsers: origins, proxies, clients without a password, tokens and relays.
 
 use serde_json::json;
 use toml::{Table, Value};
@@ -8,11 +8,35 @@ use super::pods::CLIENT_KEYS_DIR;
 use crate::cluster::Cluster;
 use crate::crd::{RelayKind, RelaySpec, TokenSpec, WebSocketSpec};
 use crate::keyring::{relay_file, token_file};
+use crate::release::Release;
+
+/// Where the pods of a proxy can be. The operator may not read the pod network, and their addresses change (RFC 1918, 6598, 4193).
+const PRIVATE_NETWORKS: [&str; 5] = [
+    "10.0.0.0/8",
+    "172.16.0.0/12",
+    "192.168.0.0/16",
+    "100.64.0.0/10",
+    "fc00::/7",
+];
 
 /// The configuration as a text. Only keys that the spec asks for are in it, since a node refuses those that it does not know.
-pub(super) fn written(cluster: &Cluster, config: &Config) -> anyhow::Result<String> {
+pub(super) fn written(
+    cluster: &Cluster,
+    config: &Config,
+    release: Option<Release>,
+) -> anyhow::Result<String> {
     let spec = &cluster.spec;
     let mut clients = Table::new();
+    let is_proxied = spec
+        .web_socket()
+        .is_some_and(|it: &WebSocketSpec| it.is_proxied() || it.plain_http);
+    let knows_proxies = release.is_none_or(|it| it >= Release::PROXIES);
+    if is_proxied && knows_proxies {
+        clients.insert(
+            "trusted_proxies".to_owned(),
+            PRIVATE_NETWORKS.to_vec().into(),
+        );
+    }
     if let Some(asked) = spec.web_socket().filter(|asked| !asked.origins.is_empty()) {
         let origins = Value::try_from(&asked.origins)?;
         clients.insert("websocket_origins".to_owned(), origins);
@@ -22,9 +46,7 @@ pub(super) fn written(cluster: &Cluster, config: &Config) -> anyhow::Result<Stri
         if let Some(users) = asked.users {
             clients.insert("anonymous_users".to_owned(), users.into());
         }
-        let in_front =
-            |socket: &WebSocketSpec| socket.ingress.is_some() || socket.http_route.is_some();
-        if spec.web_socket().is_some_and(in_front) {
+        if is_proxied && !knows_proxies {
             // All browsers have the address of the proxy.
             let users = asked
                 .users

@@ -13,8 +13,8 @@ use xmpp_node_api::config::{
     Admin, Clients, Component, Config, Limits, Metrics, Node, Peer, Timing, Web, Xmpp,
 };
 
-use super::browsers;
 use super::pods::{CERTIFICATE_DIR, CONFIG_DIR, DATA_DIR, NODE_CERTIFICATE_DIR};
+use super::{browsers, overrides};
 use crate::api::hash;
 use crate::cluster::Cluster;
 use crate::keyring::Cas;
@@ -27,14 +27,19 @@ pub const BRIDGES_CA: &str = "bridges-ca.crt";
 pub const CLIENTS_CA: &str = "clients-ca.crt";
 
 /// The ConfigMap with a file for each of [`MOST_MEMBERS`], and the hash of these files.
-pub(super) fn config_map(cluster: &Cluster, cas: &Cas) -> anyhow::Result<(Value, String)> {
+pub(super) fn config_map(
+    cluster: &Cluster,
+    cas: &Cas,
+    release: Option<Release>,
+) -> anyhow::Result<(Value, String)> {
     let mut files = Map::new();
     for ordinal in 0..MOST_MEMBERS {
         let pod = cluster.names.pod(ordinal);
-        let mut text = browsers::written(cluster, &node(cluster, &pod)?)?;
+        let mut text = browsers::written(cluster, &node(cluster, &pod)?, release)?;
         if leaves_detach_timeout_unset(cluster) {
             text = without_detach_timeout(&text)?;
         }
+        let text = overrides::applied(cluster, text)?;
         files.insert(format!("{pod}.toml"), text.into());
     }
     let read_once = hash(&Value::Object(files.clone()));
@@ -134,8 +139,16 @@ fn clients(cluster: &Cluster) -> Option<Clients> {
     let asked = cluster.spec.clients.as_ref().filter(|one| one.enabled)?;
     let listen = |port| (std::net::Ipv6Addr::UNSPECIFIED, port).into();
     let time = |seconds: Option<i64>| u64::try_from(seconds?).ok().map(Duration::from_secs);
+    let for_browsers = |plain: bool| {
+        let asked = cluster
+            .spec
+            .web_socket()
+            .filter(|it| it.plain_http == plain);
+        asked.map(|it| listen(it.port()))
+    };
     Some(Clients {
-        websocket_listen: cluster.spec.web_socket().map(|asked| listen(asked.port())),
+        websocket_listen: for_browsers(false),
+        http_listen: for_browsers(true),
         plain: asked.plain,
         idle_timeout: time(asked.idle_timeout_seconds),
         detach_timeout: time(asked.detach_timeout_seconds),

@@ -71,8 +71,10 @@ pub fn foreign(cluster: &Cluster, trusted: bool, outside: &[ExternalAddress]) ->
         one(
             "BackendTLSPolicy",
             &browsers,
-            of_route,
-            route.map(|_| policy(cluster, trusted)),
+            of_route.filter(|_| has_tls(cluster)),
+            route
+                .filter(|_| has_tls(cluster))
+                .map(|_| policy(cluster, trusted)),
         ),
         one(
             "Certificate",
@@ -93,6 +95,9 @@ fn ingress_of(cluster: &Cluster, asked: &IngressSpec) -> Value {
     let name = cluster.names.web_socket();
     let host = asked.host.as_deref().unwrap_or(&cluster.spec.domain);
     let mut annotations: BTreeMap<&str, &str> = OF_NGINX.into();
+    if !has_tls(cluster) {
+        annotations.remove(OF_NGINX[0].0);
+    }
     let given = asked.annotations.iter();
     annotations.extend(given.map(|(key, value)| (key.as_str(), value.as_str())));
     let mut meta = cluster.owned_meta(&name);
@@ -210,6 +215,11 @@ fn records(cluster: &Cluster, outside: &[ExternalAddress]) -> Option<Value> {
         "metadata": cluster.owned_meta(cluster.names.cluster()),
         "spec": { "endpoints": endpoints },
     }))
+}
+
+/// Whether proxies speak TLS to the members.
+fn has_tls(cluster: &Cluster) -> bool {
+    cluster.spec.web_socket().is_some_and(|it| !it.plain_http)
 }
 
 fn port(cluster: &Cluster) -> u16 {

@@ -52,7 +52,7 @@ pub(super) fn web_socket(cluster: &Cluster) -> Option<Value> {
     let mut selector = cluster.names.selector();
     selector.insert(SERVING.to_owned(), "true".to_owned());
     let mut meta = cluster.owned_meta(&name);
-    if asked.ingress.is_some() {
+    if asked.ingress.is_some() && !asked.plain_http {
         // Traefik reads these from the Service, and the manual has the ServersTransport.
         let transport = format!("{}-{name}@kubernetescrd", cluster.names.namespace);
         meta["annotations"] = json!({
@@ -61,8 +61,11 @@ pub(super) fn web_socket(cluster: &Cluster) -> Option<Value> {
         });
     }
     let mut port = port(WEB_SOCKET_PORT_NAME, asked.port());
-    // WebSocket inside TLS, for Gateways.
-    port["appProtocol"] = "kubernetes.io/wss".into();
+    let usual = match asked.plain_http {
+        true => "kubernetes.io/ws",
+        false => "kubernetes.io/wss",
+    };
+    port["appProtocol"] = asked.app_protocol.as_deref().unwrap_or(usual).into();
     Some(json!({
         "apiVersion": "v1",
         "kind": "Service",

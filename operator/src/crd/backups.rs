@@ -1,5 +1,7 @@
 //! The parts of the spec that concern backups: where they are, what seals them, and what opens them.
 
+use std::collections::BTreeMap;
+
 use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -100,11 +102,17 @@ pub struct S3Spec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 100), regex(pattern = r"^[A-Za-z0-9_-]+$"))]
     pub region: Option<String>,
-    /// A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`, and `AWS_SESSION_TOKEN` if there is one.
+    /// A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`, and `AWS_SESSION_TOKEN` if there is one. Default: the
+    /// identity that the cloud gives to the service account in `podTemplate.spec.serviceAccountName`.
+    #[serde(default, skip_serializing_if = "SecretRef::is_absent")]
     pub credentials_ref: SecretRef,
     /// The CA of the store's certificate. Default: the usual public ones.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<CaRef>,
+    /// Further variables for `xmpp backup`, at most 16, such as `HTTPS_PROXY` or `AWS_VIRTUAL_HOSTED_STYLE_REQUEST`. Not for secrets.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(extend("maxProperties" = 16))]
+    pub env: BTreeMap<String, String>,
 }
 
 /// A backup with which a cluster begins, from exactly one of `volume` and `s3`.
@@ -244,6 +252,7 @@ impl S3Spec {
                 key,
             }
         });
-        secret.into_iter().chain(ca)
+        let is_named = !self.credentials_ref.is_absent();
+        secret.into_iter().filter(move |_| is_named).chain(ca)
     }
 }

@@ -32,6 +32,15 @@ pub struct WebSocketSpec {
         )
     )]
     pub origins: Vec<String>,
+    /// The port speaks plain HTTP, for proxies that end TLS and cannot begin it again. Only trusted proxies get a WebSocket there, and
+    /// passwords cross the pod network unencrypted. Default false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub plain_http: bool,
+    /// `appProtocol` of the port in the Service `<cluster>-websocket`, by which a proxy chooses how it speaks to members. Default:
+    /// `kubernetes.io/wss`, or `kubernetes.io/ws` with `plainHttp`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 253), regex(pattern = r"^[-./_a-zA-Z0-9]+$"))]
+    pub app_protocol: Option<String>,
     /// Makes an Ingress that leads to this port.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ingress: Option<IngressSpec>,
@@ -233,6 +242,12 @@ impl WebSocketSpec {
     pub fn port(&self) -> u16 {
         let asked = self.port.and_then(|port| u16::try_from(port).ok());
         asked.unwrap_or(5443)
+    }
+
+    /// Whether the operator puts a proxy in front of the port.
+    #[must_use]
+    pub const fn is_proxied(&self) -> bool {
+        self.ingress.is_some() || self.http_route.is_some()
     }
 }
 

@@ -52,3 +52,11 @@ fn pod_spec(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
         "x-kubernetes-preserve-unknown-fields": true,
     })
 }
+
+/// The operator checks a node's configuration with the code of the node, whose rules no schema can express.
+pub(super) fn node_config(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
+    schemars::json_schema!({
+        "type": "object",
+        "x-kubernetes-preserve-unknown-fields": true,
+    })
+}

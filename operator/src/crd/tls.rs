@@ -49,7 +49,7 @@ pub struct IssuerRef {
 }
 
 /// A Secret in the same namespace.
-#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(deny_unknown_fields)]
 pub struct SecretRef {
     /// Name of the Secret.
@@ -58,6 +58,14 @@ pub struct SecretRef {
         regex(pattern = r"^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$")
     )]
     pub name: String,
+}
+
+impl SecretRef {
+    /// Whether a field that may be left out was left out. The API server accepts no empty name.
+    #[must_use]
+    pub const fn is_absent(&self) -> bool {
+        self.name.is_empty()
+    }
 }
 
 impl XmppClusterSpec {

@@ -13,6 +13,7 @@ use xmpp_files::pem::{self, Reading};
 use xmpp_files::secret::Readings;
 use xmpp_files::text::TextFault;
 use xmpp_node_client::issue::Facts;
+use xmpp_node_client::tls::{misplaced, misplaced_text};
 
 use super::{Data, Secrets};
 use crate::cluster::Cluster;
@@ -88,6 +89,9 @@ fn fault(given: Option<&Data>, domain: &str, now: Timestamp) -> Option<(&'static
             let what = "tls.key is not a usable private key in PEM: put the key of tls.crt there (RSA, ECDSA or Ed25519)";
             return Some(("KeyUnreadable", what.to_owned()));
         }
+        Err(PairFault::Misplaced(place)) => {
+            return Some(("KeyMismatch", format!("tls.crt: {}", misplaced_text(place))));
+        }
         Err(PairFault::Mismatch) => {
             let what = format!(
                 "tls.key is not the key of tls.crt (serial {}): use a key and a certificate that were issued together",
@@ -124,6 +128,8 @@ enum PairFault {
     Chain,
     Key,
     Mismatch,
+    /// The certificate of the key is at this place, and not the first.
+    Misplaced(usize),
 }
 
 /// The reading that the members use: the one in which key and certificate belong together.
@@ -137,6 +143,9 @@ fn pair(reading: Reading, data: &Data) -> Result<(), PairFault> {
         .certificates(all("tls.crt"))
         .map_err(|_| PairFault::Chain)?;
     let key = reading.key(all("tls.key")).map_err(|_| PairFault::Key)?;
+    if let Some(place) = misplaced(&chain, &key) {
+        return Err(PairFault::Misplaced(place));
+    }
     let provider = xmpp_node_client::tls::provider();
     match CertifiedKey::from_der(chain, key, &provider) {
         Ok(_) => Ok(()),

@@ -184,11 +184,10 @@ fn too_new(
     let image = update::image(&set["spec"]["template"]);
     let run = releases.get(image).copied();
     let release = run.or_else(|| Release::of_image(image))?;
-    let field = build::unknown_field(cluster, Some(release))?;
+    let (field, needed) = build::newer_field(cluster, Some(release))?;
     let message = format!(
-        "spec.clients.{field}: members of release {release} do not know it, so it has no effect yet: let them run release {} or later, \
-         see the condition UpdateAvailable",
-        Release::BROWSERS
+        "{field}: members of release {release} do not know it, so it has no effect yet: let them run release {needed} or later, \
+         see the condition UpdateAvailable"
     );
     Some(("NeedsUpdate".to_owned(), message))
 }

@@ -26,6 +26,7 @@ pub(super) fn conclude<'a>(
     let cas = pass.observed.cas(cluster);
     let mut copies = backups::copies(pass, plan, done.backups.as_ref());
     copies.told.extend(done.rooms.told);
+    copies.told.extend(done.foreign.route);
     Findings {
         cluster,
         view: &pass.view,

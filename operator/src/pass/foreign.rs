@@ -5,8 +5,9 @@
 
 use tokio::time::Instant;
 
-use super::{Pass, PassError, Reconciler};
+use super::{Pass, PassError, Reconciler, route};
 use crate::api::{ApiError, Object};
+use crate::backup::Told;
 use crate::build::{Foreign, foreign};
 use crate::cluster::Cluster;
 use crate::keyring;
@@ -19,6 +20,8 @@ pub(super) struct SettledForeign {
     pub(super) refused: Option<(String, String)>,
     /// What cert-manager says about a certificate that is not issued yet.
     pub(super) certificate: Option<String>,
+    /// What Gateways say about the route, if the spec asks for one.
+    pub(super) route: Option<Told>,
 }
 
 impl Reconciler {
@@ -35,6 +38,7 @@ impl Reconciler {
             std::mem::take(&mut memory.without_foreign)
         });
         let mut gone = looked.clone();
+        let (mut found_route, mut found_policy) = (None, None);
         for one in foreign(cluster, trusted, &pass.observed.outside(cluster)) {
             let Some(field) = one.field else {
                 if !looked.contains(one.kind) {
@@ -48,6 +52,8 @@ impl Reconciler {
                 Ok(found) if one.kind == "Certificate" => {
                     settled.certificate = found.as_ref().and_then(said);
                 }
+                Ok(found) if one.kind == "HTTPRoute" => found_route = found.map(|it| it.0),
+                Ok(found) if one.kind == "BackendTLSPolicy" => found_policy = found.map(|it| it.0),
                 Ok(_) => {}
                 Err(refused) => {
                     let (reason, what) = refusal(&one, refused)?;
@@ -58,6 +64,11 @@ impl Reconciler {
         }
         self.memory
             .of(cluster, |memory| memory.without_foreign = gone);
+        let asked = cluster
+            .spec
+            .web_socket()
+            .and_then(|it| it.http_route.as_ref());
+        settled.route = asked.map(|_| route::told(found_route.as_ref(), found_policy.as_ref()));
         Ok(settled)
     }
 

@@ -116,7 +116,7 @@ fn conditions(picture: &Picture) -> impl Iterator<Item = Finding> {
 }
 
 /// For each condition: the status that means a fault, its severity, and the remedy beside the one in the message.
-const FIXES: [(&str, &str, Severity, &str); 9] = [
+const FIXES: [(&str, &str, Severity, &str); 10] = [
     (
         "Available",
         "False",
@@ -140,6 +140,12 @@ const FIXES: [(&str, &str, Severity, &str); 9] = [
         "False",
         Severity::Fault,
         "correct the Secret that spec.clients.usersFrom names, as the message says; it takes effect at once",
+    ),
+    (
+        "RouteReady",
+        "False",
+        Severity::Fault,
+        "correct spec.clients.webSocket or the Gateway, as the message says",
     ),
     (
         "Conflict",

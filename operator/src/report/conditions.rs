@@ -25,7 +25,7 @@ const KEPT: [&str; 9] = [
 ];
 
 /// Types that are there only if the spec asks for what they are about.
-const ON_REQUEST: [&str; 3] = ["BackupsReady", "Restored", "RoomsReady"];
+const ON_REQUEST: [&str; 4] = ["BackupsReady", "Restored", "RoomsReady", "RouteReady"];
 
 /// All conditions, sorted by type. `good` is the number of members that are ready and vote.
 pub(super) fn all(

@@ -8,7 +8,7 @@ use crate::crd::status::XmppClusterStatus;
 
 /// Conditions with the status that means a fault. A change to it is an event. `Progressing` is not among them, as each step writes an
 /// event itself.
-const FAULTS: [(&str, &str); 12] = [
+const FAULTS: [(&str, &str); 13] = [
     ("Available", "False"),
     ("BackupsReady", "False"),
     ("CertificatesReady", "False"),
@@ -19,6 +19,7 @@ const FAULTS: [(&str, &str); 12] = [
     ("Reconciled", "False"),
     ("Restored", "False"),
     ("RoomsReady", "False"),
+    ("RouteReady", "False"),
     ("UsersReady", "False"),
     ("VolumesReady", "False"),
 ];

@@ -92,6 +92,22 @@ fn upgraded(cluster: &Cluster) -> Cluster {
 }
 
 #[test]
+fn a_route_that_the_owner_adds_takes_effect_at_once_and_one_that_was_there_restarts_nothing() {
+    let routed = upgraded(&cluster("browsers"));
+    let mut bare = routed.clone();
+    let clients = bare.spec.clients.as_mut().expect("served");
+    clients.web_socket.as_mut().expect("served").http_route = None;
+    let mut world = World::started(&bare);
+    assert_eq!(world.pass(&routed, false, objects), (None, true));
+
+    // Operator 0.2.0 wrote the same hash with a route and without.
+    let mut world = World::started(&cluster("browsers"));
+    world.set.0["metadata"]["annotations"][ASKED] = hash(&concerns_pods(&bare.spec)).into();
+    let (update, replaced) = world.pass(&routed, true, otherwise);
+    assert!(update.is_some() && !replaced);
+}
+
+#[test]
 fn a_new_operator_restarts_nothing_until_the_owner_lets_it() {
     let old = cluster("small");
     for unmarked in [false, true] {
@@ -181,8 +197,8 @@ fn fields_that_do_not_count_change_no_pod() {
 fn the_hash_of_a_spec_lasts() {
     let hash_of = |which| {
         let mut spec = cluster(which).spec;
-        // The hashes are of the time before this field.
-        spec.pod_template = None;
+        // The hashes are of the time before these fields.
+        (spec.pod_template, spec.config) = (None, None);
         hash(&concerns_pods(&spec))
     };
     assert_eq!(hash_of("small"), "4a82012c76eab2807bb2ed4adeca699d");

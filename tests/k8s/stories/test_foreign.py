@@ -6,6 +6,7 @@ The slow stories of test_neighbours.py have the real programs.
 
 import json
 import os
+import re
 import shutil
 from collections.abc import Iterator
 from pathlib import Path
@@ -102,6 +103,33 @@ def test_external_dns_and_a_gateway_get_what_they_need(bed: Bed, cluster: Cluste
     assert policy["targetRefs"][0]["name"] == backend["name"]
     trusted = policy["validation"]["caCertificateRefs"][0]["name"]
     assert "CERTIFICATE" in bed.read("configmap", trusted, **where)["data"]["ca.crt"]
+
+
+def test_a_route_that_its_gateway_refuses_shows_in_a_condition(bed: Bed, cluster: Cluster) -> None:
+    eventually(lambda: cluster.condition("RouteReady")["reason"] == "Pending", "no Gateway has answered", within=EFFECT)
+    for status, reason in (("False", "NotAllowedByListeners"), ("True", "Accepted")):
+        said = {"type": "Accepted", "status": status, "reason": reason, "message": "its words", "lastTransitionTime": "2026-01-01T00:00:00Z"}
+        answer = {"parentRef": {"name": "public"}, "controllerName": "example.test/gateway", "conditions": [said]}
+        patch = ["--subresource=status", "--type=merge", "--patch", json.dumps({"status": {"parents": [answer]}})]
+        bed.kubectl("patch", "httproutes.gateway.networking.k8s.io", "xmpp-websocket", "--namespace", cluster.namespace, *patch)
+        # The operator would look by itself after a minute.
+        cluster.change(drainSeconds=len(reason))
+        eventually(lambda: cluster.condition("RouteReady")["reason"] == reason, "the answer is shown", within=EFFECT)
+        assert cluster.condition("RouteReady")["status"] == status
+
+
+def test_a_setting_is_checked_before_it_replaces_a_pod(bed: Bed, cluster: Cluster) -> None:
+    def limit() -> str:
+        return re.search(r'xmpp_limit{name="connections_per_address"} (\d+)', bed.http(cluster.namespace, "xmpp-0", 9090, "/metrics"))[1]
+
+    before = cluster.uids()
+    cluster.change(config={"limits": {"connections_per_address": "many"}}, drainSeconds=0)
+    named = "spec.config.limits.connections_per_address"
+    eventually(lambda: named in cluster.condition("Reconciled")["message"], "the key is named", within=EFFECT)
+    assert cluster.uids() == before
+    cluster.change(config={"limits": {"connections_per_address": 4321}})
+    eventually(lambda: cluster.uids() != before and cluster.whole(1), "the pod is replaced", within=2 * EFFECT)
+    assert limit() == "4321"
 
 
 def test_what_is_no_longer_asked_for_goes(bed: Bed, cluster: Cluster) -> None:

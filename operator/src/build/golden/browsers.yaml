@@ -715,9 +715,6 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  annotations:
-    traefik.ingress.kubernetes.io/service.serversscheme: https
-    traefik.ingress.kubernetes.io/service.serverstransport: calls-xmpp-websocket@kubernetescrd
   labels:
     app.kubernetes.io/component: member
     app.kubernetes.io/instance: xmpp

@@ -1,0 +1,155 @@
+//! Reads what Gateways say of the route for browsers and of its TLS policy, for the condition `RouteReady`. Pure.
+
+use serde_json::Value;
+
+use crate::backup::Told;
+
+/// Type of the condition.
+pub(super) const KIND: &str = "RouteReady";
+
+/// The condition, from the objects as they were found.
+pub(super) fn told(route: Option<&Value>, policy: Option<&Value>) -> Told {
+    let tell = |holds, reason: &str, message: String| Told {
+        kind: KIND,
+        holds,
+        reason: reason.to_owned(),
+        message,
+    };
+    let of_route = route.and_then(|it| refusal(it, "parents", "parentRef"));
+    let of_policy = || policy.and_then(|it| refusal(it, "ancestors", "ancestorRef"));
+    if let Some((reason, message)) = of_route.or_else(of_policy) {
+        return tell(Some(false), reason, message);
+    }
+    let Some(route) = route else {
+        return tell(None, "Pending", "there is no HTTPRoute yet".to_owned());
+    };
+    let has_accepted = |gateway: &Value| {
+        let answers = list(&route["status"]["parents"]);
+        let answers = answers.filter(|it| is_same(&it["parentRef"], gateway, route));
+        let mut conditions = answers.flat_map(|answer| current(answer, route));
+        conditions.any(|it| it["type"] == "Accepted" && it["status"] == "True")
+    };
+    match list(&route["spec"]["parentRefs"]).find(|it| !has_accepted(it)) {
+        Some(silent) => {
+            let message = format!(
+                "Gateway {} has not accepted HTTPRoute {} yet: check that it exists, and that its controller runs",
+                text(&silent["name"]),
+                text(&route["metadata"]["name"])
+            );
+            tell(None, "Pending", message)
+        }
+        None => tell(
+            Some(true),
+            "Accepted",
+            "every Gateway has accepted the route".to_owned(),
+        ),
+    }
+}
+
+/// Reason and message of the first Gateway that refuses an object. Its status lists `answers`, each with a `reference` to a Gateway.
+fn refusal<'a>(object: &'a Value, answers: &str, reference: &str) -> Option<(&'a str, String)> {
+    list(&object["status"][answers]).find_map(|answer| {
+        let decides = |it: &&Value| it["type"] == "Accepted" || it["type"] == "ResolvedRefs";
+        let refused = current(answer, object)
+            .filter(decides)
+            .find(|it| it["status"] == "False")?;
+        let message = format!(
+            "spec.clients.webSocket.httpRoute: Gateway {} refuses {} {}: {}",
+            text(&answer[reference]["name"]),
+            text(&object["kind"]),
+            text(&object["metadata"]["name"]),
+            text(&refused["message"])
+        );
+        Some((text(&refused["reason"]), message))
+    })
+}
+
+/// The conditions of an answer that are about the object as it is now.
+fn current<'a>(answer: &'a Value, object: &Value) -> impl Iterator<Item = &'a Value> {
+    let generation = object["metadata"]["generation"].as_i64();
+    list(&answer["conditions"]).filter(move |it| {
+        it["observedGeneration"]
+            .as_i64()
+            .is_none_or(|seen| Some(seen) >= generation)
+    })
+}
+
+/// Whether two references name the same Gateway and listener. Some controllers fill in the namespace.
+fn is_same(one: &Value, other: &Value, route: &Value) -> bool {
+    let own = &route["metadata"]["namespace"];
+    let key = |it: &Value| {
+        [
+            &it["name"],
+            it.get("namespace").unwrap_or(own),
+            &it["sectionName"],
+        ]
+        .map(Value::clone)
+    };
+    key(one) == key(other)
+}
+
+fn list(value: &Value) -> impl Iterator<Item = &Value> {
+    value.as_array().into_iter().flatten()
+}
+
+fn text(value: &Value) -> &str {
+    value.as_str().unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn the_condition_follows_what_gateways_say_of_the_present_generation() {
+        let said = |kind: &str, status: &str, seen: i64| json!([{ "type": kind, "status": status, "reason": "Why", "message": "because", "observedGeneration": seen }]);
+        let route = |conditions: Value| {
+            json!({
+                "kind": "HTTPRoute",
+                "metadata": { "name": "r", "namespace": "calls", "generation": 2 },
+                "spec": { "parentRefs": [{ "name": "public" }] },
+                "status": { "parents": [{ "parentRef": { "name": "public", "namespace": "calls" }, "conditions": conditions }] },
+            })
+        };
+        let policy = |conditions: Value| json!({ "status": { "ancestors": [{ "conditions": conditions }] } });
+        for (of_route, of_policy, holds, reason) in [
+            (
+                said("Accepted", "True", 2),
+                Value::Null,
+                Some(true),
+                "Accepted",
+            ),
+            (Value::Null, Value::Null, None, "Pending"),
+            (said("Accepted", "True", 1), Value::Null, None, "Pending"),
+            (said("Accepted", "False", 1), Value::Null, None, "Pending"),
+            (
+                said("Accepted", "False", 2),
+                Value::Null,
+                Some(false),
+                "Why",
+            ),
+            (
+                said("ResolvedRefs", "False", 2),
+                Value::Null,
+                Some(false),
+                "Why",
+            ),
+            (
+                said("Accepted", "True", 2),
+                said("Accepted", "False", 1),
+                Some(false),
+                "Why",
+            ),
+        ] {
+            let (route, policy) = (route(of_route), policy(of_policy));
+            let told = told(Some(&route), Some(&policy));
+            assert_eq!(
+                (told.holds, &*told.reason),
+                (holds, reason),
+                "{route} {policy}"
+            );
+        }
+    }
+}
