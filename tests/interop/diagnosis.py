@@ -8,6 +8,8 @@ from cluster import CEILING
 
 #: What the machine that runs the tests may be blamed for, whatever a test does.
 MACHINE = {"slow_disk", "disk_nearly_full"}
+#: The doctor's own probes leave these notices when a record names the wrong port.
+PROBES = {"cause tls", "cause missing_tls", "cause unexpected_tls"}
 #: A doctor waits for a node that hangs, a port that hangs, and a DNS server that is silent.
 PATIENCE = 6 * CEILING
 
@@ -21,14 +23,15 @@ class Report:
     def __init__(self, said, code, ignored=MACHINE):
         self.looked_at = said["looked_at"]
         told = (finding for finding in said["findings"] if finding["code"] not in ignored)
-        self.findings = [finding for finding in told if not self.earlier(finding)]
+        self.findings = [finding for finding in told if not self.earlier(finding) and finding["object"] not in PROBES]
+        self.refusals = [finding for finding in said["findings"] if finding["code"] == "clients_refused"]
         # What is left out here was none of the test's doing, and made the exit code too.
         left_out = len(self.findings) < len(said["findings"])
         worse = any(finding["severity"] != "notice" for finding in self.findings)
         self.code = int(worse) if left_out and code != 3 else code
 
     def earlier(self, finding):
-        return finding["object"].startswith("bridge ") and finding.get("since", self.began) < self.began
+        return finding["object"].startswith(("bridge ", "cause ")) and finding.get("since", self.began) < self.began
 
     def codes(self):
         return {finding["code"] for finding in self.findings}

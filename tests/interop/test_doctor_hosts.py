@@ -423,7 +423,8 @@ def test_bridges_may_look_at_another_name_than_that_of_the_domain(hosts):
 
     hosts.records(elsewhere)
     try:
-        assert doctor(hosts, hosts.hosts[0]).codes() == {"srv_missing"}
+        # The cluster has no bridges, so it needs no record for them.
+        assert doctor(hosts, hosts.hosts[0]).findings == []
         report = doctor(hosts, hosts.hosts[0], "--srv", other)
         assert (report.findings, report.looked_at["ports"]) == ([], 12)
         hosts.records()

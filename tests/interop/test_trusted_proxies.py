@@ -147,5 +147,5 @@ async def test_the_log_and_the_doctor_say_why_clients_stay_out(cluster: Cluster,
         lines = [line for line in (tmp_path / "node.log").read_text().splitlines() if "a connection is refused" in line]
         assert 0 < sum("other.test" in line for line in lines) < 20 and any("missing_tls" in line for line in lines), lines
         report = diagnosis.run(cluster.binaries, "--socket", tmp_path / "data/admin.sock", "doctor")
-        found = [one["what"] for one in report.findings if one["code"] == "clients_refused"]
-        assert len(found) == 2 and any("other.test" in what for what in found), report.findings
+        found = {one["object"]: (one["severity"], "other.test" in one["what"]) for one in report.refusals}
+        assert found == {"cause unknown_domain": ("warning", True), "cause missing_tls": ("notice", False)}

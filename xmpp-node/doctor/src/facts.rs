@@ -70,7 +70,7 @@ impl Facts {
         self.nodes.iter().filter_map(|node| node.said.as_ref().ok())
     }
 
-    /// Whether the service is that of bridges, in a cluster that is known to have none. Then nobody misses it.
+    /// Whether the service is that of bridges, in a cluster that is known to have none, and nobody has named its record.
     #[must_use]
     pub fn is_unused(&self, service: Service) -> bool {
         let mut members = self
@@ -78,6 +78,7 @@ impl Facts {
             .filter(|it| it.cluster_id.is_some())
             .peekable();
         service == Service::Component
+            && self.srv.is_none()
             && members.peek().is_some()
             && members.all(|it| it.bridges.is_empty())
     }

@@ -155,7 +155,8 @@ impl Bound {
         let rooms = router.room_service().map(|service| service.domain.as_str());
         let rooms = rooms.filter(|rooms| to == *rooms || to.is_empty());
         if let Some(rooms) = rooms {
-            reject = reject.or(stanza.normalise_for_rooms(rooms).err());
+            let invalid = stanza.normalise_for_rooms(rooms).err();
+            reject = reject.or(invalid);
         }
         let fan_out = router.fan_out(&stanza);
         if let Some(room) = router.audience(&stanza) {

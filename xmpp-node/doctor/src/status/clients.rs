@@ -1,7 +1,8 @@
 //! Findings about connections that a node has recently refused.
 //!
 //! Every public port meets scanners, and every site has tabs with old tokens. So a refusal is a warning only if nobody has
-//! logged in at the node since it began, or if a limit is its cause.
+//! logged in at the node since it began, or if a limit is its cause. TLS at the wrong port is never one: the doctor itself causes
+//! it when an SRV record names the wrong port, and would go on warning after the record is mended.
 
 use xmpp_node_api::status::{ClientRefusal, ClientRefusalCause, NodeStatus};
 
@@ -57,9 +58,11 @@ fn finding(refusal: &ClientRefusal) -> Finding {
         }
         Cause::Other => "the log of the node says more",
     };
-    let severity = match *logins == 0 || *cause == Cause::Limit {
-        true => Severity::Warning,
-        false => Severity::Notice,
+    let severity = match cause {
+        Cause::Limit => Severity::Warning,
+        Cause::MissingTls | Cause::UnexpectedTls | Cause::Tls => Severity::Notice,
+        _ if *logins == 0 => Severity::Warning,
+        _ => Severity::Notice,
     };
     let what = format!("connections are refused: {detail}");
     let finding = Finding::new(

@@ -51,6 +51,7 @@ fn refused_clients_are_a_warning_only_while_nobody_gets_in_or_at_a_limit() {
     for (cause, logins, severity) in [
         (ClientRefusalCause::Token, 0, Severity::Warning),
         (ClientRefusalCause::Token, 1, Severity::Notice),
+        (ClientRefusalCause::UnexpectedTls, 0, Severity::Notice),
         (ClientRefusalCause::Limit, 1, Severity::Warning),
     ] {
         let facts = with(1, |status| {

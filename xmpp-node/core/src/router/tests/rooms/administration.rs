@@ -28,7 +28,7 @@ fn put(
             change,
         },
     );
-    let results = place
+    let mut results = place
         .harness
         .take_news()
         .into_iter()
@@ -36,7 +36,7 @@ fn put(
             News::Configured { result, .. } => Some(result),
             _ => None,
         });
-    results.last().expect("an outcome")
+    results.next_back().expect("an outcome")
 }
 
 #[test]
