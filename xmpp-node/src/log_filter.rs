@@ -3,9 +3,6 @@
 //! Users choose by module what is logged, for example `xmpp_node::connection=debug`. When a module moves or gets
 //! another name, its former path goes into [`MOVED`] and stays there. Log lines show the present path.
 
-/// The crate, as it begins the path of each module.
-const CRATE: &str = "xmpp_node::";
-
 /// Former and present paths of modules. Each also stands for the modules below it.
 const MOVED: [(&str, &str); 22] = [
     ("applied", "applied_state"),
@@ -41,19 +38,7 @@ const MOVED: [(&str, &str); 22] = [
 /// The filter with the present path of each module that it names by a former one.
 #[must_use]
 pub fn with_present_paths(filter: &str) -> String {
-    let directives: Vec<String> = filter.split(',').map(present).collect();
-    directives.join(",")
-}
-
-fn present(directive: &str) -> String {
-    let moved = directive.trim_start().strip_prefix(CRATE).and_then(|path| {
-        MOVED.iter().find_map(|(former, present)| {
-            let rest = path.strip_prefix(former)?;
-            let whole = !rest.starts_with(|next: char| next.is_alphanumeric() || next == '_');
-            whole.then(|| format!("{CRATE}{present}{rest}"))
-        })
-    });
-    moved.unwrap_or_else(|| directive.to_owned())
+    xmpp_web::log::with_present_paths(filter, "xmpp_node", &MOVED)
 }
 
 #[cfg(test)]
