@@ -12,11 +12,11 @@
 //! | Path | Purpose |
 //! |---|---|
 //! | `POST /v1/<name>` | any request, with its fields as a JSON object |
-//! | `POST /v1/backup`, `/v1/restore` | a backup as the body of the answer or of the request ([`copies`]) |
+//! | `POST /v1/backup`, `/v1/restore` | a backup as the body of the answer or of the request ([`backup`]) |
 //! | `GET /v1/status` | the status, for `curl` |
 //! | `GET /livez`, `/readyz`, `/metrics` | health and metrics, only on the metrics port ([`health`]) |
 
-mod copies;
+mod backup;
 pub mod health;
 pub mod http;
 pub mod listen;

@@ -1,8 +1,8 @@
 //! Admission control: the number of connections to the ports of components and clients, and of those that have not
 //! authenticated yet, in all and from one address.
 //!
-//! This module knows no socket. A *source*, which stands for an address, asks for a [`Place`], and gives it back by
-//! dropping it. Until it has authenticated, a connection needs a second place. Bridges and clients each have
+//! This module knows no socket. A *source*, which stands for an address, asks for a [`ConnectionPermit`], and gives it back by
+//! dropping it. Until it has authenticated, a connection needs a second permit. Bridges and clients each have
 //! `limits.unauthenticated` of those, so no crowd of clients keeps a bridge out.
 //!
 //! | bound | setting | past it |
@@ -67,12 +67,12 @@ pub struct Bounds {
     pub unauthenticated_per_source: usize,
 }
 
-/// Why a connection gets no place.
+/// Why a connection gets no permit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Refused {
     /// This limit of the configuration is reached.
     Limit(&'static str),
-    /// All places are taken, each by another source. There may be one after the next [`Admission::freed`].
+    /// All permits are taken, each by another source. There may be one after the next [`Admission::freed`].
     Wait,
 }
 
@@ -119,7 +119,10 @@ impl Admission {
     ///
     /// # Errors
     /// [`Refused`].
-    pub fn admit(self: &Arc<Self>, source: Source) -> Result<(Place, Unauthenticated), Refused> {
+    pub fn admit(
+        self: &Arc<Self>,
+        source: Source,
+    ) -> Result<(ConnectionPermit, Unauthenticated), Refused> {
         let mut table = self.table();
         table.check_source(source, &self.bounds)?;
         if self.bounds.unauthenticated_per_source == 0
@@ -133,11 +136,11 @@ impl Admission {
         if table.bridges.len() >= self.bounds.unauthenticated {
             table.bridges.displace(source)?;
         }
-        let (place, new) = self.enter(&mut table, source, Rank::Bridge);
+        let (permit, new) = self.enter(&mut table, source, Rank::Bridge);
         let displaced = new.displaced.clone();
         table.bridges.insert(source, new.number, displaced);
         new.placed.cancel();
-        Ok((place, new))
+        Ok((permit, new))
     }
 
     /// Admits the connection of a client, which must then wait until it is [placed](Unauthenticated::placed).
@@ -147,7 +150,7 @@ impl Admission {
     pub fn admit_client(
         self: &Arc<Self>,
         source: Source,
-    ) -> Result<(Place, Unauthenticated), Refused> {
+    ) -> Result<(ConnectionPermit, Unauthenticated), Refused> {
         self.table().check_source(source, &self.bounds)?;
         self.admit_proxy(source)
     }
@@ -159,14 +162,14 @@ impl Admission {
     pub fn admit_proxy(
         self: &Arc<Self>,
         source: Source,
-    ) -> Result<(Place, Unauthenticated), Refused> {
+    ) -> Result<(ConnectionPermit, Unauthenticated), Refused> {
         let mut table = self.table();
         if table.connections >= self.bounds.connections
             && !table.clients.shorten_queue(Some(source))
         {
             return Err(Refused::Limit("connections"));
         }
-        let (place, new) = self.enter(&mut table, source, Rank::Client);
+        let (permit, new) = self.enter(&mut table, source, Rank::Client);
         let client = Client {
             placed: new.placed.clone(),
             displaced: new.displaced.clone(),
@@ -176,18 +179,18 @@ impl Admission {
         if table.clients.has_queue() {
             self.queued.notify_one();
         }
-        Ok((place, new))
+        Ok((permit, new))
     }
 
-    /// A place for a trusted proxy while its header of the PROXY protocol is read; `None` if there are too many connections.
-    pub fn reserve(self: &Arc<Self>, source: Source) -> Option<Place> {
+    /// A permit for a trusted proxy while its header of the PROXY protocol is read; `None` if there are too many connections.
+    pub fn reserve(self: &Arc<Self>, source: Source) -> Option<ConnectionPermit> {
         let mut table = self.table();
         let has_room =
             table.connections < self.bounds.connections || table.clients.shorten_queue(None);
-        has_room.then(|| self.place(&mut table, source))
+        has_room.then(|| self.permit(&mut table, source))
     }
 
-    /// Gives the places of slow clients to others while clients wait, for ever.
+    /// Gives the permits of slow clients to others while clients wait, for ever.
     pub async fn displace_slow(&self) {
         loop {
             self.queued.notified().await;
@@ -210,10 +213,10 @@ impl Admission {
         table.bridges.len() + table.clients.len()
     }
 
-    fn place(self: &Arc<Self>, table: &mut Table, source: Source) -> Place {
+    fn permit(self: &Arc<Self>, table: &mut Table, source: Source) -> ConnectionPermit {
         table.connections += 1;
         *table.per_source.entry(source).or_default() += 1;
-        Place {
+        ConnectionPermit {
             admission: Arc::clone(self),
             source,
         }
@@ -224,9 +227,9 @@ impl Admission {
         table: &mut Table,
         source: Source,
         rank: Rank,
-    ) -> (Place, Unauthenticated) {
+    ) -> (ConnectionPermit, Unauthenticated) {
         table.next += 1;
-        let place = self.place(table, source);
+        let permit = self.permit(table, source);
         let unauthenticated = Unauthenticated {
             admission: Arc::clone(self),
             source,
@@ -236,7 +239,7 @@ impl Admission {
             displaced: CancellationToken::new(),
             requester: Requester::new(rank, Some(source)),
         };
-        (place, unauthenticated)
+        (permit, unauthenticated)
     }
 
     fn table(&self) -> MutexGuard<'_, Table> {
@@ -261,14 +264,14 @@ impl Table {
     }
 }
 
-/// The place of a connection, until this is dropped.
+/// The permit of a connection, until this is dropped.
 #[derive(Debug)]
-pub struct Place {
+pub struct ConnectionPermit {
     admission: Arc<Admission>,
     source: Source,
 }
 
-impl Drop for Place {
+impl Drop for ConnectionPermit {
     fn drop(&mut self) {
         let mut table = self.admission.table();
         table.connections -= 1;
@@ -281,7 +284,7 @@ impl Drop for Place {
     }
 }
 
-/// The place of a connection among those that have not authenticated. The connection drops it when it has.
+/// The permit of a connection among those that have not authenticated. The connection drops it when it has.
 #[derive(Debug)]
 pub struct Unauthenticated {
     admission: Arc<Admission>,
@@ -306,7 +309,7 @@ impl Unauthenticated {
         self.placed.cancelled().await;
     }
 
-    /// Waits until another source needs the place. The connection must end then. Cancel-safe.
+    /// Waits until another source needs the permit. The connection must end then. Cancel-safe.
     pub async fn displaced(&self) {
         self.displaced.cancelled().await;
     }

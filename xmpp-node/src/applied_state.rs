@@ -5,7 +5,7 @@
 //! write. It is held briefly, never across an await. The router bounds its own size; besides it there is one entry for
 //! each local stream and for each request that waits.
 
-mod concerns;
+mod commit_interest;
 
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
@@ -19,7 +19,7 @@ use xmpp_core::router::{ConfigureError, News, NodeRun, Refusal, Router, SessionI
 use crate::metrics::Metrics;
 use crate::refusals::Refusals;
 use crate::trace::{self, Step};
-use concerns::Concerns;
+use commit_interest::CommitInterest;
 
 /// Wakes a stream when its session has changed. The stream reads most changes from the router. A probe and a refusal
 /// are events, which the router does not keep, so they are here.
@@ -71,7 +71,7 @@ pub struct AppliedState {
     streams: Mutex<HashMap<SessionId, Vec<Arc<Signal>>>>,
     requests: Mutex<HashMap<u64, oneshot::Sender<Result<(), ConfigureError>>>>,
     last_request: AtomicU64,
-    concerns: Concerns,
+    commit_interest: CommitInterest,
 }
 
 impl AppliedState {
@@ -87,7 +87,7 @@ impl AppliedState {
             streams: Mutex::default(),
             requests: Mutex::default(),
             last_request: AtomicU64::new(0),
-            concerns: Concerns::default(),
+            commit_interest: CommitInterest::default(),
         }
     }
 
@@ -109,8 +109,8 @@ impl AppliedState {
     }
 
     /// Which other nodes wait for the entries that are applied.
-    pub(crate) fn concerns(&self) -> &Concerns {
-        &self.concerns
+    pub(crate) fn commit_interest(&self) -> &CommitInterest {
+        &self.commit_interest
     }
 
     /// The last of this node's requests that was applied.
@@ -192,12 +192,12 @@ impl AppliedState {
                     }
                 } else {
                     // A new leader, or other members.
-                    self.concerns.raise(None, index);
+                    self.commit_interest.raise(None, index);
                 }
                 last = Some(index);
             }
             if let Some(last) = last {
-                self.concerns.applied(last, &news, &router);
+                self.commit_interest.applied(last, &news, &router);
             }
             // Under the same lock, so that a stream whose request is decided, and which has no session, finds the
             // refusal.
@@ -342,7 +342,7 @@ mod tests {
         let metrics = Metrics::new(&Limits::default(), &Clients::default());
         let [leader, follower] = [1, 2].map(|node| NodeRun { node, run: 1 });
         let applied = AppliedState::new(leader, Arc::new(metrics), Arc::default());
-        let watched = [2, 3].map(|node| applied.concerns().of(node));
+        let watched = [2, 3].map(|node| applied.commit_interest().of(node));
         let apply = |index, batch: Option<Bytes>| {
             applied.apply([(index, batch.as_ref())]).expect("readable");
             watched.each_ref().map(|index| *index.borrow())

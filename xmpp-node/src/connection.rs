@@ -48,10 +48,10 @@ use xmpp_node_api::status::{ClientRefusalCause, RefusalReason};
 
 use crate::admission::{Source, Unauthenticated};
 use crate::events::Event;
+use crate::jwt::Grant;
 use crate::metrics::StreamEnd;
 use crate::sealing;
 use crate::tls::{addresses, validity};
-use crate::tokens::Permit;
 use crate::trace::{self, Step};
 use crate::workers::Requester;
 pub(crate) use authentication::anonymous::judge_on_worker;
@@ -134,7 +134,7 @@ pub(crate) fn serve_judged<S: AsyncRead + AsyncWrite + Unpin>(
     socket: S,
     channel: Channel,
     certificate: Option<CertificateDer<'static>>,
-    (anonymous, permit): (Anonymous, Permit),
+    (anonymous, grant): (Anonymous, Grant),
     context: Arc<StreamContext>,
     unauthenticated: Unauthenticated,
     authenticate_by: Instant,
@@ -151,7 +151,7 @@ pub(crate) fn serve_judged<S: AsyncRead + AsyncWrite + Unpin>(
         let machine = Machine::Client(Box::new(machine));
         let mut connection = Connection::new(context, machine, &unauthenticated, authenticate_by);
         connection.expires = certificate.as_ref().map(expiry);
-        connection.permit = permit;
+        connection.grant = grant;
         Box::new(connection)
     });
     serve(split(socket), connection, unauthenticated)
@@ -306,7 +306,7 @@ struct Connection {
     /// The bridge that has this stream, once the log says so.
     registered: Option<Box<str>>,
     /// What a client without a password may do.
-    permit: Permit,
+    grant: Grant,
 }
 
 impl Connection {
@@ -329,7 +329,7 @@ impl Connection {
             finished: false,
             closed_by_peer: false,
             registered: None,
-            permit: Permit::default(),
+            grant: Grant::default(),
             context,
             source: unauthenticated.source(),
             requester: unauthenticated.requester().clone(),
@@ -491,8 +491,8 @@ impl Connection {
             Action::BindTemporary { user } => {
                 let visitor = Visitor {
                     origin: anonymous::origin(&self.context, self.source),
-                    room: self.permit.room.as_deref(),
-                    identity: &self.permit.identity,
+                    room: self.grant.room.as_deref(),
+                    identity: &self.grant.identity,
                 };
                 match ServedSession::bind_temporary(&self.context, &user, visitor) {
                     Ok(session) => self.session = session,

@@ -3,7 +3,7 @@
 //! In reading order:
 //! - [`types`]: the types that openraft is instantiated with: entry, member, vote.
 //! - [`raft`]: the settings of openraft, and what it reports about leader and members.
-//! - [`encoding`]: an entry as bytes, in the log file and between nodes; [`forms`]: the other values of Raft.
+//! - [`encoding`]: an entry as bytes, in the log file and between nodes; [`wire_types`]: the other values of Raft.
 //! - [`log`]: the log on disk; [`snapshot`]: the snapshot file; [`compaction`]: when a snapshot is taken.
 //! - [`state_machine`]: the router as openraft's state machine.
 //! - [`rpc`], [`network`], [`service`], [`snapshot_transfer`]: the messages between nodes, and both of their ends.
@@ -17,12 +17,12 @@
 //! - [`lagging`]: what the leader keeps of its log for a slow member.
 //! - [`members`], [`joining`], [`joint`]: changes of membership.
 //! - [`levels`]: the builds of the members, and which rules are in force.
-//! - [`statements`], [`standing`], [`moving`]: what members tell each other, so that an old copy of a directory is
+//! - [`member_reports`], [`membership_check`], [`address_change`]: what members tell each other, so that an old copy of a directory is
 //!   noticed and a member is found at its new address.
 //! - [`runs`]: what a node keeps of its own starts.
 //! - [`comparison`], [`divergence`], [`rescue`]: members compare their states, one that differs stops, and its stanzas are saved.
 //! - [`disk`], [`underway`]: how a disk that hangs is noticed; [`health`]: members tell each other whether they can serve.
-//! - [`survivors`], [`anew`]: a cluster that goes on with one member, or begins from a backup.
+//! - [`survivors`], [`recovery`]: a cluster that goes on with one member, or begins from a backup.
 //!
 //! # Why openraft, and why exactly one pre-release
 //! A node hands leadership over before it stops, and a node that was cut off must not depose the leader when it comes
@@ -31,9 +31,9 @@
 //! `raft` has had no release since 2023, and leaves storage, network and scheduling to its user.
 //!
 //! The stable 0.10.2 differs much from the alpha that we have tested, so `Cargo.toml` pins one exact version. What is
-//! on disk and between nodes does not depend on it, see [`forms`]. The alpha lets a new leader change the members
+//! on disk and between nodes does not depend on it, see [`wire_types`]. The alpha lets a new leader change the members
 //! too early, which [`members`] prevents. To update it:
-//! 1. Read the release notes of every version in between, and adapt [`raft`], [`network`], [`election`], [`forms`],
+//! 1. Read the release notes of every version in between, and adapt [`raft`], [`network`], [`election`], [`wire_types`],
 //!    [`state_machine`] and `log::storage`.
 //! 2. Run the tests of [`log`], among which is openraft's own suite for storage, and those of the cluster.
 //! 3. Make sure that the new build opens a data directory of the old one, and that nodes of both form one cluster.
@@ -46,14 +46,15 @@ pub mod health;
 pub mod joining;
 pub mod log;
 pub mod members;
+pub mod membership_check;
 pub mod rescue;
 pub mod snapshot;
-pub mod standing;
 pub mod state_machine;
 pub mod types;
 
+mod address_change;
 mod advice;
-pub(crate) mod anew;
+mod batch_linger;
 mod batching;
 mod check_quorum;
 mod compaction;
@@ -64,31 +65,30 @@ mod election;
 mod error;
 mod failover;
 mod failure_detector;
-mod forms;
 mod forward;
-mod gathering;
 mod heartbeat;
 mod joint;
 mod lagging;
 mod levels;
 mod matched;
-mod moving;
+mod member_reports;
 mod network;
 mod pacing;
 mod progress;
 mod raft;
 mod read_index;
+pub(crate) mod recovery;
 mod rpc;
 mod runs;
 mod service;
 #[cfg(test)]
 mod simulated;
 mod snapshot_transfer;
-mod statements;
 mod survivors;
 mod timers;
 mod times;
 mod underway;
+mod wire_types;
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -116,13 +116,13 @@ pub use error::ConsensusError;
 use lagging::Lagging;
 use log::{LogOptions, LogReader, SegmentLog};
 use matched::Matched;
+use member_reports::MemberReports;
+use membership_check::Part;
 use network::Network;
 pub(crate) use progress::Lasting;
 use runs::Runs;
 use snapshot::SnapshotStore;
-use standing::Part;
 pub use state_machine::StateMachine;
-use statements::Statements;
 pub use times::Times;
 use types::{Member, Raft};
 
@@ -208,7 +208,7 @@ pub struct Consensus {
     leadership: watch::Sender<Leadership>,
     metrics: Arc<Metrics>,
     builds: levels::Builds,
-    statements: Statements,
+    member_reports: MemberReports,
     reports: health::Reports,
     space: disk::Space,
     /// A random number of this process.
@@ -216,7 +216,7 @@ pub struct Consensus {
     started: Instant,
     part: watch::Sender<Part>,
     runs: Runs,
-    witnesses: standing::Witnesses,
+    witnesses: membership_check::Witnesses,
     comparison: comparison::Comparison,
     changing: Mutex<()>,
     /// See [`heartbeat`].
@@ -343,14 +343,14 @@ impl Consensus {
             leadership,
             metrics,
             builds: levels::Builds::default(),
-            statements: Statements::open(dir),
+            member_reports: MemberReports::open(dir),
             reports: health::Reports::default(),
             space: disk::Space::open(dir),
             process,
             started: Instant::now(),
             part,
             runs,
-            witnesses: standing::Witnesses::default(),
+            witnesses: membership_check::Witnesses::default(),
             comparison,
             changing: Mutex::new(()),
             rests: AtomicBool::new(false),
@@ -381,7 +381,7 @@ impl Consensus {
         spawn(Box::pin(compaction::run(this())));
         spawn(Box::pin(joint::run(this())));
         spawn(Box::pin(levels::run(this())));
-        spawn(Box::pin(moving::run(this())));
+        spawn(Box::pin(address_change::run(this())));
         spawn(Box::pin(disk::run(this())));
         spawn(Box::pin(health::run(this())));
         let proposing = this();
@@ -400,7 +400,7 @@ impl Consensus {
     /// Stops the Raft core.
     pub async fn shutdown(&self) {
         let _ = self.raft.shutdown().await;
-        if let Err(error) = self.statements.save() {
+        if let Err(error) = self.member_reports.save() {
             warn!(%error, "what the other members said is not kept");
         }
     }

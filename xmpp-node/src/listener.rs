@@ -2,7 +2,7 @@
 //! handshake, and starts a task of [`crate::connection`] for each stream.
 //!
 //! The handshake itself runs on the threads of `workers`. A peer must authenticate within `limits.handshake_timeout` after
-//! its connection was accepted, TLS included. The time in which it waits for a place or a worker does not count.
+//! its connection was accepted, TLS included. The time in which it waits for a permit or a worker does not count.
 //!
 //! A connection of a trusted proxy counts for the address of the proxy only until that has named its peer: see
 //! [`crate::proxies`].
@@ -27,11 +27,11 @@ use tracing::{debug, warn};
 use xmpp_node_api::status::ClientRefusalCause;
 use xmpp_web::log::Repeats;
 
-use crate::admission::{Admission, Place, Refused, Source};
+use crate::admission::{Admission, ConnectionPermit, Refused, Source};
 use crate::connection::StreamContext;
 use crate::proxies::{self, Proxies};
 use crate::tls::Swapped;
-use handshake::{Newcomer, secure};
+use handshake::{Accepted, secure};
 
 /// How long a component may be silent before TCP asks whether its host is there.
 const KEEPALIVE: Duration = Duration::from_secs(15);
@@ -126,11 +126,11 @@ pub async fn accept(
             ..
         } = &listening.shared;
         if listening.proxies.proxy_protocol && listening.proxies.trusts(peer) {
-            let Some(place) = admission.reserve(peer.into()) else {
+            let Some(permit) = admission.reserve(peer.into()) else {
                 context.refuse_at_limit("connections", peer.into());
                 continue;
             };
-            let proxied = Arc::clone(&listening).proxied(socket, peer, place);
+            let proxied = Arc::clone(&listening).proxied(socket, peer, permit);
             tasks.spawn(stop.clone().run_until_cancelled_owned(proxied));
         } else if stop
             .run_until_cancelled(listening.admit(socket, peer, peer))
@@ -151,13 +151,18 @@ struct Listening {
 
 impl Listening {
     /// Reads the header of the PROXY protocol, and admits the peer that it names.
-    async fn proxied(self: Arc<Self>, mut socket: TcpStream, proxy: IpAddr, place: Place) {
+    async fn proxied(
+        self: Arc<Self>,
+        mut socket: TcpStream,
+        proxy: IpAddr,
+        permit: ConnectionPermit,
+    ) {
         let Shared {
             context, handshake, ..
         } = &self.shared;
         match timeout(*handshake, proxies::read_header(&mut socket)).await {
             Ok(Ok(address)) => {
-                drop(place);
+                drop(permit);
                 let _ = timeout(
                     *handshake,
                     self.admit(socket, proxy, address.unwrap_or(proxy)),
@@ -175,7 +180,7 @@ impl Listening {
         }
     }
 
-    /// Waits for a place for the peer at `address`, and starts the task of its connection. `peer` has made the connection.
+    /// Waits for a permit for the peer at `address`, and starts the task of its connection. `peer` has made the connection.
     async fn admit(self: &Arc<Self>, socket: TcpStream, peer: IpAddr, address: IpAddr) {
         let Shared {
             context,
@@ -184,7 +189,7 @@ impl Listening {
             ..
         } = &self.shared;
         let source = Source::from(address);
-        let (place, unauthenticated) = loop {
+        let (permit, unauthenticated) = loop {
             let admitted = match self.port {
                 Port::Component(_) => admission.admit(source),
                 Port::WebSocket(_) | Port::Http if self.proxies.trusts(address) => {
@@ -208,10 +213,10 @@ impl Listening {
         if let Err(error) = prepare(&socket, keepalive) {
             debug!(%address, %error, "socket options");
         }
-        let newcomer = Newcomer {
+        let newcomer = Accepted {
             peer,
             address,
-            place,
+            permit,
             unauthenticated,
         };
         tasks.spawn(secure(Arc::clone(self), newcomer, socket));

@@ -4,8 +4,10 @@
 //! another name, its former path goes into [`MOVED`] and stays there. Log lines show the present path.
 
 /// Former and present paths of modules. Each also stands for the modules below it.
-const MOVED: [(&str, &str); 22] = [
+const MOVED: &[(&str, &str)] = &[
+    ("admin::copies", "admin::backup"),
     ("applied", "applied_state"),
+    ("applied_state::concerns", "applied_state::commit_interest"),
     ("connection::judging", "connection::authentication"),
     ("connection::pace", "connection::rate_limit"),
     ("connection::proof", "connection::authentication::handshake"),
@@ -20,10 +22,16 @@ const MOVED: [(&str, &str); 22] = [
         "connection::whose",
         "connection::authentication::secret_owner",
     ),
+    ("consensus::anew", "consensus::recovery"),
     ("consensus::confirm", "consensus::read_index"),
     ("consensus::core", "consensus::raft"),
+    ("consensus::forms", "consensus::wire_types"),
+    ("consensus::gathering", "consensus::batch_linger"),
+    ("consensus::moving", "consensus::address_change"),
     ("consensus::propose", "consensus::batching"),
     ("consensus::settling", "consensus::joint"),
+    ("consensus::standing", "consensus::membership_check"),
+    ("consensus::statements", "consensus::member_reports"),
     ("consensus::transfer", "consensus::snapshot_transfer"),
     ("contact", "leader_contact"),
     ("control", "admin::requests"),
@@ -31,14 +39,17 @@ const MOVED: [(&str, &str); 22] = [
     ("egress", "connection::delivery"),
     ("identity::aside", "identity::reset"),
     ("ingress", "proposals"),
+    ("node::anew", "node::recovery"),
     ("node::leaving", "node::shutdown"),
+    ("relays", "extdisco"),
     ("tls::asking", "tls::client_certificates"),
+    ("tokens", "jwt"),
 ];
 
 /// The filter with the present path of each module that it names by a former one.
 #[must_use]
 pub fn with_present_paths(filter: &str) -> String {
-    xmpp_web::log::with_present_paths(filter, "xmpp_node", &MOVED)
+    xmpp_web::log::with_present_paths(filter, "xmpp_node", MOVED)
 }
 
 #[cfg(test)]

@@ -10,11 +10,11 @@
 //!
 //! Length: the parts of a node, how they are built and how they start, side by side.
 
-mod anew;
 mod health;
 mod membership;
 mod pages;
 pub(crate) mod parts;
+mod recovery;
 mod shutdown;
 mod watching;
 
@@ -84,7 +84,7 @@ pub struct Node {
     seeded: bool,
     stop: CancellationToken,
     removed: watch::Sender<Option<Removed>>,
-    /// Whether its memory is outdated; see [`crate::consensus::standing`].
+    /// Whether its memory is outdated; see [`crate::consensus::membership_check`].
     outdated: AtomicBool,
     site: OnceLock<Site>,
 }
@@ -146,7 +146,7 @@ async fn live(
             .take();
         match (how, identity) {
             // The directory belongs to whoever changes it next.
-            (Removed::Anew(_), identity) => drop(identity),
+            (Removed::Recovery(_), identity) => drop(identity),
             (_, Some(identity)) => identity.bury()?,
             (_, None) => {}
         }

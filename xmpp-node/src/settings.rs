@@ -16,9 +16,9 @@ use xmpp_node_api::config::{self, Clients, Config, Fault, Limits, Network, Timin
 use xmpp_web::{Certificate, CertificateFiles};
 use zeroize::Zeroizing;
 
-use crate::relays::Relays;
+use crate::extdisco::Relays;
+use crate::jwt::Tokens;
 use crate::tls::{ComponentFiles, PeerFiles, PeerIdentity, Tls, TlsFiles, Trust};
-use crate::tokens::Tokens;
 
 /// The settings of a node. All paths are absolute, or relative to the working directory.
 #[derive(Debug)]

@@ -35,9 +35,9 @@
 //!
 //! | Fault | Found by |
 //! |---|---|
-//! | `standing` ignores later runs and longer logs, so a restored disk votes | seed 1 |
-//! | `standing` ignores only longer logs, so a copy of a running node votes | seed 8 |
-//! | `moving` keeps the address with which a member joined | seed 5 |
+//! | `membership_check` ignores later runs and longer logs, so a restored disk votes | seed 1 |
+//! | `membership_check` ignores only longer logs, so a copy of a running node votes | seed 8 |
+//! | `address_change` keeps the address with which a member joined | seed 5 |
 //! | `levels` raises the level although a member does not support it | seed 8 |
 //! | `lagging` keeps the log for a slow member without a bound | `slow` |
 //!

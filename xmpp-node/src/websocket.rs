@@ -45,7 +45,7 @@ use xmpp_core::ns;
 use xmpp_core::scram::Channel;
 use xmpp_core::stream::websocket::{from_stream, to_stream};
 
-use crate::admission::{Place, Unauthenticated};
+use crate::admission::{ConnectionPermit, Unauthenticated};
 use crate::connection;
 use crate::listener::Shared;
 use crate::proxies::Proxies;
@@ -72,7 +72,7 @@ pub(crate) struct Browser {
     /// Whether it has TLS, or comes from a trusted proxy.
     pub(crate) is_protected: bool,
     pub(crate) proxies: Arc<Proxies>,
-    pub(crate) admitted: (Place, Unauthenticated),
+    pub(crate) admitted: (ConnectionPermit, Unauthenticated),
 }
 
 /// Serves a connection of a browser until it is over.

@@ -1,6 +1,6 @@
 //! The client of the admin API. It opens a connection for each request, over the unix socket or mutual TLS.
 
-mod copies;
+mod backup;
 
 use std::io;
 use std::path::PathBuf;

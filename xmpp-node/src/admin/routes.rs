@@ -14,14 +14,14 @@ use tokio::time::timeout;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response};
 
 use super::http::{BODY_TIMEOUT, Caller, MAX_BODY_BYTES, REQUEST_TIMEOUT};
-use super::{Control, copies};
+use super::{Control, backup};
 
 /// The routes of the admin API, whose requests `control` fulfils.
 pub(super) fn router(control: Arc<dyn Control>) -> Router {
     Router::new()
         .route("/v1/status", get(read_status).post(request_status))
-        .route("/v1/backup", post(copies::backup))
-        .route("/v1/restore", post(copies::restore))
+        .route("/v1/backup", post(backup::backup))
+        .route("/v1/restore", post(backup::restore))
         .route("/v1/{name}", post(request))
         .fallback(unknown)
         .method_not_allowed_fallback(unknown)

@@ -1,12 +1,12 @@
-//! The places of clients that have not authenticated yet, and the queue of those that wait for one.
+//! The permits of clients that have not authenticated yet, and the queue of those that wait for one.
 //!
 //! The clients of a failed node come all at once, and often from one address. A client that was closed would come again
 //! and cost a second handshake, so it waits instead. That costs only its socket: nothing is read from it.
 //!
-//! - The next place goes to the source that has the fewest, and among those to the client that has waited longest.
-//! - A source gets a place only while more are free than it has. So one source has half of them at most, and several
+//! - The next permit goes to the source that has the fewest, and among those to the client that has waited longest.
+//! - A source gets a permit only while more are free than it has. So one source has half of them at most, and several
 //!   leave some free.
-//! - If none is free all the same, a source without a place takes one from a client that is [`SLOW`], of the source that
+//! - If none is free all the same, a source without a permit takes one from a client that is [`SLOW`], of the source that
 //!   has the most.
 
 use std::cmp::Reverse;
@@ -24,7 +24,7 @@ pub(super) struct Clients {
     free: usize,
     count: usize,
     sources: HashMap<Source, OfSource>,
-    /// The sources with clients that wait: by their places, and by the number of their first such client.
+    /// The sources with clients that wait: by their permits, and by the number of their first such client.
     next: BTreeSet<(usize, u64, Source)>,
     /// The same sources, by how many of their clients wait.
     longest: BTreeSet<(usize, Source)>,
@@ -40,7 +40,7 @@ struct OfSource {
 /// What the queue shares with the task of a connection.
 #[derive(Debug)]
 pub(super) struct Client {
-    /// Is cancelled when the client gets a place.
+    /// Is cancelled when the client gets a permit.
     pub(super) placed: CancellationToken,
     /// Is cancelled when the connection must end.
     pub(super) displaced: CancellationToken,
@@ -48,9 +48,9 @@ pub(super) struct Client {
 }
 
 impl Clients {
-    pub(super) fn new(places: usize) -> Self {
+    pub(super) fn new(permits: usize) -> Self {
         Self {
-            free: places,
+            free: permits,
             count: 0,
             sources: HashMap::new(),
             next: BTreeSet::new(),
@@ -58,7 +58,7 @@ impl Clients {
         }
     }
 
-    /// Clients with a place or without.
+    /// Clients with a permit or without.
     pub(super) fn len(&self) -> usize {
         self.count
     }
@@ -98,7 +98,7 @@ impl Clients {
             .is_some()
     }
 
-    /// Gives the places of slow clients to sources that have none.
+    /// Gives the permits of slow clients to sources that have none.
     pub(super) fn displace_slow(&mut self) {
         while let Some((0, ..)) = self.next.first()
             && let Some((source, number)) = self.slow()
@@ -108,7 +108,7 @@ impl Clients {
         }
     }
 
-    /// The oldest slow client of the source that has the most places, if that has several.
+    /// The oldest slow client of the source that has the most permits, if that has several.
     fn slow(&self) -> Option<(Source, u64)> {
         let several = self.sources.iter().filter(|(_, own)| own.placed.len() > 1);
         let slow = several.filter_map(|(source, own)| {
@@ -120,8 +120,8 @@ impl Clients {
     }
 
     fn assign(&mut self) {
-        while let Some(&(places, _, source)) = self.next.first()
-            && places < self.free
+        while let Some(&(permits, _, source)) = self.next.first()
+            && permits < self.free
         {
             self.change(source, |own| {
                 if let Some((number, client)) = own.waiting.pop_first() {
@@ -166,5 +166,5 @@ impl Clients {
 }
 
 /// A client is slow when it has used so much time of its own. Most log in sooner, so the clients of a crowd seldom take
-/// each other's places.
+/// each other's permits.
 pub(super) const SLOW: Duration = Duration::from_secs(1);

@@ -19,13 +19,13 @@ fn admitted(
     admission: &Arc<Admission>,
     source: Source,
     count: usize,
-) -> Vec<(Place, Unauthenticated)> {
+) -> Vec<(ConnectionPermit, Unauthenticated)> {
     (0..count)
         .map(|_| admission.admit(source).expect("there is room"))
         .collect()
 }
 
-fn displaced(held: &[(Place, Unauthenticated)]) -> Vec<bool> {
+fn displaced(held: &[(ConnectionPermit, Unauthenticated)]) -> Vec<bool> {
     held.iter()
         .map(|(_, unauthenticated)| unauthenticated.displaced.is_cancelled())
         .collect()
@@ -63,7 +63,7 @@ fn a_newcomer_displaces_the_oldest_of_the_source_with_the_most() {
     assert_eq!(displaced(&two), [false; 3]);
     assert_eq!(displaced(&newcomer), [false]);
     assert_eq!(admission.unauthenticated(), BOUNDS.unauthenticated);
-    // A displaced connection frees no second place when it ends.
+    // A displaced connection frees no second permit when it ends.
     drop(one);
     assert_eq!(admission.unauthenticated(), 4);
 }
@@ -97,14 +97,14 @@ fn who_proved_a_secret_keeps_the_connection_and_gives_back_the_place() {
         connections: 3,
         ..BOUNDS
     });
-    let places: Vec<_> = admitted(&admission, source(1), 3)
+    let permits: Vec<_> = admitted(&admission, source(1), 3)
         .into_iter()
-        .map(|(place, _)| place)
+        .map(|(permit, _)| permit)
         .collect();
     assert_eq!(admission.unauthenticated(), 0);
     let refused = admission.admit(source(2)).err();
     assert_eq!(refused, Some(Refused::Limit("connections")));
-    drop(places);
+    drop(permits);
     admission.admit(source(2)).expect("there is room again");
     assert!(
         admission.table().per_source.len() <= 1,
@@ -120,7 +120,7 @@ fn connections_of_a_source_are_bounded_whether_proved_or_not() {
     });
     let _places: Vec<_> = admitted(&admission, source(1), 2)
         .into_iter()
-        .map(|(place, _)| place)
+        .map(|(permit, _)| permit)
         .collect();
     let refused = admission.admit(source(1)).err();
     assert_eq!(refused, Some(Refused::Limit("connections_per_address")));
@@ -137,14 +137,14 @@ fn clients(
     admission: &Arc<Admission>,
     source: Source,
     count: usize,
-) -> Vec<(Place, Unauthenticated)> {
+) -> Vec<(ConnectionPermit, Unauthenticated)> {
     (0..count)
         .map(|_| admission.admit_client(source).expect("there is room"))
         .collect()
 }
 
 /// A letter for each client: it has a **p**lace, **w**aits, or was **d**isplaced.
-fn states(held: &[(Place, Unauthenticated)]) -> String {
+fn states(held: &[(ConnectionPermit, Unauthenticated)]) -> String {
     let state = |one: &Unauthenticated| match (&one.displaced, &one.placed) {
         (displaced, _) if displaced.is_cancelled() => 'd',
         (_, placed) if placed.is_cancelled() => 'p',

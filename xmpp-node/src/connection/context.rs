@@ -15,14 +15,14 @@ use super::rate_limit::Rates;
 use crate::admission::Source;
 use crate::applied_state::AppliedState;
 use crate::detach_times::DetachTimes;
+use crate::extdisco::Relays;
+use crate::jwt::Tokens;
 use crate::leader_contact::LeaderContact;
 use crate::metrics::Metrics;
 use crate::proposals::Proposals;
 use crate::refusals::Refusals;
-use crate::relays::Relays;
 use crate::sealing::SealingKey;
 use crate::throttle::Throttle;
-use crate::tokens::Tokens;
 
 /// Bytes of one element before the peer has authenticated. No step of authentication needs more, and there may be many
 /// such peers.

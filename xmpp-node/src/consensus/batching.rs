@@ -4,7 +4,7 @@
 //! Each entry needs syncs of the disks, however little it holds. So while one is in flight, further
 //! chunks gather until they are worth another entry ([`WORTH_BYTES`]), or until the first one is
 //! applied. Under little traffic nothing waits; under much traffic entries become large by
-//! themselves. In between, [`super::gathering`] makes short pauses. Where a quorum is far away, the disks are idle while an
+//! themselves. In between, [`super::batch_linger`] makes short pauses. Where a quorum is far away, the disks are idle while an
 //! entry is on its way, so a further one follows every [`PIPELINE_PERIOD`].
 //!
 //! openraft refuses writes for a moment when the leader is new or its lease has expired. The leader then proposes the
@@ -32,7 +32,7 @@ use xmpp_core::router::BatchBuilder;
 use xmpp_node_api::time::Timestamp;
 
 use super::StateMachine;
-use super::gathering::{Amount, Gathering};
+use super::batch_linger::{Amount, Linger};
 use super::times::PIPELINE_PERIOD;
 use super::types::{Batch, Raft};
 use crate::trace::{self, Step};
@@ -91,7 +91,7 @@ impl Proposer {
         let mut in_flight = FuturesOrdered::new();
         let mut batches: VecDeque<(Batch, Amount)> = VecDeque::new();
         let mut attempts = 0;
-        let mut gathering = Gathering::new(Instant::now());
+        let mut linger = Linger::new(Instant::now());
         let mut alarm = pin!(sleep_until(Instant::now()));
         let mut proposed = Instant::now();
         loop {
@@ -108,13 +108,13 @@ impl Proposer {
                     }
                 }
                 if gathered.bytes < ENTRY_BYTES
-                    && let Some(until) = gathering.pause(gathered, since, now)
+                    && let Some(until) = linger.pause(gathered, since, now)
                 {
                     pause = Some(until);
                     break;
                 }
                 let (batch, amount) = self.take();
-                gathering.proposed(amount, now);
+                linger.proposed(amount, now);
                 proposed = now;
                 let (responder, answer) = ProgressResponder::complete_only();
                 batches.push_back((batch.clone(), amount));
@@ -133,7 +133,7 @@ impl Proposer {
             };
             if !refused {
                 let amounts = batches.iter().map(|(_, amount)| *amount);
-                gathering.applied(amounts.fold(self.gathered().0, Add::add));
+                linger.applied(amounts.fold(self.gathered().0, Add::add));
                 batches.pop_front();
                 attempts = 0;
                 continue;

@@ -1,6 +1,6 @@
 //! Members compare their states with each other, twice a second and before they take part.
 //!
-//! Raft keeps states equal unless a member forgets ([`super::standing`]), a disk or memory changes data unnoticed, or `apply`
+//! Raft keeps states equal unless a member forgets ([`super::membership_check`]), a disk or memory changes data unnoticed, or `apply`
 //! has a defect. Each node therefore asks all others for two things that it has too:
 //! - the digest after one entry ([`samples`]), which shows any difference between members that are up to date;
 //! - the term of the last entry that both have applied ([`terms`]), which shows another log however far they are apart. So a
@@ -36,7 +36,7 @@ use xmpp_node_api::time::Timestamp;
 pub(super) use self::samples::Samples;
 use self::verdict::{Answer, Point, Question, Relation, Verdict};
 use super::divergence::Record;
-use super::standing::PATIENCE;
+use super::membership_check::PATIENCE;
 use super::state_machine::run_blocking;
 use super::{Consensus, rescue, rpc};
 use crate::events::Event;

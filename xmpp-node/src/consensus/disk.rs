@@ -78,7 +78,7 @@ impl Consensus {
             (DiskFile::Log, self.log.syncing_for()),
             (DiskFile::Snapshot, snapshots.writing.age()),
             (DiskFile::Snapshot, snapshots.receiving.age()),
-            (DiskFile::Other, self.statements.writing.age()),
+            (DiskFile::Other, self.member_reports.writing.age()),
             (DiskFile::Other, self.space.reading.age()),
         ];
         worst(&ages, self.hangs_after())

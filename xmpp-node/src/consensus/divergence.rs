@@ -44,7 +44,7 @@ impl Record {
 
 impl Consensus {
     /// Whether openraft may see this append. It would replace committed entries if the leader lacks them, which happens only
-    /// after an old copy of a directory has voted unnoticed; see [`super::standing`].
+    /// after an old copy of a directory has voted unnoticed; see [`super::membership_check`].
     pub(super) fn admits(&self, append: &AppendEntriesRequest<TypeConfig>) -> bool {
         let Some(committed) = self.log.committed() else {
             return true;

@@ -16,8 +16,8 @@
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use super::forms::{Form, Formed as _};
 use super::types::{Batch, Entry, LogId, Membership, Payload};
+use super::wire_types::{Wire as _, WireType};
 
 /// Version of the header's layout.
 pub(super) const VERSION: u8 = 1;
@@ -52,7 +52,7 @@ pub enum DecodeError {
 
 #[derive(Serialize, Deserialize)]
 struct Header {
-    log_id: Form<LogId>,
+    log_id: WireType<LogId>,
     kind: Kind,
 }
 
@@ -60,7 +60,7 @@ struct Header {
 enum Kind {
     Blank,
     Normal { payload_len: u64 },
-    Membership(Form<Membership>),
+    Membership(WireType<Membership>),
 }
 
 /// Appends everything of `entry` but its payload to `out`; the bytes of [`payload`] must follow

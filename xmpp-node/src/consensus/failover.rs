@@ -19,7 +19,7 @@ use tokio::time::{Instant, sleep, timeout};
 use tracing::info;
 use xmpp_node_api::status::NodeId;
 
-use super::statements::Place;
+use super::member_reports::LogPosition;
 use super::{Consensus, rpc};
 use crate::peer::{DownReason, LinkState};
 
@@ -39,7 +39,7 @@ struct Question {
 
 #[derive(Debug, Serialize, Deserialize)]
 struct Agreed {
-    last: Option<Place>,
+    last: Option<LogPosition>,
 }
 
 /// Watches the links for a lost leader, for ever.
@@ -95,7 +95,7 @@ async fn elect(consensus: &Arc<Consensus>, leader: u64) {
             }
         })
         .collect();
-    let own = consensus.last_log().map(Place::from);
+    let own = consensus.last_log().map(LogPosition::from);
     // Together with this node a majority must have lost the leader.
     let needed = voters.len() / 2;
     let mut agreed = Vec::new();
@@ -149,7 +149,7 @@ pub(super) async fn answer(consensus: &Arc<Consensus>, body: &[u8]) -> Option<By
     }
     consensus.election.release(question.term);
     Some(rpc::encode(&Agreed {
-        last: consensus.last_log().map(Place::from),
+        last: consensus.last_log().map(LogPosition::from),
     }))
 }
 
@@ -160,7 +160,7 @@ mod tests {
     #[test]
     fn question_and_agreement_are_written_as_before() {
         rpc::frozen(&Question { leader: 7, term: 3 }, &[7, 3]);
-        let last = Some(Place { term: 3, index: 9 });
+        let last = Some(LogPosition { term: 3, index: 9 });
         rpc::frozen(&Agreed { last }, &[1, 3, 9]);
     }
 }

@@ -55,7 +55,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
             moved = Instant::now();
         }
         let over = linger.is_some_and(|until| until <= Instant::now());
-        // Until it is confirmed, the log must not know this run: see `standing`.
+        // Until it is confirmed, the log must not know this run: see `membership_check`.
         if let Some(leader) = leader
             && consensus.is_confirmed_member()
         {

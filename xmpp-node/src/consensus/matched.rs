@@ -2,7 +2,7 @@
 //!
 //! A member that lacks an entry which it has confirmed has an old copy of its directory. openraft's
 //! leader would panic, or go on counting the lost entries as copies. So openraft is told that the
-//! member is unreachable, until the node has joined again as a new member; see [`super::standing`].
+//! member is unreachable, until the node has joined again as a new member; see [`super::membership_check`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};

@@ -26,16 +26,16 @@ use tokio_util::task::AbortOnDropHandle;
 use tracing::info;
 use xmpp_node_api::status::NodeId;
 
-use super::forms::Formed;
 use super::lagging::Lagging;
 use super::log::LogReader;
 use super::matched::Matched;
+use super::membership_check::Part;
 use super::pacing::{Pacing, Urgency};
 use super::rpc::{self, Unreadable};
 use super::snapshot::SnapshotData;
 use super::snapshot_transfer;
-use super::standing::Part;
 use super::types::{Member, TypeConfig, Vote};
+use super::wire_types::Wire;
 use crate::applied_state::AppliedState;
 use crate::peer::{Link, LinkError, Peers, StreamSender};
 use crate::ticks;
@@ -106,7 +106,7 @@ impl Client {
         mut sender: StreamSender,
         sent: Arc<Sent>,
     ) -> Option<()> {
-        let mut concerned = self.network.applied.concerns().of(self.target);
+        let mut concerned = self.network.applied.commit_interest().of(self.target);
         let mut pacing = Pacing::default();
         let mut alarm = pin!(sleep_until(Instant::now()));
         loop {
@@ -193,7 +193,7 @@ impl Client {
             .ok_or_else(|| unreachable(LinkError::Down))
     }
 
-    async fn ask<Q: Formed, A: Formed>(
+    async fn ask<Q: Wire, A: Wire>(
         &self,
         kind: u8,
         request: &Q,

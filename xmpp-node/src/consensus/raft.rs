@@ -2,7 +2,7 @@
 //!
 //! A node that starts stands for no election, and answers no request for a vote, until a quorum confirms that its id is
 //! still a member's. It may have been removed while it was away, or have an old copy of its directory, and must not
-//! disturb the cluster then. See [`super::standing`].
+//! disturb the cluster then. See [`super::membership_check`].
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,7 +20,7 @@ pub(super) const KEPT_ENTRIES: u64 = 256;
 /// Publishes the leader, and keeps a link to each member, as long as the Raft core runs.
 pub(super) async fn follow(consensus: Arc<Consensus>) {
     let mut metrics = consensus.raft.server_metrics();
-    let mut moved = consensus.statements.moved();
+    let mut moved = consensus.member_reports.moved();
     let mut resigned = consensus.resigned.subscribe();
     loop {
         let (mut now, members) = {

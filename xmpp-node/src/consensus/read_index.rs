@@ -91,6 +91,9 @@ pub(super) async fn read_index(consensus: &Consensus) -> Option<u64> {
 /// Answers a follower with a read index; with nothing if this node does not lead.
 pub(super) async fn answer(consensus: &Consensus, follower: u64) -> Option<Bytes> {
     let index = read_index(consensus).await?;
-    consensus.applied.concerns().raise(Some(follower), index);
+    consensus
+        .applied
+        .commit_interest()
+        .raise(Some(follower), index);
     Some(rpc::encode(&index))
 }

@@ -9,8 +9,8 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::encoding;
-use super::forms::{Form, Formed};
 use super::types::{LogId, TypeConfig, Vote};
+use super::wire_types::{Wire, WireType};
 
 /// Request: [`openraft::raft::VoteRequest`].
 pub(super) const VOTE: u8 = 1;
@@ -26,7 +26,7 @@ pub(super) const SNAPSHOT: u8 = 5;
 pub(super) const READ_INDEX: u8 = 6;
 /// Request: whether the other follower has lost the leader too, see [`super::failover`].
 pub(super) const LOST: u8 = 7;
-/// Request: whether an id is a member. Nodes that do not know [`STANDING`] ask this.
+/// Request: whether an id is a member. Nodes that do not know [`MEMBERSHIP_CHECK`] ask this.
 pub(super) const MEMBER: u8 = 8;
 /// Request: to become a member, see [`super::joining`].
 pub(super) const JOIN: u8 = 9;
@@ -34,9 +34,9 @@ pub(super) const JOIN: u8 = 9;
 pub(super) const BUILD: u8 = 10;
 /// Request: as [`JOIN`], with the build of the node.
 pub(super) const JOIN_WITH_BUILD: u8 = 11;
-/// Request: what is known of the asking member, see [`super::standing`].
-pub(super) const STANDING: u8 = 12;
-/// Request: a random number of the process, see [`super::standing`].
+/// Request: what is known of the asking member, see [`super::membership_check`].
+pub(super) const MEMBERSHIP_CHECK: u8 = 12;
+/// Request: a random number of the process, see [`super::membership_check`].
 pub(super) const PROCESS: u8 = 13;
 /// Request: where the log of the other node ends, see [`super::survivors`].
 pub(super) const END: u8 = 14;
@@ -81,18 +81,23 @@ pub(super) fn frozen<T: Serialize + DeserializeOwned>(message: &T, bytes: &[u8])
 }
 
 /// As [`encode`], for a value of Raft.
-pub(super) fn encode_raft(value: &impl Formed) -> Bytes {
+pub(super) fn encode_raft(value: &impl Wire) -> Bytes {
     encode(&value.form())
 }
 
 /// Reads what [`encode_raft`] wrote.
-pub(super) fn decode_raft<T: Formed>(what: &'static str, body: &[u8]) -> Result<T, Unreadable> {
+pub(super) fn decode_raft<T: Wire>(what: &'static str, body: &[u8]) -> Result<T, Unreadable> {
     T::of(decode(what, body)?).ok_or(Unreadable(what))
 }
 
 /// What stands before the entries of an append: the leader's vote, the entry before them, the last committed entry, and
 /// their number.
-type AppendHead = (Form<Vote>, Form<Option<LogId>>, Form<Option<LogId>>, usize);
+type AppendHead = (
+    WireType<Vote>,
+    WireType<Option<LogId>>,
+    WireType<Option<LogId>>,
+    usize,
+);
 
 /// An append in pieces: headers and, untouched, payloads.
 pub(super) fn encode_append(request: &AppendEntriesRequest<TypeConfig>) -> Vec<Bytes> {
@@ -136,9 +141,9 @@ pub(super) fn decode_append(
         return Err(WHAT);
     }
     Ok(AppendEntriesRequest {
-        vote: Formed::of(vote).ok_or(WHAT)?,
-        prev_log_id: Formed::of(previous).ok_or(WHAT)?,
+        vote: Wire::of(vote).ok_or(WHAT)?,
+        prev_log_id: Wire::of(previous).ok_or(WHAT)?,
         entries,
-        leader_commit: Formed::of(committed).ok_or(WHAT)?,
+        leader_commit: Wire::of(committed).ok_or(WHAT)?,
     })
 }

@@ -2,7 +2,7 @@
 //!
 //! Each start counts the run up, so a copy that is started often enough overtakes the run that the other members know. But
 //! the copy has counted that run with a process of its own, and `runs.json` says with which. The file also keeps the verdict
-//! of [`super::standing`], since the member that knew better may be away at the next start.
+//! of [`super::membership_check`], since the member that knew better may be away at the next start.
 //!
 //! Bounds: the last [`KEPT`] runs.
 

@@ -15,7 +15,7 @@ use tracing::warn;
 use xmpp_core::router::check_chunk;
 use xmpp_node_api::status::NodeId;
 
-use super::standing::Part;
+use super::membership_check::Part;
 use super::types::TypeConfig;
 use super::{Consensus, rpc};
 use crate::peer::{Hello, STREAM_WINDOW, Service, StreamEnds};
@@ -184,11 +184,11 @@ async fn answer(consensus: &Arc<Consensus>, from: &Hello, kind: u8, body: Bytes)
         rpc::LOST => super::failover::answer(consensus, &body).await,
         rpc::HEARS => super::failure_detector::answer(consensus, &body),
         rpc::MEMBER => super::members::answer_member(consensus, &body),
-        rpc::STANDING => super::standing::answer(consensus, from, &body).await,
+        rpc::MEMBERSHIP_CHECK => super::membership_check::answer(consensus, from, &body).await,
         rpc::COMPARE if left_behind(consensus, from) => None,
         rpc::COMPARE => super::comparison::answer(consensus, &body),
         rpc::END => Some(super::survivors::answer(consensus)),
-        rpc::PROCESS => Some(super::standing::answer_process(consensus)),
+        rpc::PROCESS => Some(super::membership_check::answer_process(consensus)),
         rpc::JOIN => super::joining::answer_join(consensus, &body).await,
         rpc::BUILD => Some(super::levels::answer_build(consensus)),
         rpc::JOIN_WITH_BUILD => super::joining::answer_join_with_build(consensus, &body).await,

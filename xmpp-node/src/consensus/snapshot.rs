@@ -18,9 +18,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use bytes::Bytes;
 
 use super::encoding::encode_value;
-use super::forms::Formed as _;
 use super::types::SnapshotMeta;
 use super::underway::{Underway, Watched};
+use super::wire_types::Wire as _;
 use crate::identity::sync_parent;
 
 mod checked;

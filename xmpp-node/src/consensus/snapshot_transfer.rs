@@ -14,12 +14,12 @@ use serde::{Deserialize, Serialize};
 use tracing::warn;
 
 use super::StateMachine;
-use super::forms::{Form, Formed as _};
 use super::log::LogReader;
 use super::rpc::{self, Unreadable};
 use super::snapshot::{Incoming, SnapshotData, SnapshotStore};
 use super::state_machine::run_blocking;
 use super::types::{Raft, SnapshotMeta, TypeConfig, Vote};
+use super::wire_types::{Wire as _, WireType};
 use crate::peer::{Link, LinkError};
 
 /// Bytes of one piece.
@@ -48,8 +48,8 @@ pub(super) enum TransferError {
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 struct Head {
-    vote: Form<Vote>,
-    meta: Form<SnapshotMeta>,
+    vote: WireType<Vote>,
+    meta: WireType<SnapshotMeta>,
     total: u64,
     offset: u64,
 }
@@ -58,7 +58,7 @@ struct Head {
 enum Taken {
     More,
     Refused,
-    Done(Form<SnapshotResponse<TypeConfig>>),
+    Done(WireType<SnapshotResponse<TypeConfig>>),
 }
 
 /// Sends a snapshot.

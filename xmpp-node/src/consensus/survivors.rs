@@ -11,7 +11,7 @@ use xmpp_core::router::stamp_of;
 use xmpp_node_api::admin::{Place as Shown, Survivor, Survivors};
 use xmpp_node_api::time::Timestamp;
 
-use super::statements::Place;
+use super::member_reports::LogPosition;
 use super::types::Payload;
 use super::{Consensus, rpc};
 
@@ -20,18 +20,18 @@ const PATIENCE: Duration = Duration::from_secs(1);
 /// So many of the last entries are searched for a time stamp.
 const LAST_ENTRIES: u64 = 256;
 
-impl From<Place> for Shown {
-    fn from(Place { term, index }: Place) -> Self {
+impl From<LogPosition> for Shown {
+    fn from(LogPosition { term, index }: LogPosition) -> Self {
         Self { term, index }
     }
 }
 
 impl Consensus {
     /// The end of this node's log, committed or not.
-    fn end(&self) -> Place {
+    fn end(&self) -> LogPosition {
         let snapshot = self.raft.data_metrics().borrow_watched().snapshot;
         let last = self.log.last_log_id().max(snapshot);
-        last.map(Place::from).unwrap_or_default()
+        last.map(LogPosition::from).unwrap_or_default()
     }
 
     /// Compares what the members have that can be reached.
@@ -47,7 +47,7 @@ impl Consensus {
         let others = join_all(others.into_iter().map(async |(name, link)| {
             let end = async {
                 let answer = link?.request(rpc::END, Vec::new(), PATIENCE).await.ok()?;
-                rpc::decode::<Place>("end of the log", &answer).ok()
+                rpc::decode::<LogPosition>("end of the log", &answer).ok()
             };
             Survivor {
                 name,
@@ -56,7 +56,9 @@ impl Consensus {
         }))
         .await;
         let end = self.end();
-        let said = members.iter().filter_map(|(id, _)| self.statements.of(*id));
+        let said = members
+            .iter()
+            .filter_map(|(id, _)| self.member_reports.of(*id));
         let held = said.map(|said| said.holds).max().unwrap_or_default();
         Survivors {
             name: self.local.name.clone(),
@@ -73,9 +75,9 @@ impl Consensus {
     }
 
     /// Until when this node surely has everything that was accepted.
-    async fn complete_until(&self, end: Place) -> Option<Timestamp> {
+    async fn complete_until(&self, end: LogPosition) -> Option<Timestamp> {
         let committed = self.raft.data_metrics().borrow_watched().cluster_committed;
-        let complete = committed.is_some_and(|committed| Place::from(committed) <= end);
+        let complete = committed.is_some_and(|committed| LogPosition::from(committed) <= end);
         let contact = self.contact.last().filter(|_| complete);
         let mut reader = self.log.clone();
         let last = end.index.saturating_sub(LAST_ENTRIES)..=end.index;

@@ -15,17 +15,17 @@ use xmpp_core::scram::Channel;
 use xmpp_node_api::status::ClientRefusalCause;
 
 use super::{Listening, Port, Shared, protocols};
-use crate::admission::{Place, Source, Unauthenticated};
+use crate::admission::{ConnectionPermit, Source, Unauthenticated};
 use crate::connection::{self, Identification, StreamContext, Welcome};
 use crate::websocket::{self, Browser};
 
 /// A connection that was admitted.
-pub(super) struct Newcomer {
+pub(super) struct Accepted {
     /// The other end of the socket.
     pub(super) peer: IpAddr,
     /// The same, or the address that it has named by the PROXY protocol.
     pub(super) address: IpAddr,
-    pub(super) place: Place,
+    pub(super) permit: ConnectionPermit,
     pub(super) unauthenticated: Unauthenticated,
 }
 
@@ -37,11 +37,11 @@ enum Secured {
 
 /// Does the TLS handshake. The stream after it is a task of its own, so that it does not keep the memory that a
 /// handshake needs.
-pub(super) async fn secure(listening: Arc<Listening>, newcomer: Newcomer, mut socket: TcpStream) {
-    let Newcomer {
+pub(super) async fn secure(listening: Arc<Listening>, newcomer: Accepted, mut socket: TcpStream) {
+    let Accepted {
         peer,
         address,
-        place,
+        permit,
         unauthenticated,
     } = newcomer;
     let Listening {
@@ -71,7 +71,7 @@ pub(super) async fn secure(listening: Arc<Listening>, newcomer: Newcomer, mut so
             return Some(Secured::Plain(socket));
         };
         let starttls = matches!(port, Port::StartTls(_)).then_some(&*context);
-        // In a box, since thousands of clients may wait for a place.
+        // In a box, since thousands of clients may wait for a permit.
         match Box::pin(negotiate(socket, acceptor, starttls, &unauthenticated)).await? {
             Ok(stream) => Some(Secured::Tls(stream)),
             // Other errors are those of the socket, as after a health check.
@@ -97,7 +97,7 @@ pub(super) async fn secure(listening: Arc<Listening>, newcomer: Newcomer, mut so
             address,
             is_protected: matches!(secured, Secured::Tls(_)) || proxies.trusts(peer),
             proxies: Arc::clone(proxies),
-            admitted: (place, unauthenticated),
+            admitted: (permit, unauthenticated),
         };
         match secured {
             Secured::Plain(socket) => {
@@ -119,7 +119,7 @@ pub(super) async fn secure(listening: Arc<Listening>, newcomer: Newcomer, mut so
                     authenticate_by,
                 )
                 .await;
-                drop(place);
+                drop(permit);
             });
             return;
         }
@@ -135,7 +135,7 @@ pub(super) async fn secure(listening: Arc<Listening>, newcomer: Newcomer, mut so
                 authenticate_by,
             )
             .await;
-            drop(place);
+            drop(permit);
         });
         return;
     }
@@ -162,17 +162,17 @@ pub(super) async fn secure(listening: Arc<Listening>, newcomer: Newcomer, mut so
             authenticate_by,
         )
         .await;
-        drop(place);
+        drop(permit);
     });
 }
 
-/// Waits until the peer has sent something and has a place. `None`: it has gone meanwhile, or should try another node.
+/// Waits until the peer has sent something and has a permit. `None`: it has gone meanwhile, or should try another node.
 async fn wait_for_place(
     socket: &TcpStream,
     unauthenticated: &Unauthenticated,
     context: &StreamContext,
 ) -> Option<()> {
-    // The peer speaks first at all ports. While it is silent, its time runs, also if it has no place.
+    // The peer speaks first at all ports. While it is silent, its time runs, also if it has no permit.
     socket.readable().await.ok()?;
     let mut welcome = context.welcome.subscribe();
     tokio::select! {

@@ -14,9 +14,9 @@ use tracing::{debug, info, warn};
 use xmpp_node_api::admin::KnownBridge;
 
 use super::Node;
-use super::anew::Anew;
 use super::parts::differing_limits;
-use crate::consensus::standing::Standing;
+use super::recovery::Recovery;
+use crate::consensus::membership_check::MembershipState;
 use crate::consensus::{ConsensusError, rescue};
 use crate::events::Event;
 use crate::identity::Identity;
@@ -29,7 +29,7 @@ const JOIN_PERIOD: Duration = Duration::from_millis(500);
 /// How many refusals in a row end the attempts of a node without seeds.
 const REFUSALS: u32 = 10;
 /// How often a member asks at its start whether it still is one, until a quorum answers.
-const STANDING_PERIOD: Duration = Duration::from_millis(50);
+const CHECK_PERIOD: Duration = Duration::from_millis(50);
 /// How often a member asks again later.
 const STAYING_PERIOD: Duration = Duration::from_millis(500);
 /// How often in a row the others must have a leader before a member with an outdated memory gives up what it has.
@@ -50,7 +50,7 @@ pub(super) enum Removed {
         through: String,
     },
     /// Its cluster begins anew with this node alone.
-    Anew(Anew),
+    Recovery(Recovery),
 }
 
 impl Removed {
@@ -68,7 +68,7 @@ impl Removed {
                     "this node has given up its old copy; it joins again as a new member"
                 );
             }
-            Self::Anew(how) => {
+            Self::Recovery(how) => {
                 warn!(?how, "the cluster begins anew with this node alone");
                 how.write(settings).await?;
             }
@@ -101,17 +101,17 @@ impl Node {
     async fn still_belongs(&self) -> Option<Removed> {
         let mut replaced = 0;
         loop {
-            match self.consensus.standing().await {
-                Standing::Member => {
+            match self.consensus.check_membership().await {
+                MembershipState::Member => {
                     self.remember();
                     return None;
                 }
-                Standing::Removed => return Some(Removed::Away),
-                Standing::Unknown if self.consensus.divergence().is_some() => {
+                MembershipState::Removed => return Some(Removed::Away),
+                MembershipState::Unknown if self.consensus.divergence().is_some() => {
                     ticks::next(STAYING_PERIOD).await;
                 }
-                Standing::Unknown => sleep(STANDING_PERIOD).await,
-                Standing::Outdated { why, through } => {
+                MembershipState::Unknown => sleep(CHECK_PERIOD).await,
+                MembershipState::Outdated { why, through } => {
                     if let Some(removed) = self.forget(why, through, &mut replaced) {
                         return Some(removed);
                     }
@@ -133,18 +133,18 @@ impl Node {
             }
             let own = |(id, _): &(u64, _)| *id == self.consensus.local.id;
             let sure = self.streams.contact.is_open() && members.iter().any(own);
-            match self.consensus.standing().await {
-                Standing::Removed if !sure => denied += 1,
-                Standing::Outdated { why, through } => {
+            match self.consensus.check_membership().await {
+                MembershipState::Removed if !sure => denied += 1,
+                MembershipState::Outdated { why, through } => {
                     if let Some(removed) = self.forget(why, through, &mut replaced) {
                         return removed;
                     }
                 }
-                Standing::Member => {
+                MembershipState::Member => {
                     (denied, replaced) = (0, 0);
                     self.remember();
                 }
-                Standing::Removed | Standing::Unknown => denied = 0,
+                MembershipState::Removed | MembershipState::Unknown => denied = 0,
             }
             if denied >= 2 {
                 return Removed::Running;
@@ -174,7 +174,7 @@ impl Node {
     /// while it ran had the same ones as the others, unless its state differed.
     pub(super) fn rescue(&self, how: &Removed) -> anyhow::Result<()> {
         let differs = self.consensus.divergence().is_some();
-        if matches!(how, Removed::Anew(_)) || (*how == Removed::Running && !differs) {
+        if matches!(how, Removed::Recovery(_)) || (*how == Removed::Running && !differs) {
             return Ok(());
         }
         match rescue::keep(&self.settings.dir, self.consensus.local.id) {
@@ -233,7 +233,7 @@ impl Node {
     async fn join_one_of(&self, addresses: Vec<String>) {
         let mut refusals = 0;
         while !addresses.is_empty() && !self.consensus.votes() {
-            if self.consensus.standing().await == Standing::Removed {
+            if self.consensus.check_membership().await == MembershipState::Removed {
                 return;
             }
             for address in &addresses {

@@ -31,7 +31,7 @@ impl Node {
         }
     }
 
-    fn sight(&self) -> Sight {
+    fn sight(&self) -> ClusterState {
         let voters = self.consensus.voters();
         let own = self.consensus.local.id;
         let members = self.consensus.members().into_iter().map(|(id, member)| {
@@ -44,7 +44,7 @@ impl Node {
             (id, seen)
         });
         let leader = self.leader().map(|id| (id, self.consensus.term()));
-        Sight {
+        ClusterState {
             own,
             members: members.collect(),
             leader,
@@ -54,7 +54,7 @@ impl Node {
 
 /// The cluster as this node sees it at one moment.
 #[derive(Clone, Debug, Default)]
-struct Sight {
+struct ClusterState {
     own: u64,
     members: BTreeMap<u64, Seen>,
     /// The leader's id, and the term.
@@ -82,7 +82,7 @@ struct Known {
 }
 
 impl Known {
-    fn look(&mut self, sight: Sight, now: Instant) -> Vec<Event> {
+    fn look(&mut self, sight: ClusterState, now: Instant) -> Vec<Event> {
         let mut events = Vec::new();
         let is_member = sight.members.contains_key(&sight.own);
         if is_member && !self.members.contains_key(&sight.own) {
@@ -111,7 +111,7 @@ impl Known {
         events
     }
 
-    fn membership(&mut self, sight: &Sight, events: &mut Vec<Event>) {
+    fn membership(&mut self, sight: &ClusterState, events: &mut Vec<Event>) {
         for (id, seen) in &self.members {
             if !sight.members.contains_key(id) {
                 self.away_since.remove(id);
@@ -143,7 +143,7 @@ impl Known {
         }
     }
 
-    fn reach(&mut self, sight: &Sight, now: Instant, events: &mut Vec<Event>) {
+    fn reach(&mut self, sight: &ClusterState, now: Instant, events: &mut Vec<Event>) {
         for (id, seen) in &sight.members {
             let before = self.members.get(id).is_some_and(|before| before.reachable);
             match (before, seen.reachable) {
@@ -170,7 +170,7 @@ impl Known {
         }
     }
 
-    fn lead(&mut self, sight: &Sight, events: &mut Vec<Event>) {
+    fn lead(&mut self, sight: &ClusterState, events: &mut Vec<Event>) {
         if sight.leader == self.leader {
             return;
         }
@@ -189,7 +189,7 @@ impl Known {
     }
 
     /// Compares whether a quorum is connected. It can be lost only if it was there before.
-    fn count(&mut self, sight: &Sight, events: &mut Vec<Event>) {
+    fn count(&mut self, sight: &ClusterState, events: &mut Vec<Event>) {
         let (seen, needed) = (sight.voters(true).count(), sight.needed());
         let quorum = seen >= needed;
         if quorum == self.quorum {
@@ -206,7 +206,7 @@ impl Known {
     }
 }
 
-impl Sight {
+impl ClusterState {
     fn voters(&self, reachable: bool) -> impl Iterator<Item = &Seen> {
         let members = self.members.values();
         members.filter(move |seen| seen.votes && seen.reachable == reachable)
@@ -234,7 +234,7 @@ mod tests {
 
     /// Node 1 of the members that are given, each by number, `!` behind those that cannot be reached, `?` behind
     /// learners.
-    fn sight(members: &str, leader: Option<(u64, u64)>) -> Sight {
+    fn sight(members: &str, leader: Option<(u64, u64)>) -> ClusterState {
         let seen = members.split_whitespace().map(|word| {
             let number = word.trim_end_matches(['!', '?']);
             let seen = Seen {
@@ -245,7 +245,7 @@ mod tests {
             };
             (number.parse().expect("a number"), seen)
         });
-        Sight {
+        ClusterState {
             own: 1,
             members: seen.collect(),
             leader,

@@ -1,4 +1,4 @@
-//! The HTTP before a WebSocket. Every answer but the upgrade ends its connection, which would otherwise keep a place among
+//! The HTTP before a WebSocket. Every answer but the upgrade ends its connection, which would otherwise keep a permit among
 //! those that have not logged in.
 
 use std::sync::Mutex;
@@ -13,7 +13,7 @@ use xmpp_node_api::status::ClientRefusalCause;
 
 use super::discovery::{found, host_meta, host_meta_json};
 use super::{Browser, PATH};
-use crate::admission::{Place, Refused, Source, Unauthenticated};
+use crate::admission::{ConnectionPermit, Refused, Source, Unauthenticated};
 use crate::listener::Shared;
 
 /// A request for the stream.
@@ -21,8 +21,8 @@ pub(super) struct Asked {
     pub(super) upgrade: OnUpgrade,
     /// The token in its URL.
     pub(super) token: Option<String>,
-    /// The places of the client, if the connection has had those of a proxy until now.
-    pub(super) admitted: Option<(Place, Unauthenticated)>,
+    /// The permits of the client, if the connection has had those of a proxy until now.
+    pub(super) admitted: Option<(ConnectionPermit, Unauthenticated)>,
 }
 
 /// Answers a request. One for the stream is noted in `asked`, since the upgrade follows the answer.

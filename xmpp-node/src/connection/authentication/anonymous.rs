@@ -8,22 +8,22 @@ use xmpp_core::stream::Anonymous;
 
 use crate::admission::Source;
 use crate::connection::StreamContext;
-use crate::tokens::Permit;
+use crate::jwt::Grant;
 use crate::workers::Requester;
 
 /// Whether a client may log in without a secret, and what it may do then. `token` is the one that it has shown.
 pub(in crate::connection) fn judge(
     context: &StreamContext,
     token: Option<&str>,
-) -> (Anonymous, Permit) {
+) -> (Anonymous, Grant) {
     let configured = &context.server.anonymous;
     let tokens = context.tokens.as_ref();
     let Some(tokens) = tokens.filter(|_| *configured == Anonymous::Admitted) else {
-        return (configured.clone(), Permit::default());
+        return (configured.clone(), Grant::default());
     };
     match tokens.check(token, SystemTime::now()) {
-        Ok(permit) => (Anonymous::Admitted, permit),
-        Err(error) => (Anonymous::Refused(error.to_string()), Permit::default()),
+        Ok(grant) => (Anonymous::Admitted, grant),
+        Err(error) => (Anonymous::Refused(error.to_string()), Grant::default()),
     }
 }
 
@@ -32,7 +32,7 @@ pub(crate) async fn judge_on_worker(
     context: &Arc<StreamContext>,
     token: Option<String>,
     requester: &Requester,
-) -> (Anonymous, Permit) {
+) -> (Anonymous, Grant) {
     let Some(token) = token.filter(|_| context.tokens.is_some()) else {
         return judge(context, None);
     };

@@ -23,7 +23,7 @@ use xmpp_core::router::{Router, Unreadable, stamp_of};
 use super::terms::{Term, Terms};
 use super::verdict::Point;
 use crate::applied_state::AppliedState;
-use crate::consensus::statements::Place;
+use crate::consensus::member_reports::LogPosition;
 use crate::consensus::types::{Entry, Payload};
 use crate::identity::TERMS;
 
@@ -37,7 +37,7 @@ pub(in crate::consensus) struct Samples {
 
 #[derive(Debug, Default)]
 struct Noted {
-    last: Option<Place>,
+    last: Option<LogPosition>,
     terms: Terms,
     /// The second of the last batch.
     second: u64,
@@ -92,7 +92,7 @@ impl Samples {
     }
 
     /// As [`AppliedState::install`].
-    pub(in crate::consensus) fn install(&self, router: Router, last: Option<Place>) -> u64 {
+    pub(in crate::consensus) fn install(&self, router: Router, last: Option<LogPosition>) -> u64 {
         let mut noted = self.lock();
         noted.last = last;
         self.applied.install(router, noted.index())
@@ -144,7 +144,7 @@ impl Noted {
     }
 
     /// Notes an entry that is about to be applied. Returns its point if a digest is due after it.
-    fn note(&mut self, at: Place, batch: Option<&Bytes>) -> Option<Point> {
+    fn note(&mut self, at: LogPosition, batch: Option<&Bytes>) -> Option<Point> {
         let before = self.last.replace(at);
         self.terms.note(before, at, batch.map(|batch| &batch[..]));
         let turn = stamp_of(batch?)? / 1000;

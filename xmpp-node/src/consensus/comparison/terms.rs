@@ -8,7 +8,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::consensus::statements::Place;
+use crate::consensus::member_reports::LogPosition;
 
 /// See the module documentation. It claims nothing about entries that a snapshot has skipped.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -49,7 +49,12 @@ impl Term {
 
 impl Terms {
     /// Notes an applied entry, which follows the entry `before`.
-    pub(super) fn note(&mut self, before: Option<Place>, at: Place, batch: Option<&[u8]>) {
+    pub(super) fn note(
+        &mut self,
+        before: Option<LogPosition>,
+        at: LogPosition,
+        batch: Option<&[u8]>,
+    ) {
         match self.0.last_mut() {
             // A node that starts applies its log again.
             Some(term) if at.index <= term.last => return,
@@ -98,13 +103,13 @@ mod tests {
     /// The terms after these entries: term, index and batch. A snapshot has skipped the indexes that are missing, and ended
     /// in the term of the entry after it.
     fn after(entries: &[(u64, u64, &str)]) -> Terms {
-        let (mut terms, mut before) = (Terms::default(), None::<Place>);
+        let (mut terms, mut before) = (Terms::default(), None::<LogPosition>);
         for &(term, index, batch) in entries {
             if before.map_or(1, |before| before.index + 1) < index {
                 let index = index - 1;
-                before = Some(Place { term, index });
+                before = Some(LogPosition { term, index });
             }
-            let at = Place { term, index };
+            let at = LogPosition { term, index };
             terms.note(before, at, (!batch.is_empty()).then_some(batch.as_bytes()));
             before = Some(at);
         }

@@ -11,8 +11,8 @@ use bytes::Bytes;
 use crc32fast::Hasher;
 
 use super::super::encoding;
-use super::super::forms::Formed;
 use super::super::types::{Entry, LogId, Vote};
+use super::super::wire_types::Wire;
 use super::error::Damage;
 use super::state::State;
 
@@ -168,7 +168,7 @@ impl Group {
         slices
     }
 
-    pub(super) fn value(&mut self, kind: u8, value: &impl Formed) {
+    pub(super) fn value(&mut self, kind: u8, value: &impl Wire) {
         self.record(kind, Bytes::new(), |out| {
             encoding::encode_value(&value.form(), out);
         });
@@ -318,7 +318,7 @@ fn read_record(
     Ok((end, record))
 }
 
-fn read_value<T: Formed>(body: &[u8]) -> Result<T, Damage> {
+fn read_value<T: Wire>(body: &[u8]) -> Result<T, Damage> {
     match postcard::take_from_bytes(body) {
         Ok((form, [])) => T::of(form).ok_or(Damage::Content),
         Ok(_) | Err(_) => Err(Damage::Content),

@@ -2,8 +2,8 @@
 
 use openraft::LogIdOptionExt as _;
 
-use super::super::forms::{Form, Formed};
 use super::super::types::{LogId, Vote};
+use super::super::wire_types::{Wire, WireType};
 
 /// Vote and marks at one point of the log.
 ///
@@ -52,25 +52,25 @@ impl State {
     }
 }
 
-impl Formed for State {
-    type Form = (
-        Form<Option<Vote>>,
-        Form<Option<LogId>>,
-        Form<Option<LogId>>,
-        Form<Option<LogId>>,
+impl Wire for State {
+    type WireType = (
+        WireType<Option<Vote>>,
+        WireType<Option<LogId>>,
+        WireType<Option<LogId>>,
+        WireType<Option<LogId>>,
     );
 
-    fn form(&self) -> Self::Form {
+    fn form(&self) -> Self::WireType {
         let (committed, purged) = (self.committed.form(), self.purged.form());
         (self.vote.form(), committed, purged, self.last.form())
     }
 
-    fn of((vote, committed, purged, last): Self::Form) -> Option<Self> {
+    fn of((vote, committed, purged, last): Self::WireType) -> Option<Self> {
         Some(Self {
-            vote: Formed::of(vote)?,
-            committed: Formed::of(committed)?,
-            purged: Formed::of(purged)?,
-            last: Formed::of(last)?,
+            vote: Wire::of(vote)?,
+            committed: Wire::of(committed)?,
+            purged: Wire::of(purged)?,
+            last: Wire::of(last)?,
         })
     }
 }

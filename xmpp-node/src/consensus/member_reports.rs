@@ -1,15 +1,15 @@
 //! What the members have last said of themselves: in which run they are, what their logs hold, and where they are
 //! reached.
 //!
-//! Members hold each other to these statements. A member that holds less than it once said has an old copy of its
-//! directory; see [`super::standing`]. A member that says another address than the cluster knows has moved; see
-//! [`super::moving`].
+//! Members hold each other to these reports. A member that holds less than it once said has an old copy of its
+//! directory; see [`super::membership_check`]. A member that says another address than the cluster knows has moved; see
+//! [`super::address_change`].
 //!
-//! The statements are in `members.json`, since all members may stop and start together. The file is
+//! The reports are in `members.json`, since all members may stop and start together. The file is
 //! written once a second, when the node stops, and when an address changes. It is not synced, so
-//! the log waits for nothing, and a power cut loses the last statements at most.
+//! the log waits for nothing, and a power cut loses the last reports at most.
 //!
-//! Bounds: one statement for each member, of at most 300 bytes.
+//! Bounds: one report for each member, of at most 300 bytes.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -28,14 +28,14 @@ use crate::identity::MEMBERS;
 
 /// A place in the log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(super) struct Place {
+pub(super) struct LogPosition {
     /// The term in which the entry was written.
     pub(super) term: u64,
     /// The entry's index.
     pub(super) index: u64,
 }
 
-impl From<LogId> for Place {
+impl From<LogId> for LogPosition {
     fn from(id: LogId) -> Self {
         Self {
             term: id.leader_id.term,
@@ -46,18 +46,18 @@ impl From<LogId> for Place {
 
 /// What a member says of itself.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Statement {
+pub(super) struct MemberReport {
     /// The number of its run.
     pub(super) run: u64,
     /// A random number of its process, since two copies of a directory may count the same run; 0 if it said none.
     pub(super) process: u64,
     /// The last committed entry that is on its disk.
-    pub(super) holds: Place,
+    pub(super) holds: LogPosition,
     /// `host:port` of its peer port.
     pub(super) address: String,
 }
 
-impl Statement {
+impl MemberReport {
     /// Whether the address is one.
     pub(super) fn is_sound(&self) -> bool {
         self.address.parse::<HostPort>().is_ok()
@@ -68,7 +68,7 @@ impl Statement {
         self.process == 0 || self.process == process
     }
 
-    /// Takes a further statement of the same member into account. What its log was said to hold is never taken back.
+    /// Takes a further report of the same member into account. What its log was said to hold is never taken back.
     fn follow(&mut self, said: Self) {
         let holds = self.holds.max(said.holds);
         if said.run > self.run || (said.run == self.run && self.is_process(said.process)) {
@@ -78,9 +78,9 @@ impl Statement {
     }
 }
 
-/// The last statement of each member. See the module documentation.
+/// The last report of each member. See the module documentation.
 #[derive(Debug)]
-pub(super) struct Statements {
+pub(super) struct MemberReports {
     file: PathBuf,
     known: Mutex<Known>,
     moved: watch::Sender<()>,
@@ -90,15 +90,15 @@ pub(super) struct Statements {
 
 #[derive(Debug, Default)]
 struct Known {
-    members: BTreeMap<u64, Statement>,
+    members: BTreeMap<u64, MemberReport>,
     unsaved: bool,
 }
 
-impl Statements {
+impl MemberReports {
     /// Those that are kept in `dir`. A file that cannot be read is as good as none.
     pub(super) fn open(dir: &Path) -> Self {
         let file = dir.join(MEMBERS);
-        let read = || -> io::Result<BTreeMap<u64, Statement>> {
+        let read = || -> io::Result<BTreeMap<u64, MemberReport>> {
             Ok(serde_json::from_slice(&fs::read(&file)?)?)
         };
         let members = read().unwrap_or_else(|error| {
@@ -118,20 +118,20 @@ impl Statements {
         }
     }
 
-    /// The last statement of a member.
-    pub(super) fn of(&self, id: u64) -> Option<Statement> {
+    /// The last report of a member.
+    pub(super) fn of(&self, id: u64) -> Option<MemberReport> {
         self.lock().members.get(&id).cloned()
     }
 
-    /// All statements except that of `id`.
-    pub(super) fn others(&self, id: u64) -> Vec<(u64, Statement)> {
+    /// All reports except that of `id`.
+    pub(super) fn others(&self, id: u64) -> Vec<(u64, MemberReport)> {
         let known = self.lock();
         let others = known.members.iter().filter(|(other, _)| **other != id);
         others.map(|(id, said)| (*id, said.clone())).collect()
     }
 
-    /// Takes a member's statement into account.
-    pub(super) fn take(&self, id: u64, said: Statement) {
+    /// Takes a member's report into account.
+    pub(super) fn take(&self, id: u64, said: MemberReport) {
         let mut known = self.lock();
         let before = known.members.get(&id).cloned();
         let now = match before.clone() {
@@ -195,11 +195,11 @@ impl Statements {
 mod tests {
     use super::*;
 
-    fn said(run: u64, process: u64, index: u64, address: &str) -> Statement {
-        Statement {
+    fn said(run: u64, process: u64, index: u64, address: &str) -> MemberReport {
+        MemberReport {
             run,
             process,
-            holds: Place { term: 1, index },
+            holds: LogPosition { term: 1, index },
             address: address.to_owned(),
         }
     }
@@ -207,27 +207,27 @@ mod tests {
     #[test]
     fn what_a_log_held_is_never_taken_back_and_a_later_run_says_where_it_is() {
         let dir = tempfile::tempdir().expect("a directory");
-        let statements = Statements::open(dir.path());
-        statements.take(7, said(3, 1, 90, "a:1"));
-        statements.take(7, said(4, 2, 80, "b:1"));
-        assert_eq!(statements.of(7), Some(said(4, 2, 90, "b:1")));
+        let reports = MemberReports::open(dir.path());
+        reports.take(7, said(3, 1, 90, "a:1"));
+        reports.take(7, said(4, 2, 80, "b:1"));
+        assert_eq!(reports.of(7), Some(said(4, 2, 90, "b:1")));
         // An older run, and another process that counts the same one.
-        statements.take(7, said(2, 1, 10, "c:1"));
-        statements.take(7, said(4, 3, 10, "c:1"));
-        assert_eq!(statements.of(7), Some(said(4, 2, 90, "b:1")));
+        reports.take(7, said(2, 1, 10, "c:1"));
+        reports.take(7, said(4, 3, 10, "c:1"));
+        assert_eq!(reports.of(7), Some(said(4, 2, 90, "b:1")));
     }
 
     #[test]
     fn statements_outlive_the_process() {
         let dir = tempfile::tempdir().expect("a directory");
-        let statements = Statements::open(dir.path());
-        statements.take(7, said(3, u64::MAX, 90, "a:1"));
-        statements.take(8, said(3, 1, 90, "b:1"));
-        statements.retain(|id| id == 7);
-        statements.save().expect("it is written");
-        let read = Statements::open(dir.path());
+        let reports = MemberReports::open(dir.path());
+        reports.take(7, said(3, u64::MAX, 90, "a:1"));
+        reports.take(8, said(3, 1, 90, "b:1"));
+        reports.retain(|id| id == 7);
+        reports.save().expect("it is written");
+        let read = MemberReports::open(dir.path());
         assert_eq!(read.others(0), [(7, said(3, u64::MAX, 90, "a:1"))]);
         fs::write(dir.path().join(MEMBERS), "{").expect("it is damaged");
-        assert_eq!(Statements::open(dir.path()).others(0), []);
+        assert_eq!(MemberReports::open(dir.path()).others(0), []);
     }
 }

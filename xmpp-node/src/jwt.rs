@@ -37,7 +37,7 @@ const LEEWAY: Duration = Duration::from_secs(30);
 
 /// What a token allows.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Permit {
+pub struct Grant {
     /// The only room; `None` for all.
     pub room: Option<String>,
     /// An element `identity`, or nothing.
@@ -130,7 +130,7 @@ impl Tokens {
     ///
     /// # Errors
     /// Why it allows nothing.
-    pub fn check(&self, token: Option<&str>, now: SystemTime) -> Result<Permit, TokenError> {
+    pub fn check(&self, token: Option<&str>, now: SystemTime) -> Result<Grant, TokenError> {
         let token = token.filter(|token| !token.is_empty());
         let token = token.ok_or(TokenError::Missing)?;
         let claims = verified(&self.keys.current(), token)?;
@@ -165,7 +165,7 @@ impl Tokens {
         if !self.audience.as_ref().is_none_or(named) {
             return Err(TokenError::Audience);
         }
-        Ok(Permit {
+        Ok(Grant {
             room: room(claim("room"))?,
             identity: identity(claim("context"))?,
         })

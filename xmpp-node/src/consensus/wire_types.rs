@@ -16,32 +16,32 @@ use openraft::vote::leader_id_std::CommittedLeaderId;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::statements::Place;
+use super::member_reports::LogPosition;
 use super::types::{LogId, Member, Membership, SnapshotMeta, TypeConfig, Vote};
 
-/// A value that is written as its `Form`.
-pub(super) trait Formed: Sized {
+/// A value that is written as its `WireType`.
+pub(super) trait Wire: Sized {
     /// What is written.
-    type Form: Serialize + DeserializeOwned;
+    type WireType: Serialize + DeserializeOwned;
 
     /// The form of this value.
-    fn form(&self) -> Self::Form;
+    fn form(&self) -> Self::WireType;
 
     /// The value of a form; `None` if there is no such value.
-    fn of(form: Self::Form) -> Option<Self>;
+    fn of(form: Self::WireType) -> Option<Self>;
 }
 
 /// The form of `T`.
-pub(super) type Form<T> = <T as Formed>::Form;
+pub(super) type WireType<T> = <T as Wire>::WireType;
 
-impl<T: Formed> Formed for Option<T> {
-    type Form = Option<Form<T>>;
+impl<T: Wire> Wire for Option<T> {
+    type WireType = Option<WireType<T>>;
 
-    fn form(&self) -> Self::Form {
+    fn form(&self) -> Self::WireType {
         self.as_ref().map(T::form)
     }
 
-    fn of(form: Self::Form) -> Option<Self> {
+    fn of(form: Self::WireType) -> Option<Self> {
         match form {
             Some(form) => T::of(form).map(Some),
             None => Some(None),
@@ -49,14 +49,14 @@ impl<T: Formed> Formed for Option<T> {
     }
 }
 
-impl<T: Formed, E: Formed> Formed for Result<T, E> {
-    type Form = Result<Form<T>, Form<E>>;
+impl<T: Wire, E: Wire> Wire for Result<T, E> {
+    type WireType = Result<WireType<T>, WireType<E>>;
 
-    fn form(&self) -> Self::Form {
+    fn form(&self) -> Self::WireType {
         self.as_ref().map(T::form).map_err(E::form)
     }
 
-    fn of(form: Self::Form) -> Option<Self> {
+    fn of(form: Self::WireType) -> Option<Self> {
         match form {
             Ok(form) => T::of(form).map(Ok),
             Err(form) => E::of(form).map(Err),
@@ -64,8 +64,8 @@ impl<T: Formed, E: Formed> Formed for Result<T, E> {
     }
 }
 
-impl Formed for () {
-    type Form = ();
+impl Wire for () {
+    type WireType = ();
 
     fn form(&self) {}
 
@@ -74,29 +74,29 @@ impl Formed for () {
     }
 }
 
-impl Formed for LogId {
-    type Form = Place;
+impl Wire for LogId {
+    type WireType = LogPosition;
 
-    fn form(&self) -> Place {
+    fn form(&self) -> LogPosition {
         (*self).into()
     }
 
-    fn of(Place { term, index }: Place) -> Option<Self> {
+    fn of(LogPosition { term, index }: LogPosition) -> Option<Self> {
         let leader_id = CommittedLeaderId::new(term);
         Some(Self { leader_id, index })
     }
 }
 
-impl Formed for Vote {
+impl Wire for Vote {
     /// Term, candidate, and whether a majority has granted it. There always is a candidate.
-    type Form = (u64, Option<u64>, bool);
+    type WireType = (u64, Option<u64>, bool);
 
-    fn form(&self) -> Self::Form {
+    fn form(&self) -> Self::WireType {
         let LeaderId { term, voted_for } = self.leader_id;
         (term, Some(voted_for), self.committed)
     }
 
-    fn of((term, candidate, committed): Self::Form) -> Option<Self> {
+    fn of((term, candidate, committed): Self::WireType) -> Option<Self> {
         let voted_for = candidate?;
         let leader_id = LeaderId { term, voted_for };
         Some(Self {
@@ -106,114 +106,114 @@ impl Formed for Vote {
     }
 }
 
-impl Formed for Membership {
+impl Wire for Membership {
     /// The voters, in two sets while they change; and all members.
-    type Form = (Vec<BTreeSet<u64>>, BTreeMap<u64, Member>);
+    type WireType = (Vec<BTreeSet<u64>>, BTreeMap<u64, Member>);
 
-    fn form(&self) -> Self::Form {
+    fn form(&self) -> Self::WireType {
         let members = self.nodes().map(|(id, member)| (*id, member.clone()));
         (self.get_joint_config().clone(), members.collect())
     }
 
     /// Each set has a voter, and each voter is a member: openraft takes that for granted.
-    fn of((voters, members): Self::Form) -> Option<Self> {
+    fn of((voters, members): Self::WireType) -> Option<Self> {
         Self::new(voters, members).ok()
     }
 }
 
-impl Formed for StoredMembershipOf<TypeConfig> {
-    type Form = (Form<Option<LogId>>, Form<Membership>);
+impl Wire for StoredMembershipOf<TypeConfig> {
+    type WireType = (WireType<Option<LogId>>, WireType<Membership>);
 
-    fn form(&self) -> Self::Form {
+    fn form(&self) -> Self::WireType {
         (self.log_id().form(), self.membership().form())
     }
 
-    fn of((log_id, membership): Self::Form) -> Option<Self> {
-        Some(Self::new(Formed::of(log_id)?, Formed::of(membership)?))
+    fn of((log_id, membership): Self::WireType) -> Option<Self> {
+        Some(Self::new(Wire::of(log_id)?, Wire::of(membership)?))
     }
 }
 
-impl Formed for SnapshotMeta {
+impl Wire for SnapshotMeta {
     /// The last one was an id, and is always empty.
-    type Form = (
-        Form<Option<LogId>>,
-        Form<StoredMembershipOf<TypeConfig>>,
+    type WireType = (
+        WireType<Option<LogId>>,
+        WireType<StoredMembershipOf<TypeConfig>>,
         String,
     );
 
-    fn form(&self) -> Self::Form {
+    fn form(&self) -> Self::WireType {
         let (last, membership) = (&self.last_log_id, &self.last_membership);
         (last.form(), membership.form(), String::new())
     }
 
-    fn of((last, membership, _): Self::Form) -> Option<Self> {
+    fn of((last, membership, _): Self::WireType) -> Option<Self> {
         Some(Self {
-            last_log_id: Formed::of(last)?,
-            last_membership: Formed::of(membership)?,
+            last_log_id: Wire::of(last)?,
+            last_membership: Wire::of(membership)?,
         })
     }
 }
 
-impl Formed for VoteRequest<TypeConfig> {
+impl Wire for VoteRequest<TypeConfig> {
     /// The vote, the end of the candidate's log, and whether the leader wants this election.
-    type Form = (Form<Vote>, Form<Option<LogId>>, bool);
+    type WireType = (WireType<Vote>, WireType<Option<LogId>>, bool);
 
-    fn form(&self) -> Self::Form {
+    fn form(&self) -> Self::WireType {
         let last = self.last_log_id.form();
         (self.vote.form(), last, self.leadership_transfer)
     }
 
-    fn of((vote, last, leadership_transfer): Self::Form) -> Option<Self> {
+    fn of((vote, last, leadership_transfer): Self::WireType) -> Option<Self> {
         Some(Self {
-            vote: Formed::of(vote)?,
-            last_log_id: Formed::of(last)?,
+            vote: Wire::of(vote)?,
+            last_log_id: Wire::of(last)?,
             leadership_transfer,
         })
     }
 }
 
-impl Formed for VoteResponse<TypeConfig> {
-    type Form = (Form<Vote>, bool, Form<Option<LogId>>);
+impl Wire for VoteResponse<TypeConfig> {
+    type WireType = (WireType<Vote>, bool, WireType<Option<LogId>>);
 
-    fn form(&self) -> Self::Form {
+    fn form(&self) -> Self::WireType {
         let last = self.last_log_id.form();
         (self.vote.form(), self.vote_granted, last)
     }
 
-    fn of((vote, vote_granted, last): Self::Form) -> Option<Self> {
+    fn of((vote, vote_granted, last): Self::WireType) -> Option<Self> {
         Some(Self {
-            vote: Formed::of(vote)?,
+            vote: Wire::of(vote)?,
             vote_granted,
-            last_log_id: Formed::of(last)?,
+            last_log_id: Wire::of(last)?,
         })
     }
 }
 
-impl Formed for TransferLeaderRequest<TypeConfig> {
+impl Wire for TransferLeaderRequest<TypeConfig> {
     /// The leader's vote, its successor, and the end of the leader's log.
-    type Form = (Form<Vote>, u64, Form<Option<LogId>>);
+    type WireType = (WireType<Vote>, u64, WireType<Option<LogId>>);
 
-    fn form(&self) -> Self::Form {
+    fn form(&self) -> Self::WireType {
         let last = self.last_log_id().copied().form();
         (self.from_leader().form(), *self.to_node_id(), last)
     }
 
-    fn of((leader, successor, last): Self::Form) -> Option<Self> {
-        Some(Self::new(Formed::of(leader)?, successor, Formed::of(last)?))
+    fn of((leader, successor, last): Self::WireType) -> Option<Self> {
+        Some(Self::new(Wire::of(leader)?, successor, Wire::of(last)?))
     }
 }
 
 /// Why a node does not take over leadership: what the leader said, and what the node has.
 #[derive(Serialize, Deserialize)]
 pub(super) enum TransferRefused {
-    Vote(Form<Vote>, Form<Vote>),
-    Log(Form<Option<LogId>>, Form<Option<LogId>>),
+    Vote(WireType<Vote>, WireType<Vote>),
+    Log(WireType<Option<LogId>>, WireType<Option<LogId>>),
 }
 
-impl Formed for TransferLeaderError<TypeConfig> {
-    type Form = TransferRefused;
+impl Wire for TransferLeaderError<TypeConfig> {
+    type WireType = TransferRefused;
 
-    fn form(&self) -> Self::Form {
+    fn form(&self) -> Self::WireType {
         match self {
             Self::VoteChanged { expected, actual } => {
                 TransferRefused::Vote(expected.form(), actual.form())
@@ -224,15 +224,15 @@ impl Formed for TransferLeaderError<TypeConfig> {
         }
     }
 
-    fn of(form: Self::Form) -> Option<Self> {
+    fn of(form: Self::WireType) -> Option<Self> {
         Some(match form {
             TransferRefused::Vote(expected, actual) => Self::VoteChanged {
-                expected: Formed::of(expected)?,
-                actual: Formed::of(actual)?,
+                expected: Wire::of(expected)?,
+                actual: Wire::of(actual)?,
             },
             TransferRefused::Log(expected, actual) => Self::LogNotFlushed {
-                expected: Formed::of(expected)?,
-                actual: Formed::of(actual)?,
+                expected: Wire::of(expected)?,
+                actual: Wire::of(actual)?,
             },
         })
     }
@@ -242,15 +242,15 @@ impl Formed for TransferLeaderError<TypeConfig> {
 #[derive(Serialize, Deserialize)]
 pub(super) enum Appended {
     All,
-    Until(Form<Option<LogId>>),
+    Until(WireType<Option<LogId>>),
     Conflict,
-    HigherVote(Form<Vote>),
+    HigherVote(WireType<Vote>),
 }
 
-impl Formed for AppendEntriesResponse<TypeConfig> {
-    type Form = Appended;
+impl Wire for AppendEntriesResponse<TypeConfig> {
+    type WireType = Appended;
 
-    fn form(&self) -> Self::Form {
+    fn form(&self) -> Self::WireType {
         match self {
             Self::Success => Appended::All,
             Self::PartialSuccess(last) => Appended::Until(last.form()),
@@ -259,12 +259,12 @@ impl Formed for AppendEntriesResponse<TypeConfig> {
         }
     }
 
-    fn of(form: Self::Form) -> Option<Self> {
+    fn of(form: Self::WireType) -> Option<Self> {
         Some(match form {
             Appended::All => Self::Success,
-            Appended::Until(last) => Self::PartialSuccess(Formed::of(last)?),
+            Appended::Until(last) => Self::PartialSuccess(Wire::of(last)?),
             Appended::Conflict => Self::Conflict,
-            Appended::HigherVote(vote) => Self::HigherVote(Formed::of(vote)?),
+            Appended::HigherVote(vote) => Self::HigherVote(Wire::of(vote)?),
         })
     }
 }
@@ -272,37 +272,37 @@ impl Formed for AppendEntriesResponse<TypeConfig> {
 /// Why a stream of appends ends.
 #[derive(Serialize, Deserialize)]
 pub(super) enum AppendsEnd {
-    Conflict(Form<LogId>),
-    HigherVote(Form<Vote>),
+    Conflict(WireType<LogId>),
+    HigherVote(WireType<Vote>),
 }
 
-impl Formed for StreamAppendError<TypeConfig> {
-    type Form = AppendsEnd;
+impl Wire for StreamAppendError<TypeConfig> {
+    type WireType = AppendsEnd;
 
-    fn form(&self) -> Self::Form {
+    fn form(&self) -> Self::WireType {
         match self {
             Self::Conflict(lacks) => AppendsEnd::Conflict(lacks.form()),
             Self::HigherVote(vote) => AppendsEnd::HigherVote(vote.form()),
         }
     }
 
-    fn of(form: Self::Form) -> Option<Self> {
+    fn of(form: Self::WireType) -> Option<Self> {
         Some(match form {
-            AppendsEnd::Conflict(lacks) => Self::Conflict(Formed::of(lacks)?),
-            AppendsEnd::HigherVote(vote) => Self::HigherVote(Formed::of(vote)?),
+            AppendsEnd::Conflict(lacks) => Self::Conflict(Wire::of(lacks)?),
+            AppendsEnd::HigherVote(vote) => Self::HigherVote(Wire::of(vote)?),
         })
     }
 }
 
-impl Formed for SnapshotResponse<TypeConfig> {
-    type Form = (Form<Vote>,);
+impl Wire for SnapshotResponse<TypeConfig> {
+    type WireType = (WireType<Vote>,);
 
-    fn form(&self) -> Self::Form {
+    fn form(&self) -> Self::WireType {
         (self.vote.form(),)
     }
 
-    fn of((vote,): Self::Form) -> Option<Self> {
-        Formed::of(vote).map(Self::new)
+    fn of((vote,): Self::WireType) -> Option<Self> {
+        Wire::of(vote).map(Self::new)
     }
 }
 

@@ -44,14 +44,14 @@ impl Add for Amount {
 
 /// See the module documentation.
 #[derive(Debug)]
-pub(super) struct Gathering {
+pub(super) struct Linger {
     /// When the next chunk would be due if all had kept their spacing.
     due: Instant,
     /// What was under way when the last entry was applied.
     expected: Amount,
 }
 
-impl Gathering {
+impl Linger {
     pub(super) fn new(now: Instant) -> Self {
         Self {
             due: now,
@@ -91,7 +91,7 @@ mod tests {
     /// sends anew so long after its chunk was applied. Returns the chunks for each entry, and the longest pause.
     fn play(mut coming: Vec<(u64, usize)>, again: Option<fn(usize) -> u64>) -> (usize, u64) {
         let start = Instant::now();
-        let mut gathering = Gathering::new(start);
+        let mut linger = Linger::new(start);
         let (mut gathered, mut in_flight) = (Vec::new(), (0, Vec::new()));
         let (mut chunks, mut entries, mut paused, mut longest) = (0, 0, 0, 0);
         let amount = |chunks: &[(u64, usize)]| Amount {
@@ -102,18 +102,18 @@ mod tests {
         for now in (0..1_000_000).step_by(50) {
             gathered.extend(coming.extract_if(.., |(due, _)| *due <= now));
             if in_flight.0 <= now && !in_flight.1.is_empty() {
-                gathering.applied(amount(&in_flight.1) + amount(&gathered));
+                linger.applied(amount(&in_flight.1) + amount(&gathered));
                 let answered = in_flight.1.drain(..);
                 coming.extend(answered.flat_map(|(_, it)| again.map(|of| (now + of(it), it))));
             }
             let Some(&(since, _)) = gathered.first().filter(|_| in_flight.1.is_empty()) else {
                 continue;
             };
-            let pause = gathering.pause(amount(&gathered), at(since), at(now));
+            let pause = linger.pause(amount(&gathered), at(since), at(now));
             paused = pause.map_or(0, |_| paused + 50);
             longest = longest.max(paused);
             if pause.is_none() {
-                gathering.proposed(amount(&gathered), at(now));
+                linger.proposed(amount(&gathered), at(now));
                 (chunks, entries) = (chunks + gathered.len(), entries + 1);
                 in_flight = (now + COMMIT, std::mem::take(&mut gathered));
             }

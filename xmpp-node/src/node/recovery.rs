@@ -1,6 +1,6 @@
 //! Backups, and what follows when all disks or a majority of them are lost: a node begins its cluster anew.
 //!
-//! While a node runs, its disk belongs to consensus. So [`super::run`] ends the node, lets [`Anew::write`] change the
+//! While a node runs, its disk belongs to consensus. So [`super::run`] ends the node, lets [`Recovery::write`] change the
 //! directory, and starts the node again, all in the same process.
 //!
 //! Bounds: one backup and one restoration at a time. A backup is written from a clone of the state, which shares queues and
@@ -24,7 +24,7 @@ use xmpp_node_api::version::VERSION;
 use super::Node;
 use super::membership::Removed;
 use crate::admin::WriteBackup;
-use crate::consensus::anew;
+use crate::consensus::recovery;
 use crate::identity::Identity;
 use crate::sealing::{self, SealingKey};
 use crate::settings::Settings;
@@ -34,7 +34,7 @@ const PATIENCE: Duration = Duration::from_secs(10);
 
 /// How the cluster of this node begins anew.
 #[derive(Clone, PartialEq, Eq)]
-pub(super) enum Anew {
+pub(super) enum Recovery {
     /// With the content of a backup, as a new cluster.
     Restored {
         contents: Box<Contents>,
@@ -51,7 +51,7 @@ pub(super) enum Anew {
     },
 }
 
-impl std::fmt::Debug for Anew {
+impl std::fmt::Debug for Recovery {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(match self {
             Self::Restored { .. } => "Restored",
@@ -60,14 +60,14 @@ impl std::fmt::Debug for Anew {
     }
 }
 
-impl Anew {
+impl Recovery {
     /// Changes the directory of the node, which does not run.
     pub(super) async fn write(self, settings: &Settings) -> anyhow::Result<()> {
         let dir = &settings.dir;
         let mut identity = Identity::open(dir)?;
         let local = super::parts::local(identity.id(), settings);
         match self {
-            Self::Recovered { led, witnesses } => anew::recover(dir, &local, led, witnesses)
+            Self::Recovered { led, witnesses } => recovery::recover(dir, &local, led, witnesses)
                 .await
                 .context("the cluster cannot go on with what this node has"),
             Self::Restored {
@@ -82,7 +82,7 @@ impl Anew {
                 // The snapshot comes last: without it the node is empty, and can be restored again.
                 identity.set_sealing_key(&sealing_key(&contents)?)?;
                 identity.set_cluster_id(&cluster)?;
-                anew::restore(dir, &local, &cluster, *router, contents.applied).await
+                recovery::restore(dir, &local, &cluster, *router, contents.applied).await
             }
         }
     }
@@ -171,12 +171,12 @@ impl Node {
             AdminError::new(code, format!("the backup cannot be restored: {error}"))
         })?;
         self.fits(&contents, id.as_deref())?;
-        let how = Anew::Restored {
+        let how = Recovery::Restored {
             contents: Box::new(contents),
             router: Box::new(router),
             id,
         };
-        self.begin_anew(how).await;
+        self.begin_recovery(how).await;
         Ok(())
     }
 
@@ -195,12 +195,13 @@ impl Node {
         let survivors = self.consensus.survivors().await;
         let led = survivors.led && survivors.lacks == 0;
         let witnesses = self.consensus.witnesses();
-        self.begin_anew(Anew::Recovered { led, witnesses }).await;
+        self.begin_recovery(Recovery::Recovered { led, witnesses })
+            .await;
         Ok(())
     }
 
-    async fn begin_anew(&self, how: Anew) {
-        self.removed.send_replace(Some(Removed::Anew(how)));
+    async fn begin_recovery(&self, how: Recovery) {
+        self.removed.send_replace(Some(Removed::Recovery(how)));
         self.stop.cancelled().await;
     }
 

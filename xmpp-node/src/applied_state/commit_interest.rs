@@ -16,7 +16,7 @@ use super::lock;
 
 /// See the module documentation.
 #[derive(Debug, Default)]
-pub(crate) struct Concerns(Mutex<BTreeMap<u64, Watched>>);
+pub(crate) struct CommitInterest(Mutex<BTreeMap<u64, Watched>>);
 
 #[derive(Debug, Default)]
 struct Watched {
@@ -25,7 +25,7 @@ struct Watched {
     record: Option<NodeRecord>,
 }
 
-impl Concerns {
+impl CommitInterest {
     /// The index of the last entry that concerns a node, and changes of it.
     pub(crate) fn of(&self, node: u64) -> watch::Receiver<u64> {
         lock(&self.0).entry(node).or_default().index.subscribe()

@@ -1,6 +1,6 @@
 //! Members that come back at another address.
 //!
-//! A member tells the others its address whenever it talks to them ([`super::standing`]), and they dial the new one at
+//! A member tells the others its address whenever it talks to them ([`super::membership_check`]), and they dial the new one at
 //! once. The leader writes it into the membership, for nodes that join later. So one member can move by itself: it
 //! still finds the others.
 //!
@@ -21,13 +21,13 @@ use super::types::Member;
 use super::{Consensus, ConsensusError};
 use crate::ticks;
 
-/// How often the leader compares addresses, and how often statements are kept.
+/// How often the leader compares addresses, and how often reports are kept.
 const PERIOD: Duration = Duration::from_secs(1);
 
-/// Keeps statements and addresses up to date, for ever.
+/// Keeps reports and addresses up to date, for ever.
 pub(super) async fn run(consensus: Arc<Consensus>) {
     let mut tick = ticks::every(PERIOD);
-    let mut moved = consensus.statements.moved();
+    let mut moved = consensus.member_reports.moved();
     loop {
         tokio::select! {
             _ = tick.tick() => {}
@@ -37,11 +37,11 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
         let members = consensus.members();
         if !members.is_empty() {
             let is_member = |id| members.iter().any(|(member, _)| *member == id);
-            consensus.statements.retain(is_member);
+            consensus.member_reports.retain(is_member);
         }
         let saving = Arc::clone(&consensus);
-        if consensus.statements.is_unsaved()
-            && let Err(error) = run_blocking(move || saving.statements.save()).await
+        if consensus.member_reports.is_unsaved()
+            && let Err(error) = run_blocking(move || saving.member_reports.save()).await
         {
             warn!(%error, "what the other members said is not kept");
         }
@@ -86,7 +86,7 @@ impl Consensus {
         if id == self.local.id {
             return self.local.advertise.clone();
         }
-        let said = self.statements.of(id);
+        let said = self.member_reports.of(id);
         said.map_or_else(|| member.peer.clone(), |said| said.address)
     }
 

@@ -2,14 +2,14 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::consensus::statements::{Place, Statement};
+use crate::consensus::member_reports::{LogPosition, MemberReport};
 
 /// The last run and request of a member that the cluster was recovered without. Any memory is older.
 pub(super) const LEFT_BEHIND: (u64, u64) = (u64::MAX, u64::MAX);
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Question {
-    pub(super) said: Statement,
+    pub(super) said: MemberReport,
     /// It has just started, so another process may be the same member.
     pub(super) starts: bool,
 }
@@ -17,11 +17,11 @@ pub(super) struct Question {
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Answer {
     /// What the answering node says of itself.
-    pub(super) said: Statement,
+    pub(super) said: MemberReport,
     /// Whether the asking node is a member.
     pub(super) member: bool,
     /// What was known of it before.
-    pub(super) known: Option<Statement>,
+    pub(super) known: Option<MemberReport>,
     /// Its last run in the log, and the last request of that run.
     pub(super) logged: Option<(u64, u64)>,
     /// Another process answers as the same member.
@@ -29,7 +29,7 @@ pub(super) struct Answer {
     /// Whether the answering node has a leader with a quorum.
     pub(super) settled: bool,
     /// What it knows of the other members.
-    pub(super) others: Vec<(u64, Statement)>,
+    pub(super) others: Vec<(u64, MemberReport)>,
 }
 
 /// What this node remembers at the time of an answer.
@@ -39,7 +39,7 @@ pub(super) struct Memory {
     pub(super) process: u64,
     /// The last request that left it in this run.
     pub(super) request: u64,
-    pub(super) last: Place,
+    pub(super) last: LogPosition,
 }
 
 impl Memory {
@@ -49,7 +49,7 @@ impl Memory {
         answer: &Answer,
         process_of: impl Fn(u64) -> Option<u64>,
     ) -> Option<String> {
-        let ended = |at: Place| {
+        let ended = |at: LogPosition| {
             format!(
                 "its log held entry {}, and ends at {}",
                 at.index, self.last.index
@@ -93,11 +93,11 @@ mod tests {
     use super::*;
     use crate::consensus::rpc;
 
-    fn said(run: u64, process: u64, index: u64) -> Statement {
-        Statement {
+    fn said(run: u64, process: u64, index: u64) -> MemberReport {
+        MemberReport {
             run,
             process,
-            holds: Place { term: 2, index },
+            holds: LogPosition { term: 2, index },
             address: "a:1".to_owned(),
         }
     }
@@ -123,7 +123,7 @@ mod tests {
         rpc::frozen(&answer, &expected.concat());
     }
 
-    fn answer(known: Option<Statement>, logged: Option<(u64, u64)>, twin: bool) -> Answer {
+    fn answer(known: Option<MemberReport>, logged: Option<(u64, u64)>, twin: bool) -> Answer {
         Answer {
             said: said(1, 1, 1),
             member: true,
@@ -140,7 +140,7 @@ mod tests {
         run: 5,
         process: 9,
         request: 3,
-        last: Place {
+        last: LogPosition {
             term: 2,
             index: 100,
         },
@@ -163,7 +163,7 @@ mod tests {
         }
         // A later leader has replaced what was never committed.
         let memory = Memory {
-            last: Place { term: 3, index: 99 },
+            last: LogPosition { term: 3, index: 99 },
             ..MEMORY
         };
         assert_eq!(

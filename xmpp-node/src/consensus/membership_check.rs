@@ -3,13 +3,13 @@
 //!
 //! Raft relies on the memory of its members. A member whose directory was put back from an older copy has forgotten
 //! votes and entries. It could elect a leader that lacks accepted stanzas, and they would be lost. So each member tells
-//! the others every half second in which run it is and what its log holds ([`super::statements`]), and they answer what
+//! the others every half second in which run it is and what its log holds ([`super::member_reports`]), and they answer what
 //! they knew of it before. The memory of a member is *outdated* if
-//! - a later run of it is known, from a statement or from the log: the copy was made before that run;
+//! - a later run of it is known, from a report or from the log: the copy was made before that run;
 //! - one of its runs is known with another process than it had ([`super::runs`]): the copy was started several times;
 //! - its log ends before an entry that it once held: the copy was made while that run went on, or a virtual machine was
 //!   set back;
-//! - the cluster was recovered without this member ([`super::anew`]);
+//! - the cluster was recovered without this member ([`super::recovery`]);
 //! - another process answers as this member: both have the same directory.
 //!
 //! A member whose memory is outdated neither votes nor takes or sends entries, and serves nobody. As soon as the others
@@ -42,7 +42,7 @@ use openraft::async_runtime::WatchReceiver as _;
 
 use self::memory::{Answer, LEFT_BEHIND, Memory, Question};
 pub(super) use self::witnesses::Witnesses;
-use super::statements::{Place, Statement};
+use super::member_reports::{LogPosition, MemberReport};
 use super::types::Member;
 use super::{Consensus, rpc};
 use crate::peer::{Hello, Link};
@@ -69,7 +69,7 @@ pub(super) enum Part {
 
 /// This node's membership according to the others.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Standing {
+pub enum MembershipState {
     /// A quorum says that it is a member.
     Member,
     /// A quorum says that it is no member any more: it was removed while it was away.
@@ -130,7 +130,7 @@ impl Consensus {
     }
 
     /// What this node says of itself.
-    pub(super) fn statement(&self) -> Statement {
+    pub(super) fn own_report(&self) -> MemberReport {
         let flushed = self.raft.watch_log_progress().get();
         let flushed = flushed.and_then(|flushed| flushed.last_log_id);
         let committed = self.raft.data_metrics().borrow_watched().local_committed;
@@ -140,11 +140,11 @@ impl Consensus {
         let holds = committed
             .min(flushed)
             .filter(|_| flushed >= committed || same_leader);
-        Statement {
+        MemberReport {
             // The runs of an old copy must not count against the newer directory, which may be found again.
             run: self.runs.outdated().map_or(self.peers.local().run, |_| 0),
             process: self.process,
-            holds: holds.map(Place::from).unwrap_or_default(),
+            holds: holds.map(LogPosition::from).unwrap_or_default(),
             address: self.local.advertise.clone(),
         }
     }
@@ -156,16 +156,16 @@ impl Consensus {
             run: self.peers.local().run,
             process: self.process,
             request: self.proposals.left(),
-            last: last.map(Place::from).unwrap_or_default(),
+            last: last.map(LogPosition::from).unwrap_or_default(),
         }
     }
 
     /// Asks the other members whether this node still is one, and whether its memory is outdated.
-    pub async fn standing(&self) -> Standing {
+    pub async fn check_membership(&self) -> MembershipState {
         let members = self.members();
         let others = members.iter().filter(|(id, _)| *id != self.local.id);
         let question = rpc::encode(&Question {
-            said: self.statement(),
+            said: self.own_report(),
             starts: !self.is_confirmed_member(),
         });
         let replies = join_all(others.clone().map(async |(id, member)| {
@@ -215,16 +215,16 @@ impl Consensus {
             self.take_part(Part::Follows);
         }
         if no >= needed {
-            Standing::Removed
+            MembershipState::Removed
         } else if self.comparison.holds_back() && !left_behind {
             // It gives up its data only if an administrator has decided so.
-            Standing::Unknown
+            MembershipState::Unknown
         } else if let Some(why) = why {
-            Standing::Outdated { why, through }
+            MembershipState::Outdated { why, through }
         } else if voters.is_empty() || (yes >= needed && (complete || self.is_confirmed_member())) {
-            Standing::Member
+            MembershipState::Member
         } else {
-            Standing::Unknown
+            MembershipState::Unknown
         }
     }
 
@@ -272,7 +272,7 @@ impl Consensus {
     }
 
     async fn ask(&self, link: Link, question: &Bytes) -> Option<Reply> {
-        let answer = link.request(rpc::STANDING, vec![question.clone()], PATIENCE);
+        let answer = link.request(rpc::MEMBERSHIP_CHECK, vec![question.clone()], PATIENCE);
         let answer = answer.await.ok()?;
         if !answer.is_empty() {
             return rpc::decode("standing", &answer).ok().map(Reply::Full);
@@ -287,46 +287,48 @@ impl Consensus {
         if let Some(how) = self.memory().outdated(answer, |run| self.runs.process(run)) {
             self.runs.condemn(&format!("{name} knows that {how}"));
         }
-        self.take_statement(id, &answer.said);
+        self.record_report(id, &answer.said);
         for (id, said) in &answer.others {
-            self.take_statement(*id, said);
+            self.record_report(*id, said);
         }
     }
 
-    fn take_statement(&self, id: u64, said: &Statement) {
+    fn record_report(&self, id: u64, said: &MemberReport) {
         let is_member = || self.members().iter().any(|(member, _)| *member == id);
         if id != self.local.id && said.is_sound() && is_member() {
-            self.statements.take(id, said.clone());
+            self.member_reports.take(id, said.clone());
         }
     }
 
-    /// Exchanges statements with the node at the other end of a link.
+    /// Exchanges reports with the node at the other end of a link.
     pub(super) async fn introduce(&self, hello: &Hello, address: &str, link: &Link) {
         let question = rpc::encode(&Question {
-            said: self.statement(),
+            said: self.own_report(),
             starts: !self.is_confirmed_member(),
         });
         match self.ask(link.clone(), &question).await {
             Some(Reply::Full(answer)) => self.hear(hello.node_id, &hello.name, &answer),
             Some(Reply::Member(_)) | None => {
-                let said = Statement {
+                let said = MemberReport {
                     run: hello.run,
                     process: 0,
-                    holds: Place::default(),
+                    holds: LogPosition::default(),
                     address: address.to_owned(),
                 };
-                self.take_statement(hello.node_id, &said);
+                self.record_report(hello.node_id, &said);
             }
         }
     }
 
     /// What is known of a member: what it said, and what it confirmed to this node as its leader.
-    fn known(&self, id: u64) -> Option<Statement> {
-        let mut known = self.statements.of(id)?;
+    fn known(&self, id: u64) -> Option<MemberReport> {
+        let mut known = self.member_reports.of(id)?;
         let metrics = self.raft.data_metrics();
         let metrics = metrics.borrow_watched();
         let confirmed = metrics.replication.as_ref().and_then(|all| *all.get(&id)?);
-        let confirmed = confirmed.min(metrics.local_committed).map(Place::from);
+        let confirmed = confirmed
+            .min(metrics.local_committed)
+            .map(LogPosition::from);
         known.holds = known.holds.max(confirmed.unwrap_or_default());
         Some(known)
     }
@@ -361,7 +363,7 @@ pub(super) async fn answer(consensus: &Consensus, from: &Hello, body: &[u8]) -> 
     let twin = starts && consensus.has_twin(id, said.process).await;
     let known = consensus.known(id);
     if !twin {
-        consensus.take_statement(id, &said);
+        consensus.record_report(id, &said);
     }
     let logged = {
         let router = consensus.applied.router();
@@ -375,12 +377,12 @@ pub(super) async fn answer(consensus: &Consensus, from: &Hello, body: &[u8]) -> 
         consensus.witnesses.note(id, &said.address);
     }
     Some(rpc::encode(&Answer {
-        said: consensus.statement(),
+        said: consensus.own_report(),
         member,
         known,
         logged,
         twin,
         settled: consensus.contact.is_open(),
-        others: consensus.statements.others(id),
+        others: consensus.member_reports.others(id),
     }))
 }

@@ -32,7 +32,7 @@ fn tokens(content: &[u8], rules: &str) -> Result<Tokens, Fault> {
     Tokens::load(&config, dir.path())
 }
 
-fn checked(rules: &str, token: &str) -> Result<Permit, TokenError> {
+fn checked(rules: &str, token: &str) -> Result<Grant, TokenError> {
     let tokens = tokens(&[SECRET, b"\n"].concat(), &format!("key = 'keys'\n{rules}"));
     let now = SystemTime::UNIX_EPOCH + Duration::from_secs(NOW);
     tokens.expect("a secret").check(Some(token), now)
@@ -44,14 +44,14 @@ fn a_token_names_a_room_and_a_user() {
         "room": "Tea", "sub": "meet.test", "exp": NOW + 60,
         "context": {"user": {"id": 7, "name": "Ann & \u{1}Bob", "x><": "y", "more": {}}, "group": "g"},
     });
-    let permit = checked("", &token(&claims)).expect("good");
-    assert_eq!(permit.room.as_deref(), Some("tea"));
+    let grant = checked("", &token(&claims)).expect("good");
+    assert_eq!(grant.room.as_deref(), Some("tea"));
     assert_eq!(
-        permit.identity,
+        grant.identity,
         "<identity><user><id>7</id><name>Ann &amp; Bob</name></user><group>g</group></identity>"
     );
     let all = checked("", &token(&json!({"room": "*"})));
-    assert_eq!(all, Ok(Permit::default()));
+    assert_eq!(all, Ok(Grant::default()));
 }
 
 #[test]
@@ -59,7 +59,7 @@ fn each_refusal_has_its_cause() {
     let rules = "audience = 'jitsi'\nissuer = 'us'";
     let good =
         json!({"room": "*", "aud": ["x", "jitsi"], "iss": "us", "nbf": NOW + 20, "exp": NOW - 20});
-    assert_eq!(checked(rules, &token(&good)), Ok(Permit::default()));
+    assert_eq!(checked(rules, &token(&good)), Ok(Grant::default()));
     for (name, value, expected) in [
         ("exp", json!(NOW - 60), TokenError::Expired),
         ("nbf", json!(NOW + 60), TokenError::Early),
@@ -123,8 +123,8 @@ fn public_keys_of_all_kinds_check_what_another_library_signed() {
         let text = |name: &str| vector[name].as_str().expect("text").to_owned();
         let one = tokens(text("pem").as_bytes(), "key = 'keys'").expect("a key");
         for tokens in [&set, &one] {
-            let permit = tokens.check(Some(&text("token")), now).expect("good");
-            assert_eq!(permit.room.as_deref(), Some("tea"), "{}", text("kid"));
+            let grant = tokens.check(Some(&text("token")), now).expect("good");
+            assert_eq!(grant.room.as_deref(), Some("tea"), "{}", text("kid"));
             // A public key is no secret, so it must not be taken for one.
             let forged = signed(
                 "HS256",
@@ -219,9 +219,9 @@ fn claims_that_are_empty_or_not_asked_for_spoil_no_token() {
             json!({"room": "*", "context": empty, "iss": empty, "aud": empty, "sub": empty}),
             json!({"room": "*", "context": {"user": empty, "group": empty}}),
         ] {
-            let permit = checked("", &token(&claims)).expect("good");
+            let grant = checked("", &token(&claims)).expect("good");
             assert_eq!(
-                permit.identity.is_empty(),
+                grant.identity.is_empty(),
                 !claims["context"]["user"].is_object(),
                 "{claims}"
             );
@@ -240,8 +240,8 @@ fn the_room_is_the_one_that_jitsi_meet_makes_of_the_name() {
         (json!("100%"), "100%25"),
         (json!(4711), "4711"),
     ] {
-        let permit = checked("", &token(&json!({ "room": claim }))).expect("good");
-        assert_eq!(permit.room.as_deref(), Some(room), "{claim}");
+        let grant = checked("", &token(&json!({ "room": claim }))).expect("good");
+        assert_eq!(grant.room.as_deref(), Some(room), "{claim}");
     }
 }
 
@@ -304,7 +304,7 @@ fn rfc_9864_both_names_of_ed25519_are_taken() {
         let token = format!("{text}.{}", encode(pair.sign(text.as_bytes()).as_ref()));
         assert_eq!(
             set.check(Some(&token), SystemTime::now()),
-            Ok(Permit::default())
+            Ok(Grant::default())
         );
     }
 }

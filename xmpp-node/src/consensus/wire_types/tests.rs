@@ -22,7 +22,7 @@ fn membership() -> Membership {
 
 /// That `value` is written as `bytes`, and read from them.
 #[track_caller]
-fn written<T: Formed + PartialEq + Debug>(value: T, bytes: &[u8]) {
+fn written<T: Wire + PartialEq + Debug>(value: T, bytes: &[u8]) {
     let written = postcard::to_allocvec(&value.form()).expect("has a postcard form");
     assert_eq!(written, bytes, "{value:?}");
     let form = postcard::from_bytes(bytes).expect("is readable");

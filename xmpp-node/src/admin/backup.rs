@@ -71,7 +71,7 @@ pub(super) async fn backup(
 
 /// What a caller may wish of a restored cluster.
 #[derive(Debug, Deserialize)]
-pub(super) struct Wishes {
+pub(super) struct RestoreOptions {
     /// Its id; without one the node chooses it.
     id: Option<String>,
 }
@@ -80,14 +80,14 @@ pub(super) struct Wishes {
 pub(super) async fn restore(
     State(control): State<Arc<dyn Control>>,
     Extension(caller): Extension<Caller>,
-    wishes: Result<Query<Wishes>, QueryRejection>,
+    options: Result<Query<RestoreOptions>, QueryRejection>,
     body: Body,
 ) -> HttpResponse {
     if let Err(refusal) = permitted("restore", &caller) {
         return answer(Err(refusal));
     }
-    let id = match wishes {
-        Ok(Query(wishes)) => wishes.id,
+    let id = match options {
+        Ok(Query(options)) => options.id,
         Err(fault) => return answer(Err(AdminError::new(ErrorCode::Invalid, fault.body_text()))),
     };
     tracing::info!(%caller, "a backup is to be restored");
