@@ -18,13 +18,13 @@ use crate::crd::{XmppCluster, XmppClusterStatus};
 use crate::metrics::Metrics;
 use crate::names::MANAGER;
 
-mod cover;
+mod drift;
 mod error;
 mod events;
 mod pods;
 mod rights;
 
-pub use self::cover::{Path, covers, difference, hash, quantity};
+pub use self::drift::{Path, covers, difference, hash, quantity};
 pub use self::error::ApiError;
 use self::error::failed;
 pub use self::events::{NewEvent, SeenEvent, seen_event};
@@ -282,7 +282,7 @@ impl Access {
 /// Whether the object is as it was applied with exactly this content.
 #[must_use]
 pub fn is_applied(wanted: &Value, found: &Object) -> bool {
-    cover::is_applied(wanted, &found.0, APPLIED, &hash(wanted))
+    drift::is_applied(wanted, &found.0, APPLIED, &hash(wanted))
 }
 
 fn exactly(uid: &str, resource_version: Option<String>) -> DeleteParams {

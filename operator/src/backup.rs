@@ -27,7 +27,7 @@ pub use self::history::{Told, conclude};
 
 /// The objects that make and restore backups.
 #[derive(Clone, Debug, Default)]
-pub struct Copying {
+pub struct BackupJobs {
     /// The CronJob that makes backups.
     pub schedule: Option<Object>,
     /// All Jobs for backups, also those that somebody made by hand from the CronJob.
@@ -43,14 +43,14 @@ pub struct Copying {
 ///
 /// # Errors
 /// [`ApiError`].
-pub async fn observe(access: &Access, cluster: &Cluster) -> Result<Copying, ApiError> {
+pub async fn observe(access: &Access, cluster: &Cluster) -> Result<BackupJobs, ApiError> {
     let namespace = cluster.names.namespace.as_str();
     let labels = cluster.names.backup_selector_text();
     let schedules = access.list("CronJob", namespace, &labels).await;
     if !cluster.spec.uses_backups() {
-        return Ok(Copying {
+        return Ok(BackupJobs {
             schedule: schedules.unwrap_or_default().pop(),
-            ..Copying::default()
+            ..BackupJobs::default()
         });
     }
     let (jobs, pods) = tokio::try_join!(
@@ -66,7 +66,7 @@ pub async fn observe(access: &Access, cluster: &Cluster) -> Result<Copying, ApiE
         }
         None => None,
     };
-    Ok(Copying {
+    Ok(BackupJobs {
         schedule: schedules?.pop(),
         jobs,
         pods,

@@ -5,7 +5,7 @@
 
 mod browsers;
 mod config;
-mod foreign;
+mod integrations;
 mod network;
 mod overrides;
 mod pods;
@@ -22,7 +22,7 @@ use crate::keyring::Cas;
 use crate::release::Release;
 
 pub use self::config::{BRIDGES_CA, CLIENTS_CA};
-pub use self::foreign::{Foreign, foreign};
+pub use self::integrations::{Integration, integrations};
 pub use self::pods::{ClaimTemplate, container_security, pod_security};
 pub use self::services::zone_lines;
 

@@ -28,7 +28,7 @@ use crate::cluster::{Cluster, Settings};
 use crate::crd::{XmppCluster, XmppClusterStatus};
 use crate::members::Members;
 use crate::names::MANAGER;
-use crate::pass::{PassError, Reconciler, Requeue, fingerprint};
+use crate::reconcile::{ReconcileError, Reconciler, Requeue, fingerprint};
 
 /// Time between passes over a cluster at rest. Every change causes a pass at once.
 const AT_REST: Duration = Duration::from_secs(300);
@@ -153,7 +153,7 @@ pub async fn run(
 async fn reconcile(
     mut resource: Arc<XmppCluster>,
     context: Arc<Context>,
-) -> Result<Action, PassError> {
+) -> Result<Action, ReconcileError> {
     let key = ObjectRef::from_obj(&*resource);
     if is_new(&resource) {
         Arc::make_mut(&mut resource).status = None;
@@ -190,7 +190,11 @@ fn is_new(resource: &XmppCluster) -> bool {
     status.is_some_and(XmppClusterStatus::is_made_up)
 }
 
-fn error_policy(resource: Arc<XmppCluster>, error: &PassError, context: Arc<Context>) -> Action {
+fn error_policy(
+    resource: Arc<XmppCluster>,
+    error: &ReconcileError,
+    context: Arc<Context>,
+) -> Action {
     let key = ObjectRef::from_obj(&*resource);
     context.reconciler.metrics.passed("failed");
     if error.is_race() {

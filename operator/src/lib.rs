@@ -1,6 +1,6 @@
 //! The operator: an `XmppCluster` becomes a running, resilient XMPP cluster.
 //!
-//! Begin with [`pass`]: its table lists the steps from the manifest to running members, in their order, and the module of each.
+//! Begin with [`reconcile`]: its table lists the steps from the manifest to running members, in their order, and the module of each.
 //!
 //! | Modules | Contain |
 //! |---|---|
@@ -9,8 +9,8 @@
 //! | [`observe`], [`members`] | *reads*: the cluster's objects, the members' status |
 //! | [`view`], [`plan`], [`build`], [`keyring`], [`bridges`], [`users`] | *pure*: the state of the members, the next step, and everything that there should be |
 //! | [`backup`] | backups on a schedule, a cluster that begins with one, and the recovery from the last member that is left |
-//! | [`trouble`], [`refusals`], [`dns`], [`report`] | *pure*, but for the look-up of SRV records: everything that is wrong, and the status that reports it |
-//! | [`pass`] | one pass, and all of its steps that write |
+//! | [`pod_diagnosis`], [`refusals`], [`dns`], [`report`] | *pure*, but for the look-up of SRV records: everything that is wrong, and the status that reports it |
+//! | [`reconcile`] | one pass, and all of its steps that write |
 //! | [`controller`], [`lease`] | when a pass is due, and which replica of the operator makes it |
 //! | [`api`], [`metrics`] | the only client of the API server; the operator's own metrics and health |
 //! | [`plugin`] | a program of its own for administrators: `kubectl xmpp` |
@@ -35,13 +35,13 @@ pub mod members;
 pub mod metrics;
 pub mod names;
 pub mod observe;
-pub mod pass;
 pub mod plan;
 pub mod plugin;
+pub mod pod_diagnosis;
+pub mod reconcile;
 pub mod refusals;
 pub mod release;
 pub mod report;
-pub mod trouble;
 pub mod update;
 pub mod users;
 pub mod view;

@@ -16,7 +16,11 @@ use xmpp_operator::controller;
 use xmpp_operator::dns::Dns;
 use xmpp_operator::lease::Election;
 use xmpp_operator::metrics::{self, Metrics};
-use xmpp_operator::pass::{Reconciler, Turns};
+use xmpp_operator::reconcile::{Reconciler, Turns};
+use xmpp_web::log::with_present_paths;
+
+/// Former and present paths of the modules that log, so that users' filters keep working.
+const MOVED: &[(&str, &str)] = &[("pass", "reconcile")];
 
 /// Turns XmppCluster resources into running, resilient XMPP clusters.
 #[derive(Debug, Parser)]
@@ -71,8 +75,9 @@ struct Arguments {
 fn main() -> ExitCode {
     xmpp_node_client::tls::install_provider();
     let arguments = Arguments::parse();
+    let filter = with_present_paths(&arguments.log_filter, "xmpp_operator", MOVED);
     tracing_subscriber::fmt()
-        .with_env_filter(EnvFilter::new(&arguments.log_filter))
+        .with_env_filter(EnvFilter::new(filter))
         .with_writer(std::io::stderr)
         .with_ansi(false)
         .init();

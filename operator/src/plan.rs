@@ -34,7 +34,7 @@
 //! **Members leave together**, in one joint change of the voters. If they left one by one, a cluster on its way from three members
 //! to one would pass through a group of two, in which no member may fail.
 
-use crate::backup::recovery::Remains;
+use crate::backup::recovery::SurvivingMembers;
 use crate::names::Names;
 use crate::view::{Pod, Record, View};
 
@@ -107,8 +107,8 @@ fn next(names: &Names, view: &View) -> Next {
         Record::Lost => return recover_record(view),
     };
     let Some(group) = view.group() else {
-        let remains = view.remains.as_ref().map(Remains::next);
-        return remains.unwrap_or_else(|| leaderless(names, view, id));
+        let surviving = view.surviving.as_ref().map(SurvivingMembers::next);
+        return surviving.unwrap_or_else(|| leaderless(names, view, id));
     };
     let steps = [
         group::remove_ghost,

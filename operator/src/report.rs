@@ -15,8 +15,8 @@ use crate::crd::status::{
 };
 use crate::dns::{DnsFinding, ExternalAddress};
 use crate::keyring;
-use crate::pass::Conflict;
 use crate::plan::Plan;
+use crate::reconcile::Conflict;
 use crate::refusals::Refused;
 use crate::update::{Update, Waits};
 use crate::view::{Group, Pod, View};
@@ -53,7 +53,7 @@ pub struct Findings<'a> {
     /// Bridges with two accepted secrets, each with the time since when.
     pub rotating: BTreeMap<String, Timestamp>,
     /// What there is to say about backups.
-    pub copies: Copies,
+    pub backup_findings: BackupFindings,
     /// The addresses at which bridges outside the Kubernetes network reach the members.
     pub outside: Vec<ExternalAddress>,
     /// The time of the pass, for conditions that change.
@@ -79,7 +79,7 @@ impl Findings<'_> {
 
 /// What there is to say about backups.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Copies {
+pub struct BackupFindings {
     /// The last backup, if the spec asks for any.
     pub last: Option<BackupStatus>,
     /// Conditions about what the spec asks for.
@@ -149,7 +149,7 @@ pub fn status(found: &Findings<'_>, before: Option<&XmppClusterStatus>) -> XmppC
             step: found.plan.step.name().to_owned(),
             message: found.plan.why.clone(),
         }),
-        backup: found.copies.last.clone(),
+        backup: found.backup_findings.last.clone(),
         members,
         bridges,
         dns: DnsStatus {

@@ -179,7 +179,7 @@ mod tests {
         }
 
         /// The requests of one pass. With `dies` the pass ends before it writes the record for the second time.
-        fn pass(&mut self, users: &[(&str, Option<&str>)], dies: bool) -> Vec<String> {
+        fn reconcile(&mut self, users: &[(&str, Option<&str>)], dies: bool) -> Vec<String> {
             let changes = changes(&wanted(users), &self.record, &self.held);
             self.record.users.extend(changes.before);
             let mut asked = Vec::new();
@@ -214,17 +214,17 @@ mod tests {
         let mut world = World::new(&[]);
         let two = [("juliet", Some("one")), ("romeo", Some("two"))];
         assert_eq!(
-            world.pass(&two, false),
+            world.reconcile(&two, false),
             ["put_user juliet", "put_user romeo"]
         );
-        assert_eq!(world.pass(&two, false), NOTHING);
+        assert_eq!(world.reconcile(&two, false), NOTHING);
         let changed = [("juliet", Some("new")), ("romeo", Some("two"))];
-        assert_eq!(world.pass(&changed, false), ["put_user juliet"]);
-        assert_eq!(world.pass(&changed[..1], false), ["remove_user romeo"]);
-        assert_eq!(world.pass(&changed[..1], false), NOTHING);
+        assert_eq!(world.reconcile(&changed, false), ["put_user juliet"]);
+        assert_eq!(world.reconcile(&changed[..1], false), ["remove_user romeo"]);
+        assert_eq!(world.reconcile(&changed[..1], false), NOTHING);
         world.held.remove("juliet");
-        assert_eq!(world.pass(&changed[..1], false), ["put_user juliet"]);
-        assert_eq!(world.pass(&[], false), ["remove_user juliet"]);
+        assert_eq!(world.reconcile(&changed[..1], false), ["put_user juliet"]);
+        assert_eq!(world.reconcile(&[], false), ["remove_user juliet"]);
         assert!(world.record.users.is_empty());
     }
 
@@ -232,11 +232,11 @@ mod tests {
     fn who_was_there_gets_the_password_and_is_never_removed() {
         let mut world = World::new(&["nurse", "tybalt"]);
         assert_eq!(
-            world.pass(&[("nurse", Some("x"))], false),
+            world.reconcile(&[("nurse", Some("x"))], false),
             ["put_user nurse"]
         );
-        assert_eq!(world.pass(&[("nurse", Some("x"))], false), NOTHING);
-        assert_eq!(world.pass(&[], false), NOTHING);
+        assert_eq!(world.reconcile(&[("nurse", Some("x"))], false), NOTHING);
+        assert_eq!(world.reconcile(&[], false), NOTHING);
         assert!(world.held.contains("nurse") && world.held.contains("tybalt"));
         assert!(world.record.users.is_empty());
     }
@@ -245,24 +245,24 @@ mod tests {
     fn a_pass_that_dies_does_not_forget_whom_it_made() {
         let mut world = World::new(&[]);
         assert_eq!(
-            world.pass(&[("juliet", Some("x"))], true),
+            world.reconcile(&[("juliet", Some("x"))], true),
             ["put_user juliet"]
         );
         assert_eq!(
-            world.pass(&[("juliet", Some("x"))], true),
+            world.reconcile(&[("juliet", Some("x"))], true),
             ["put_user juliet"]
         );
-        assert_eq!(world.pass(&[], true), ["remove_user juliet"]);
-        assert_eq!(world.pass(&[], false), NOTHING);
+        assert_eq!(world.reconcile(&[], true), ["remove_user juliet"]);
+        assert_eq!(world.reconcile(&[], false), NOTHING);
         assert!(world.record.users.is_empty() && world.held.is_empty());
     }
 
     #[test]
     fn a_user_whose_password_is_not_known_is_left_alone() {
         let mut world = World::new(&[]);
-        world.pass(&[("juliet", Some("x"))], false);
+        world.reconcile(&[("juliet", Some("x"))], false);
         assert_eq!(
-            world.pass(&[("juliet", None), ("romeo", None)], false),
+            world.reconcile(&[("juliet", None), ("romeo", None)], false),
             NOTHING
         );
         assert!(world.held.contains("juliet"));
@@ -279,15 +279,15 @@ mod tests {
         assert_eq!((first.now.len(), first.left), (AT_ONCE, 7));
         assert_eq!(first.before.len(), AT_ONCE);
         let mut world = World::new(&[]);
-        assert_eq!(world.pass(&users, false).len(), AT_ONCE);
-        assert_eq!(world.pass(&users, false).len(), 7);
-        assert_eq!(world.pass(&users, false), NOTHING);
+        assert_eq!(world.reconcile(&users, false).len(), AT_ONCE);
+        assert_eq!(world.reconcile(&users, false).len(), 7);
+        assert_eq!(world.reconcile(&users, false), NOTHING);
     }
 
     #[test]
     fn the_record_shows_neither_passwords_nor_who_has_the_same() {
         let mut world = World::new(&[]);
-        world.pass(&[("a", Some("s3cr3t")), ("b", Some("s3cr3t"))], false);
+        world.reconcile(&[("a", Some("s3cr3t")), ("b", Some("s3cr3t"))], false);
         let text = serde_json::to_string(&world.record.users).expect("plain data");
         assert!(!text.contains("s3cr3t") && !format!("{:?}", world.record).contains("s3cr3t"));
         let hashes: BTreeSet<_> = world

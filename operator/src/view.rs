@@ -4,7 +4,7 @@
 
 use xmpp_node_api::status::{Health, MemberRole, NodeId, NodeRole, NodeStatus};
 
-use crate::backup::recovery::Remains;
+use crate::backup::recovery::SurvivingMembers;
 use crate::backup::restoring::Restoring;
 
 mod judge;
@@ -35,11 +35,11 @@ pub struct View {
     /// The volumes of present and former members, by ordinal.
     pub volumes: Vec<Volume>,
     /// Why the StatefulSet's controller cannot create a missing pod, according to its events.
-    pub creation_trouble: Option<Trouble>,
+    pub creation_trouble: Option<Diagnosis>,
     /// How far the backup is restored with which the cluster is to begin.
     pub restoring: Option<Restoring>,
     /// What is left of a cluster that cannot get its majority back.
-    pub remains: Option<Remains>,
+    pub surviving: Option<SurvivingMembers>,
 }
 
 /// The operator's record of a cluster, kept in the ConfigMap `<cluster>-cluster`.
@@ -106,7 +106,7 @@ pub struct Pod {
     /// Its claim was deleted, so its volume lasts only as long as this pod.
     pub claim_deleted: bool,
     /// Why it does not run or is not ready, according to the API server.
-    pub trouble: Option<Trouble>,
+    pub trouble: Option<Diagnosis>,
     /// The status that its node reported, if it answered.
     pub node: Option<NodeStatus>,
     /// Why its node did not answer.
@@ -115,7 +115,7 @@ pub struct Pod {
 
 /// Why a pod does not run or is not ready.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Trouble {
+pub struct Diagnosis {
     /// The reason in one word, such as `ImagePullBackOff` or `Unschedulable`.
     pub reason: String,
     /// The cause, and what to do about it.

@@ -7,7 +7,7 @@ pub type Right = (&'static str, &'static str, &'static [&'static str]);
 /// its owners.
 const OWNED: &[&str] = &["create", "delete", "get", "list", "patch", "watch"];
 /// Verbs for the objects for other controllers.
-const FOREIGN: &[&str] = &["create", "delete", "get", "patch"];
+const INTEGRATION: &[&str] = &["create", "delete", "get", "patch"];
 
 /// Permissions in the namespaces of the clusters.
 pub const RIGHTS: &[Right] = &[
@@ -28,11 +28,15 @@ pub const RIGHTS: &[Right] = &[
     ("policy", "poddisruptionbudgets", OWNED),
     ("networking.k8s.io", "networkpolicies", OWNED),
     ("events.k8s.io", "events", &["create", "list", "patch"]),
-    ("networking.k8s.io", "ingresses", FOREIGN),
-    ("gateway.networking.k8s.io", "httproutes", FOREIGN),
-    ("gateway.networking.k8s.io", "backendtlspolicies", FOREIGN),
-    ("cert-manager.io", "certificates", FOREIGN),
-    ("externaldns.k8s.io", "dnsendpoints", FOREIGN),
+    ("networking.k8s.io", "ingresses", INTEGRATION),
+    ("gateway.networking.k8s.io", "httproutes", INTEGRATION),
+    (
+        "gateway.networking.k8s.io",
+        "backendtlspolicies",
+        INTEGRATION,
+    ),
+    ("cert-manager.io", "certificates", INTEGRATION),
+    ("externaldns.k8s.io", "dnsendpoints", INTEGRATION),
 ];
 
 /// Permissions in the operator's own namespace.

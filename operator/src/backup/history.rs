@@ -7,12 +7,12 @@ use k8s_openapi::api::core::v1::Pod;
 use serde_json::Value;
 
 use super::objects::BACKUP;
-use super::{Copying, missing};
+use super::{BackupJobs, missing};
 use crate::api::Object;
 use crate::cluster::Cluster;
 use crate::crd::status::BackupStatus;
 use crate::keyring::Secrets;
-use crate::trouble;
+use crate::pod_diagnosis;
 
 /// Longest output of a command that is passed on, in characters.
 const LONGEST: usize = 800;
@@ -43,7 +43,7 @@ pub(super) struct End {
 #[must_use]
 pub fn conclude(
     cluster: &Cluster,
-    found: &Copying,
+    found: &BackupJobs,
     secrets: &Secrets,
     refused: Option<&(&'static str, String)>,
     now: Timestamp,
@@ -129,7 +129,7 @@ pub(super) fn end(job: &Object) -> Option<End> {
 /// Why a Job failed, or does not get on: the last words of its newest pod, or the trouble of that pod, or what Kubernetes says.
 pub(super) fn words(job: &Object, pods: &[Pod], now: Timestamp) -> String {
     let trouble = || {
-        let trouble = trouble::of_pod(newest(job, pods)?, None, &[], true, now)?;
+        let trouble = pod_diagnosis::of_pod(newest(job, pods)?, None, &[], true, now)?;
         Some(format!("{}: {}", trouble.reason, trouble.message))
     };
     let kubernetes = || {

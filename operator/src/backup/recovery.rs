@@ -20,7 +20,7 @@ use crate::view::{Record, View};
 
 /// What is left of a cluster that cannot get its majority back.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Remains {
+pub struct SurvivingMembers {
     /// What the member with the most up-to-date log has.
     pub survivors: Survivors,
     /// Names of the lost members.
@@ -32,7 +32,7 @@ pub struct Remains {
 }
 
 /// *Reads.* Asks the members that are left what they have, if too many are lost for a majority.
-pub async fn ask(cluster: &Cluster, members: &Members, view: &View) -> Option<Remains> {
+pub async fn ask(cluster: &Cluster, members: &Members, view: &View) -> Option<SurvivingMembers> {
     let lost = lost(view)?;
     let Record::Started(id) = &view.record else {
         return None;
@@ -47,15 +47,19 @@ pub async fn ask(cluster: &Cluster, members: &Members, view: &View) -> Option<Re
     });
     let answers = join_all(answers).await.into_iter().flatten();
     let survivors = answers.max_by_key(|one| one.end)?;
-    Some(remains(cluster, survivors, lost))
+    Some(surviving(cluster, survivors, lost))
 }
 
 /// *Pure.* Puts the consent beside what is left.
-pub(super) fn remains(cluster: &Cluster, survivors: Survivors, lost: Vec<String>) -> Remains {
+pub(super) fn surviving(
+    cluster: &Cluster,
+    survivors: Survivors,
+    lost: Vec<String>,
+) -> SurvivingMembers {
     let names = &cluster.names;
     let consent = format!("{}.{}", survivors.name, survivors.end.term);
     let given = cluster.annotations.get(RECOVER);
-    Remains {
+    SurvivingMembers {
         command: format!(
             "kubectl annotate xmc {} -n {} --overwrite {RECOVER}={consent}",
             names.cluster, names.namespace
@@ -90,7 +94,7 @@ pub fn lost(view: &View) -> Option<Vec<String>> {
     (count - lost.len() <= count / 2).then_some(lost)
 }
 
-impl Remains {
+impl SurvivingMembers {
     /// The next step of a cluster of which this is left.
     #[must_use]
     pub fn next(&self) -> (Step, String) {

@@ -8,7 +8,7 @@ use jiff::Timestamp;
 
 use super::history::{end, is, said, words};
 use super::objects::{self, RESTORE};
-use super::{Copying, Told, missing};
+use super::{BackupJobs, Told, missing};
 use crate::cluster::Cluster;
 use crate::keyring::Secrets;
 use crate::plan::{Step, Waiting};
@@ -53,7 +53,7 @@ impl Restoring {
 #[must_use]
 pub fn progress(
     cluster: &Cluster,
-    found: &Copying,
+    found: &BackupJobs,
     secrets: &Secrets,
     record: &Record,
     now: Timestamp,
@@ -102,7 +102,7 @@ pub fn progress(
 /// *Pure.* Jobs that restore something else than what the spec names now, or that are no longer needed.
 pub fn outdated<'a>(
     cluster: &Cluster,
-    found: &'a Copying,
+    found: &'a BackupJobs,
     record: &Record,
 ) -> Vec<&'a crate::api::Object> {
     let restore = cluster.spec.restore_from.as_ref();
@@ -117,7 +117,7 @@ pub fn outdated<'a>(
 /// *Pure.* Which backup was restored, and what is in it. The Job is removed after some minutes; from then on, this is taken from
 /// the message that the condition `Restored` had `before`.
 #[must_use]
-pub fn report(found: &Copying, before: Option<&str>) -> Option<String> {
+pub fn report(found: &BackupJobs, before: Option<&str>) -> Option<String> {
     let succeeded = |job: &&crate::api::Object| end(job).is_some_and(|end| end.succeeded);
     let mut jobs = found.jobs.iter().filter(|job| is(job, RESTORE));
     let fresh = jobs.find(succeeded).and_then(|job| said(job, &found.pods));

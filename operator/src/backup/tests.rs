@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use xmpp_node_api::admin::{Place, Survivors};
 
 use super::objects::{BACKUP, RESTORE};
-use super::recovery::{lost, remains};
+use super::recovery::{lost, surviving};
 use super::restoring::Restoring;
 use super::*;
 use crate::build::tests::cluster;
@@ -152,10 +152,10 @@ fn the_last_backup_is_reported_with_the_words_of_its_failure() {
         ),
     ];
     for (jobs, holds, reason, message) in table {
-        let found = Copying {
+        let found = BackupJobs {
             jobs: jobs.iter().map(|job| (*job).clone()).collect(),
             pods: vec![ended("a", "/b/x; warning: w\n"), ended("b", said)],
-            ..Copying::default()
+            ..BackupJobs::default()
         };
         let (status, told) =
             conclude(&cluster, &found, &passphrase(), None, now()).expect("it is asked for");
@@ -164,7 +164,7 @@ fn the_last_backup_is_reported_with_the_words_of_its_failure() {
         let result = status.last_result.as_deref();
         assert_eq!(result == Some("Failed"), holds == Some(false));
     }
-    let none = Copying::default();
+    let none = BackupJobs::default();
     let (_, told) = conclude(&cluster, &none, &Secrets::default(), None, now()).expect("asked for");
     assert_eq!(told.reason, "SecretMissing");
     let message = "spec.backup.passphraseRef: Secret backup-passphrase does not exist: create it";
@@ -199,10 +199,10 @@ fn a_new_cluster_waits_for_its_backup_and_never_begins_empty() {
     let name = name.as_str().expect("a name");
     let of = |jobs: Vec<Object>, secrets: &Secrets, record: Record| {
         let pods = vec![ended(name, "Error: this is no backup\nFix: take another\n")];
-        let found = Copying {
+        let found = BackupJobs {
             jobs,
             pods,
-            ..Copying::default()
+            ..BackupJobs::default()
         };
         let mut view = fresh();
         view.restoring = restoring::progress(&cluster, &found, secrets, &record, now());
@@ -240,7 +240,7 @@ fn a_new_cluster_waits_for_its_backup_and_never_begins_empty() {
 fn a_cluster_with_data_is_never_restored_and_says_so() {
     let cluster = restored();
     let started = Record::Started("c1".to_owned());
-    let none = Copying::default();
+    let none = BackupJobs::default();
     assert_eq!(
         restoring::progress(&cluster, &none, &passphrase(), &started, now()),
         None::<Restoring>
@@ -257,9 +257,9 @@ fn a_cluster_with_data_is_never_restored_and_says_so() {
         (Some(true), "Restored")
     );
     // Nobody needs the Job of another spec any more.
-    let found = Copying {
+    let found = BackupJobs {
         jobs: vec![job("xmpp-restore-0", RESTORE, None), job("b", BACKUP, None)],
-        ..Copying::default()
+        ..BackupJobs::default()
     };
     let outdated = restoring::outdated(&cluster, &found, &started);
     assert_eq!(
@@ -271,15 +271,15 @@ fn a_cluster_with_data_is_never_restored_and_says_so() {
 #[test]
 fn the_restored_backup_is_still_named_when_its_job_is_gone() {
     let (cluster, started) = (restored(), Record::Started("c1".to_owned()));
-    let message = |found: &Copying, before: Option<&str>| {
+    let message = |found: &BackupJobs, before: Option<&str>| {
         let report = restoring::report(found, before);
         let told = restoring::told(&cluster, &started, true, report.as_deref(), "");
         told.expect("it is asked for").message
     };
-    let of = |end| Copying {
+    let of = |end| BackupJobs {
         jobs: vec![job("r", RESTORE, end)],
         pods: vec![ended("r", "/backups/a.backup has 3 user(s)\n")],
-        ..Copying::default()
+        ..BackupJobs::default()
     };
     // The member reports its cluster before the Job has ended.
     let early = message(&of(None), None);
@@ -292,7 +292,7 @@ fn the_restored_backup_is_still_named_when_its_job_is_gone() {
         named.contains(": /backups/a.backup has 3 user(s);"),
         "{named}"
     );
-    assert_eq!(message(&Copying::default(), Some(&named)), named);
+    assert_eq!(message(&BackupJobs::default(), Some(&named)), named);
 }
 
 /// Members of which `replaced` have lost their volumes, and `silent` do not answer. None of them leads.
@@ -359,7 +359,7 @@ fn a_recovery_needs_the_consent_that_its_condition_names() {
     let mut view = remnant(3, &[1, 2], &[]);
     let mut planned = |cluster: &Cluster, term| {
         let lost = lost(&view).expect("a majority is lost");
-        view.remains = Some(remains(cluster, survivors(term), lost));
+        view.surviving = Some(surviving(cluster, survivors(term), lost));
         plan(&names(), &view)
     };
     let asks = planned(&cluster, 7);

@@ -71,7 +71,7 @@ fn fulfilled_by_others() -> Vec<Value> {
     let clients = behind_ingress.spec.clients.as_mut().expect("the example");
     let asked = json!({ "enabled": true, "ingress": { "className": "nginx", "tlsSecretName": "meet-tls" } });
     clients.web_socket = serde_json::from_value(asked).ok();
-    let mut found = foreign(&behind_ingress, true, &[]);
+    let mut found = integrations(&behind_ingress, true, &[]);
     let clients = browsers.spec.clients.as_mut().expect("the example");
     let asked = clients.web_socket.as_mut().expect("the example");
     let route = json!({ "parentRefs": [{ "name": "public", "sectionName": "https" }] });
@@ -84,13 +84,13 @@ fn fulfilled_by_others() -> Vec<Value> {
         outside("xmpp-0", "192.0.2.7", &[5223, 5222, 5221]),
         outside("xmpp-1", "lb.example.net", &[5223, 5222, 5221]),
     ];
-    found.extend(foreign(&browsers, true, &members));
+    found.extend(integrations(&browsers, true, &members));
     found.into_iter().filter_map(|one| one.object).collect()
 }
 
 #[test]
 fn what_nobody_asks_for_is_not_built_for_other_programs() {
-    let found = foreign(
+    let found = integrations(
         &cluster("small"),
         true,
         &[outside("xmpp-0", "a.test", &[1])],

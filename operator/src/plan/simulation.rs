@@ -262,7 +262,7 @@ impl Model {
     }
 
     /// One pass of the operator, and what must hold of it.
-    fn pass(&mut self) -> Step {
+    fn reconcile(&mut self) -> Step {
         let view = self.view();
         let plan = plan(&names(), &view);
         let (before, voters) = (self.quorum(), self.voters().len());
@@ -319,7 +319,7 @@ impl Model {
     fn settle(&mut self) {
         for _ in 0..200 {
             self.tick();
-            let step = self.pass();
+            let step = self.reconcile();
             let still = self
                 .places
                 .iter()
@@ -374,7 +374,7 @@ fn a_rolling_restart_stops_each_member_once_and_the_leader_last() {
     let mut order = Vec::new();
     while order.len() < 5 {
         model.tick();
-        if let Step::Restart { pod, .. } = model.pass() {
+        if let Step::Restart { pod, .. } = model.reconcile() {
             order.push(pod);
         }
     }
@@ -419,7 +419,7 @@ fn no_state_of_up_to_five_members_leads_to_a_step_that_loses_the_majority() {
                 if !model.quorum() || digits[leader] != 2 {
                     model.leader = None;
                 }
-                model.pass();
+                model.reconcile();
                 tried += 1;
             }
         }
@@ -503,7 +503,7 @@ proptest! {
                 Event::Crash(_) | Event::Wipe(_) => {}
             }
             model.tick();
-            model.pass();
+            model.reconcile();
         }
         // One voter cannot be replaced; nobody may ask for ever.
         model.places.iter_mut().for_each(|place| place.replace &= model.wanted > 1);

@@ -7,7 +7,7 @@ use xmpp_node_api::testing::sample;
 use xmpp_node_api::time::Timestamp;
 
 use super::*;
-use crate::view::{Trouble, Volume};
+use crate::view::{Diagnosis, Volume};
 
 mod mishaps;
 
@@ -221,7 +221,7 @@ fn what_does_not_run_anyway_is_mended_first_whatever_the_quorum() {
         view.pods[at].outdated = true;
         view.pods[at].running = false;
         view.pods[at].node = None;
-        view.pods[at].trouble = Some(Trouble {
+        view.pods[at].trouble = Some(Diagnosis {
             reason: "ImagePullBackOff".to_owned(),
             message: String::new(),
         });

@@ -82,7 +82,7 @@ pub(super) fn all(
     dns(found, &mut conditions);
     spread::told(found, &mut conditions);
     updates::told(found, &mut conditions);
-    for told in &found.copies.told {
+    for told in &found.backup_findings.told {
         conditions.set(told.kind, told.holds, &told.reason, &told.message);
     }
     let trouble = trouble(found);

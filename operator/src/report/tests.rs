@@ -8,7 +8,7 @@ use super::*;
 use crate::build::tests::cluster;
 use crate::plan::tests::{node, pod};
 use crate::plan::{Plan, Step, Waiting};
-use crate::view::{Record, Trouble};
+use crate::view::{Diagnosis, Record};
 
 fn now() -> Timestamp {
     "2026-03-01T12:00:00Z".parse().expect("a time")
@@ -93,7 +93,7 @@ impl World {
             dns: self.dns.clone(),
             update: self.update.clone(),
             rotating: BTreeMap::new(),
-            copies: Copies::default(),
+            backup_findings: BackupFindings::default(),
             outside: Vec::new(),
             now: now(),
         })
@@ -180,7 +180,7 @@ fn each_fault_has_its_condition_and_one_event() {
     );
 
     let mut world = World::good();
-    world.view.pods[1].trouble = Some(Trouble {
+    world.view.pods[1].trouble = Some(Diagnosis {
         reason: "ImagePullBackOff".to_owned(),
         message: "image x cannot be pulled".to_owned(),
     });
@@ -312,7 +312,7 @@ fn dns_that_does_not_answer_takes_back_nothing_that_it_said() {
 fn pods_that_are_not_made_and_a_lost_majority_are_named() {
     let mut world = World::good();
     world.view.pods.clear();
-    world.view.creation_trouble = Some(Trouble {
+    world.view.creation_trouble = Some(Diagnosis {
         reason: "FailedCreate".to_owned(),
         message: "exceeded quota".to_owned(),
     });

@@ -62,7 +62,7 @@ impl World {
     }
 
     /// Makes a pass: applies what it builds, and returns the update that waits, and whether the pods are replaced.
-    fn pass(
+    fn reconcile(
         &mut self,
         cluster: &Cluster,
         seen: bool,
@@ -98,12 +98,12 @@ fn a_route_that_the_owner_adds_takes_effect_at_once_and_one_that_was_there_resta
     let clients = bare.spec.clients.as_mut().expect("served");
     clients.web_socket.as_mut().expect("served").http_route = None;
     let mut world = World::started(&bare);
-    assert_eq!(world.pass(&routed, false, objects), (None, true));
+    assert_eq!(world.reconcile(&routed, false, objects), (None, true));
 
     // Operator 0.2.0 wrote the same hash with a route and without.
     let mut world = World::started(&cluster("browsers"));
     world.set.0["metadata"]["annotations"][ASKED] = hash(&concerns_pods(&bare.spec)).into();
-    let (update, replaced) = world.pass(&routed, true, otherwise);
+    let (update, replaced) = world.reconcile(&routed, true, otherwise);
     assert!(update.is_some() && !replaced);
 }
 
@@ -117,21 +117,21 @@ fn a_new_operator_restarts_nothing_until_the_owner_lets_it() {
         };
         let mut new = upgraded(&old);
         for _ in 0..3 {
-            let (update, replaced) = world.pass(&new, true, otherwise);
+            let (update, replaced) = world.reconcile(&new, true, otherwise);
             assert!(!replaced, "unmarked: {unmarked}");
             let update = update.expect("it waits");
             assert!(update.change.contains("xmpp-node:0.3.0"), "{update:?}");
             new.annotations
                 .insert(UPDATE.to_owned(), "another".to_owned());
         }
-        let (update, _) = world.pass(&new, true, otherwise);
+        let (update, _) = world.reconcile(&new, true, otherwise);
         let id = update.expect("it waits").id;
         new.annotations.insert(UPDATE.to_owned(), id);
-        assert_eq!(world.pass(&new, true, otherwise), (None, true));
+        assert_eq!(world.reconcile(&new, true, otherwise), (None, true));
         assert_eq!(image(&world.set.0["spec"]["template"]), "xmpp-node:0.3.0");
         new.annotations.clear();
         assert_eq!(
-            world.pass(&new, true, otherwise),
+            world.reconcile(&new, true, otherwise),
             (None, false),
             "it is done"
         );
@@ -144,7 +144,7 @@ fn a_policy_lets_every_update() {
     let mut world = World::started(&old);
     let mut new = upgraded(&old);
     new.spec.update_policy = Some(UpdatePolicy::Automatic);
-    assert_eq!(world.pass(&new, true, otherwise), (None, true));
+    assert_eq!(world.reconcile(&new, true, otherwise), (None, true));
 }
 
 #[test]
@@ -157,17 +157,17 @@ fn what_the_owner_changes_takes_effect_at_once_and_brings_no_other_image() {
         };
         let mut new = upgraded(&old);
         new.spec.resources = serde_json::from_value(json!({ "limits": { "memory": "3Gi" } })).ok();
-        let (update, replaced) = world.pass(&new, false, objects);
+        let (update, replaced) = world.reconcile(&new, false, objects);
         assert!(replaced && update.is_some(), "unmarked: {unmarked}");
         let template = world.set.0["spec"]["template"].clone();
         assert_eq!(image(&template), "xmpp-node:0.2.0");
         let limits = &template["spec"]["containers"][0]["resources"]["limits"];
         assert_eq!(limits["memory"], "3Gi");
-        let (update, replaced) = world.pass(&new, true, objects);
+        let (update, replaced) = world.reconcile(&new, true, objects);
         assert!(!replaced && update.is_some());
 
         new.spec.image = Some("xmpp-node:mine".to_owned());
-        assert_eq!(world.pass(&new, false, objects), (None, true));
+        assert_eq!(world.reconcile(&new, false, objects), (None, true));
         assert_eq!(image(&world.set.0["spec"]["template"]), "xmpp-node:mine");
     }
 }
@@ -214,18 +214,18 @@ fn an_update_that_nobody_can_mean_needs_consent_whatever_the_policy_says() {
         let mut world = World::started(&old);
         let mut new = old.clone();
         new.settings.image = format!("xmpp-node:{image}");
-        let (update, replaced) = world.pass(&new, true, objects);
+        let (update, replaced) = world.reconcile(&new, true, objects);
         let update = update.expect("it waits");
         assert!(!replaced && update.needs_consent && update.change.contains(word));
         assert_eq!(update.waits, Waits::Owner);
         new.annotations.insert(UPDATE.to_owned(), update.id);
-        assert_eq!(world.pass(&new, true, objects), (None, true));
+        assert_eq!(world.reconcile(&new, true, objects), (None, true));
     }
     let mut world = World::started(&old);
     let mut new = old;
     new.settings.image = "xmpp-node:0.4.0".to_owned();
     assert_eq!(
-        world.pass(&new, true, objects),
+        world.reconcile(&new, true, objects),
         (None, true),
         "the next one"
     );
@@ -237,17 +237,20 @@ fn there_is_no_way_back_to_a_release_that_lacks_the_level() {
     let mut world = World::started(&old);
     let mut new = old.clone();
     new.settings.image = "xmpp-node:0.1.0".to_owned();
-    let (update, _) = world.pass(&new, true, objects);
+    let (update, _) = world.reconcile(&new, true, objects);
     let update = update.expect("it waits");
     assert_eq!(update.waits, Waits::Release);
     new.annotations.insert(UPDATE.to_owned(), update.id);
-    assert!(!world.pass(&new, true, objects).1, "consent does not help");
+    assert!(
+        !world.reconcile(&new, true, objects).1,
+        "consent does not help"
+    );
 
     // The owner names it, and changes something else with it.
     let mut new = old;
     new.spec.image = Some("other/xmpp-node:0.1.0".to_owned());
     new.spec.resources = serde_json::from_value(json!({ "limits": { "memory": "3Gi" } })).ok();
-    let (_, replaced) = world.pass(&new, false, objects);
+    let (_, replaced) = world.reconcile(&new, false, objects);
     let template = &world.set.0["spec"]["template"];
     assert!(replaced && image(template) == "xmpp-node:0.2.0");
     let running = Running {

@@ -9,7 +9,7 @@ use crate::cluster::Cluster;
 use crate::members::Answers;
 use crate::names::{CLUSTER_ID, DRAINING_SINCE, MOST_MEMBERS, REPLACE, SERVING, START_EMPTY};
 use crate::observe::{Observed, is_past, is_ready, is_running};
-use crate::trouble;
+use crate::pod_diagnosis;
 
 /// *Pure.* Puts together what a pass has read about the members.
 #[must_use]
@@ -37,11 +37,11 @@ pub fn judge(cluster: &Cluster, observed: &Observed, answers: &Answers, now: Tim
         noted_id: cluster.annotations.get(CLUSTER_ID).cloned(),
         pods,
         volumes: volumes(cluster, observed),
-        creation_trouble: trouble::of_creation(
+        creation_trouble: pod_diagnosis::of_creation(
             observed.events_of("StatefulSet", cluster.names.cluster()),
         ),
         restoring: None,
-        remains: None,
+        surviving: None,
     }
 }
 
@@ -103,7 +103,7 @@ fn pod(
             || rescued
             || annotation(REPLACE).is_some_and(|value| value == "volume"),
         claim_deleted,
-        trouble: trouble::of_pod(found, claim, events, answered, now),
+        trouble: pod_diagnosis::of_pod(found, claim, events, answered, now),
         node: answer.and_then(|answer| answer.as_ref().ok().cloned()),
         silence: answer.and_then(|answer| answer.as_ref().err().cloned()),
         name,

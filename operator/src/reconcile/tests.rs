@@ -64,12 +64,12 @@ impl World {
     }
 
     /// Makes one pass. Returns everything that it wrote, in order, and when the next one is due.
-    async fn pass(&mut self) -> (Vec<String>, Requeue) {
-        let outcome = self.try_pass().await.expect("the pass succeeds");
+    async fn reconcile(&mut self) -> (Vec<String>, Requeue) {
+        let outcome = self.try_reconcile().await.expect("the pass succeeds");
         (self.server.written(), outcome.requeue)
     }
 
-    async fn try_pass(&mut self) -> Result<Outcome, PassError> {
+    async fn try_reconcile(&mut self) -> Result<Outcome, ReconcileError> {
         let found = self.server.get("xmppclusters", "xmpp");
         self.resource.status = serde_json::from_value(found["status"].clone()).expect("a status");
         let annotations = found["metadata"]["annotations"].clone();
@@ -103,7 +103,7 @@ async fn a_webhook_that_changes_an_object_is_named_and_costs_no_endless_writes()
     });
     let mut written = Vec::new();
     for _ in 0..8 {
-        written.extend(world.pass().await.0);
+        written.extend(world.reconcile().await.0);
     }
     let sets = written.iter().filter(|line| line.contains("statefulsets"));
     assert_eq!(sets.count(), 3, "{written:?}");
@@ -123,9 +123,9 @@ async fn a_webhook_that_changes_an_object_is_named_and_costs_no_endless_writes()
 #[tokio::test]
 async fn an_object_that_is_refused_holds_back_no_other() {
     let mut world = World::new();
-    world.pass().await;
+    world.reconcile().await;
     world.server.refuse("networkpolicies");
-    let (written, requeue) = world.pass().await;
+    let (written, requeue) = world.reconcile().await;
     assert!(written.contains(&"patch statefulsets xmpp".to_owned()));
     assert_eq!(requeue, Requeue::Soon);
     assert_eq!(world.condition("Ready").1, "Forbidden");
@@ -134,9 +134,9 @@ async fn an_object_that_is_refused_holds_back_no_other() {
 
     // Pods would mount what is not theirs.
     let mut world = World::new();
-    world.pass().await;
+    world.reconcile().await;
     world.server.refuse("configmaps");
-    let (written, _) = world.pass().await;
+    let (written, _) = world.reconcile().await;
     assert!(!written.contains(&"patch statefulsets xmpp".to_owned()));
 }
 
@@ -147,7 +147,7 @@ async fn a_resource_that_comes_back_without_its_data_does_not_start_empty_in_sil
     let mut restored = json!(world.resource);
     restored["metadata"]["annotations"] = json!({ "xmppcluster.dev/cluster-id": id });
     world.server.put("xmppclusters", "xmpp", restored);
-    world.pass().await;
+    world.reconcile().await;
     let record = world.server.get("configmaps", "xmpp-cluster")["data"].clone();
     assert_eq!(
         (&record["clusterId"], &record["started"]),
@@ -161,7 +161,7 @@ async fn kept_volumes_of_another_domain_are_not_touched_and_explained() {
     let data = json!({ "clusterId": "0123456789abcdef", "started": "true", "domain": "old.test" });
     let record = json!({ "metadata": { "labels": {} }, "data": data });
     world.server.put("configmaps", "xmpp-cluster", record);
-    let error = world.try_pass().await.expect_err("it does not fit");
+    let error = world.try_reconcile().await.expect_err("it does not fit");
     assert!(error.to_string().contains("old.test"), "{error}");
     assert_eq!(
         world.server.written(),
@@ -174,14 +174,14 @@ async fn kept_volumes_of_another_domain_are_not_touched_and_explained() {
 async fn a_cluster_that_is_paused_gets_new_certificates() {
     let mut world = World::new();
     for _ in 0..2 {
-        world.pass().await;
+        world.reconcile().await;
     }
     world.resource.spec.paused = true;
     let mut secret = world.server.get("secrets", "xmpp-node-certificates");
     secret["data"]["xmpp-0.crt"] = "".into();
     let name = "xmpp-node-certificates";
     world.server.put("secrets", name, secret);
-    let (written, _) = world.pass().await;
+    let (written, _) = world.reconcile().await;
     assert_eq!(
         written,
         [
@@ -195,12 +195,12 @@ async fn a_cluster_that_is_paused_gets_new_certificates() {
 async fn a_paused_cluster_gets_a_status_and_nothing_else() {
     let mut world = World::new();
     for _ in 0..2 {
-        world.pass().await;
+        world.reconcile().await;
     }
     world.resource.spec.paused = true;
     world.resource.spec.image = Some("xmpp-node:new".to_owned());
     world.resource.spec.bridges.clear();
-    let (written, requeue) = world.pass().await;
+    let (written, requeue) = world.reconcile().await;
     assert_eq!(written, ["patch xmppclusters/status xmpp"]);
     assert_eq!(requeue, Requeue::Rest);
 }
@@ -209,7 +209,7 @@ async fn a_paused_cluster_gets_a_status_and_nothing_else() {
 async fn backups_have_their_objects_as_long_as_the_spec_asks_for_them() {
     let mut world = World::new();
     for _ in 0..2 {
-        world.pass().await;
+        world.reconcile().await;
     }
     let text = include_str!("../../../deploy/examples/backup.yaml");
     let example: XmppCluster = serde_saphyr::from_str(text).expect("an example");
@@ -217,7 +217,7 @@ async fn backups_have_their_objects_as_long_as_the_spec_asks_for_them() {
     world.server.put("secrets", "backup-passphrase", secret);
     world.resource.spec.backup = example.spec.backup;
     let status = "patch xmppclusters/status xmpp";
-    let (written, _) = world.pass().await;
+    let (written, _) = world.reconcile().await;
     let made = [
         "patch secrets xmpp-backup-certificate",
         "patch networkpolicies xmpp",
@@ -226,9 +226,9 @@ async fn backups_have_their_objects_as_long_as_the_spec_asks_for_them() {
         status,
     ];
     assert_eq!(written, made);
-    assert_eq!(world.pass().await.0, [""; 0]);
+    assert_eq!(world.reconcile().await.0, [""; 0]);
     world.resource.spec.backup = None;
-    let (written, _) = world.pass().await;
+    let (written, _) = world.reconcile().await;
     let gone = [
         "patch networkpolicies xmpp",
         "delete secrets xmpp-backup-certificate",
@@ -242,7 +242,7 @@ async fn backups_have_their_objects_as_long_as_the_spec_asks_for_them() {
 async fn objects_of_other_programs_come_and_go_with_the_spec_and_a_missing_kind_is_named() {
     let mut world = World::new();
     for _ in 0..2 {
-        world.pass().await;
+        world.reconcile().await;
     }
     let asked = json!({
         "enabled": true,
@@ -251,21 +251,21 @@ async fn objects_of_other_programs_come_and_go_with_the_spec_and_a_missing_kind_
     });
     let before = world.resource.spec.clients.clone();
     world.resource.spec.clients = serde_json::from_value(asked).ok();
-    let (written, _) = world.pass().await;
+    let (written, _) = world.reconcile().await;
     assert!(
         written.contains(&"patch ingresses xmpp-websocket".to_owned()),
         "{written:?}"
     );
     assert!(
         !world
-            .pass()
+            .reconcile()
             .await
             .0
             .iter()
             .any(|line| line.contains("ingresses"))
     );
     world.resource.spec.clients = before;
-    let (written, _) = world.pass().await;
+    let (written, _) = world.reconcile().await;
     assert!(
         written.contains(&"delete ingresses xmpp-websocket".to_owned()),
         "{written:?}"
@@ -273,7 +273,7 @@ async fn objects_of_other_programs_come_and_go_with_the_spec_and_a_missing_kind_
 
     world.resource.spec.tls =
         serde_json::from_value(json!({ "issuerRef": { "name": "own" } })).ok();
-    world.pass().await;
+    world.reconcile().await;
     let (status, reason, message) = world.condition("Reconciled");
     assert_eq!((status.as_str(), reason.as_str()), ("False", "KindMissing"));
     for word in ["spec.tls.issuerRef", "Certificate", "install cert-manager"] {
@@ -287,7 +287,7 @@ async fn objects_of_other_programs_come_and_go_with_the_spec_and_a_missing_kind_
 #[tokio::test]
 async fn a_manifest_becomes_a_cluster_step_by_step() {
     let mut world = World::new();
-    let (written, requeue) = world.pass().await;
+    let (written, requeue) = world.reconcile().await;
     let once = [
         "create configmaps xmpp-cluster",
         "create secrets xmpp-internal-ca",
@@ -300,7 +300,7 @@ async fn a_manifest_becomes_a_cluster_step_by_step() {
         (once.map(str::to_owned).into(), Requeue::Soon)
     );
 
-    let (written, _) = world.pass().await;
+    let (written, _) = world.reconcile().await;
     let objects = [
         "patch secrets xmpp-node-certificates",
         "patch secrets xmpp-certificate",
@@ -363,7 +363,7 @@ async fn a_manifest_becomes_a_cluster_step_by_step() {
         (&[], Requeue::Slowly),
     ];
     for (expected, requeue) in passes {
-        let (written, found) = world.pass().await;
+        let (written, found) = world.reconcile().await;
         assert_eq!(written, expected);
         assert_eq!(found, requeue, "{expected:?}");
     }
@@ -381,10 +381,10 @@ async fn a_manifest_becomes_a_cluster_step_by_step() {
     claim("data-xmpp-0");
     claim("data-xmpp-1");
     world.server.remove("statefulsets", "xmpp");
-    let (written, _) = world.pass().await;
+    let (written, _) = world.reconcile().await;
     assert_eq!(written[0], "patch statefulsets xmpp");
     world.server.run_pod("xmpp", "xmpp-0", member::IP);
-    let (written, _) = world.pass().await;
+    let (written, _) = world.reconcile().await;
     assert!(written.contains(&"delete persistentvolumeclaims data-xmpp-1".to_owned()));
     assert!(!written.iter().any(|line| line.ends_with("data-xmpp-0")));
 }

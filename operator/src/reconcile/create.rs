@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
-use super::{Done, PassError, Reconciler};
+use super::{Done, ReconcileError, Reconciler};
 use crate::api::ApiError;
 use crate::backup::restoring::RESTORED;
 use crate::cluster::Cluster;
@@ -21,7 +21,7 @@ impl Reconciler {
         observed: &Observed,
         now: Timestamp,
         done: &mut Done,
-    ) -> Result<bool, PassError> {
+    ) -> Result<bool, ReconcileError> {
         if cluster.spec.paused {
             return Ok(false);
         }
@@ -48,7 +48,7 @@ impl Reconciler {
             };
             created |= result.is_ok();
             if object["metadata"]["labels"][BRIDGE].is_string() {
-                done.note(result.map_err(PassError::Api))?;
+                done.note(result.map_err(ReconcileError::Api))?;
             } else {
                 result?;
             }

@@ -7,8 +7,8 @@ use serde_json::Value;
 use tokio::time::Instant;
 
 use super::conflicts::{Conflict, stands_back};
-use super::keep::bridge_of;
-use super::{Pass, PassError, Reconciler};
+use super::retention::bridge_of;
+use super::{ReconcileContext, ReconcileError, Reconciler};
 use crate::api::{Object, is_applied};
 use crate::cluster::Cluster;
 
@@ -27,16 +27,16 @@ impl Reconciler {
     /// *Writes.* Applies the objects that differ from those that were built.
     pub(super) async fn apply(
         &self,
-        pass: &Pass<'_>,
+        ctx: &ReconcileContext<'_>,
         objects: &[Value],
-    ) -> Result<Applied, PassError> {
+    ) -> Result<Applied, ReconcileError> {
         let mut applied = Applied::default();
         let conflicts = || {
-            self.memory.of(pass.cluster, |memory| {
+            self.memory.of(ctx.cluster, |memory| {
                 memory.writes.conflicts(Instant::now())
             })
         };
-        let back = stands_back(pass.cluster, &conflicts());
+        let back = stands_back(ctx.cluster, &conflicts());
         let mut incomplete = false;
         for object in objects {
             let kind = object["kind"].as_str().unwrap_or_default();
@@ -45,12 +45,12 @@ impl Reconciler {
                 continue;
             }
             let name = object["metadata"]["name"].as_str().unwrap_or_default();
-            let found = pass.observed.object(kind, name);
+            let found = ctx.observed.object(kind, name);
             if found.is_some_and(|found| is_applied(object, found)) {
                 continue;
             }
             let now = Instant::now();
-            let may_write = self.memory.of(pass.cluster, |memory| {
+            let may_write = self.memory.of(ctx.cluster, |memory| {
                 memory.writes.may_write(object, found, now)
             });
             if !may_write {
@@ -73,10 +73,10 @@ impl Reconciler {
     /// *Writes.* Renews the certificates of a paused cluster. Members whose certificates have expired could not connect to each other.
     pub(super) async fn renew_certificates(
         &self,
-        pass: &Pass<'_>,
+        ctx: &ReconcileContext<'_>,
         renewed: &[Value],
-    ) -> Result<(), PassError> {
-        let names = &pass.cluster.names;
+    ) -> Result<(), ReconcileError> {
+        let names = &ctx.cluster.names;
         for name in [
             names.node_certificates(),
             names.certificate(),
@@ -84,7 +84,7 @@ impl Reconciler {
         ] {
             let mut renewed = renewed.iter();
             let due = renewed.find(|one| one["metadata"]["name"] == *name);
-            if let (Some(secret), Some(found)) = (due, pass.observed.object("Secret", &name)) {
+            if let (Some(secret), Some(found)) = (due, ctx.observed.object("Secret", &name)) {
                 self.access.apply(secret, Some(found)).await?;
             }
         }
@@ -94,17 +94,17 @@ impl Reconciler {
     /// *Writes.* Deletes what the resource no longer asks for.
     pub(super) async fn delete_unneeded(
         &self,
-        pass: &Pass<'_>,
+        ctx: &ReconcileContext<'_>,
         wanted: &[Value],
-    ) -> Result<(), PassError> {
-        let namespace = &pass.cluster.names.namespace;
-        for ((kind, name), object) in &pass.observed.objects {
+    ) -> Result<(), ReconcileError> {
+        let namespace = &ctx.cluster.names.namespace;
+        for ((kind, name), object) in &ctx.observed.objects {
             let is_wanted = || {
                 let mut wanted = wanted.iter();
                 wanted.any(|one| one["kind"] == **kind && one["metadata"]["name"] == **name)
             };
             let lasts = object.0["metadata"]["deletionTimestamp"].is_null();
-            if lasts && is_unneeded(pass.cluster, object, is_wanted) {
+            if lasts && is_unneeded(ctx.cluster, object, is_wanted) {
                 self.access
                     .delete(kind, namespace, name, object.uid())
                     .await?;

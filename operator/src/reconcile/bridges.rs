@@ -9,7 +9,7 @@ use xmpp_node_api::status::NodeStatus;
 use xmpp_node_client::admin::ClientError;
 
 use super::memory::Remembered;
-use super::{Pass, PassError, Reconciler};
+use super::{ReconcileContext, ReconcileError, Reconciler};
 use crate::api::NewEvent;
 use crate::bridges::{Wanted, changes};
 use crate::crd::XmppCluster;
@@ -17,7 +17,7 @@ use crate::keyring;
 
 /// The state of the cluster's bridges after this step.
 #[derive(Default)]
-pub(super) struct SettledBridges {
+pub(super) struct BridgesResult {
     /// Why the cluster cannot accept a bridge, by the bridge's name.
     pub(super) faults: BTreeMap<String, String>,
     /// Bridges with two accepted secrets, each with the time since when.
@@ -28,60 +28,60 @@ pub(super) struct SettledBridges {
 
 impl Reconciler {
     /// *Writes.* Asks the leader to add, change or remove bridges until they are those of the spec, with their secrets.
-    pub(super) async fn settle_bridges(
+    pub(super) async fn reconcile_bridges(
         &self,
-        pass: &Pass<'_>,
-    ) -> Result<SettledBridges, PassError> {
-        let (wanted, faults) = wanted(pass);
-        let mut settled = SettledBridges {
+        ctx: &ReconcileContext<'_>,
+    ) -> Result<BridgesResult, ReconcileError> {
+        let (wanted, faults) = wanted(ctx);
+        let mut result = BridgesResult {
             faults,
-            ..SettledBridges::default()
+            ..BridgesResult::default()
         };
-        let Some(leader) = pass.started_leader() else {
-            return Ok(settled);
+        let Some(leader) = ctx.started_leader() else {
+            return Ok(result);
         };
         let both = hash(&wanted, leader);
-        let known = |memory: &mut Remembered| memory.settled_bridges == Some(both);
-        if self.memory.of(pass.cluster, known) {
-            return Ok(settled);
+        let known = |memory: &mut Remembered| memory.reconciled_bridges == Some(both);
+        if self.memory.of(ctx.cluster, known) {
+            return Ok(result);
         }
         let list = Request::ListBridges { reveal: true };
-        let Response::Bridges(held) = pass.ask(&leader.name, &list).await? else {
-            return Ok(settled);
+        let Response::Bridges(held) = ctx.ask(&leader.name, &list).await? else {
+            return Ok(result);
         };
-        let changes = changes(&wanted, &held, &rotating(pass.resource), pass.now);
-        settled.rotating = changes.rotating;
+        let changes = changes(&wanted, &held, &rotating(ctx.resource), ctx.now);
+        result.rotating = changes.rotating;
         for request in changes.requests {
             let name = bridge_of(&request);
-            match pass.ask(&leader.name, &request).await {
+            match ctx.ask(&leader.name, &request).await {
                 Ok(_) => {
-                    settled.changed = true;
+                    result.changed = true;
                     let event = event_of(request.name(), name);
-                    self.access.publish(pass.resource, event).await;
+                    self.access.publish(ctx.resource, event).await;
                 }
-                Err(PassError::Member {
+                Err(ReconcileError::Member {
                     error: ClientError::Refused(error),
                     ..
                 }) if is_of_bridge(&error) => {
-                    settled.faults.insert(name, error.to_string());
+                    result.faults.insert(name, error.to_string());
                 }
                 Err(error) => return Err(error),
             }
         }
-        if !settled.changed && settled.rotating.is_empty() && settled.faults.is_empty() {
-            let learn = |memory: &mut Remembered| memory.settled_bridges = Some(both);
-            self.memory.of(pass.cluster, learn);
+        if !result.changed && result.rotating.is_empty() && result.faults.is_empty() {
+            let learn = |memory: &mut Remembered| memory.reconciled_bridges = Some(both);
+            self.memory.of(ctx.cluster, learn);
         }
-        Ok(settled)
+        Ok(result)
     }
 }
 
 /// The bridges of the spec, and the faults of those whose secret is not known.
-fn wanted(pass: &Pass<'_>) -> (BTreeMap<String, Wanted>, BTreeMap<String, String>) {
+fn wanted(ctx: &ReconcileContext<'_>) -> (BTreeMap<String, Wanted>, BTreeMap<String, String>) {
     let (mut wanted, mut faults) = (BTreeMap::new(), BTreeMap::new());
-    for bridge in &pass.cluster.spec.bridges {
+    for bridge in &ctx.cluster.spec.bridges {
         let name = &bridge.name;
-        let secret = keyring::wanted_secret(pass.cluster, &pass.observed.secrets, name);
+        let secret = keyring::wanted_secret(ctx.cluster, &ctx.observed.secrets, name);
         let secret = secret.map_err(|fault| faults.insert(name.clone(), fault));
         let mut readings = secret.unwrap_or_default().into_iter();
         let bridge = Wanted {

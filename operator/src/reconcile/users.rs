@@ -7,7 +7,7 @@ use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response};
 use xmpp_node_client::admin::ClientError;
 
 use super::memory::Remembered;
-use super::{Pass, PassError, Reconciler};
+use super::{ReconcileContext, ReconcileError, Reconciler};
 use crate::api::{ApiError, NewEvent};
 use crate::cluster::Cluster;
 use crate::keyring::{self, WantedUsers};
@@ -16,13 +16,13 @@ use crate::users::{Change, Record, changes};
 
 /// The state of the cluster's users after this step.
 #[derive(Default)]
-pub(super) struct SettledUsers {
+pub(super) struct UsersResult {
     pub(super) state: UsersState,
     /// A user was created, changed or removed.
     pub(super) changed: bool,
 }
 
-impl SettledUsers {
+impl UsersResult {
     /// The state if the API server does not let the operator write its record of users.
     pub(super) fn refused(error: &ApiError) -> Self {
         let (reason, message) = (error.reason(), error.to_string());
@@ -33,8 +33,11 @@ impl SettledUsers {
 impl Reconciler {
     /// *Writes.* Asks the leader to create, change or remove users until they are those of the Secret, with their passwords. The
     /// operator's record of users is written before and after the requests.
-    pub(super) async fn settle_users(&self, pass: &Pass<'_>) -> Result<SettledUsers, PassError> {
-        let (cluster, secrets) = (pass.cluster, &pass.observed.secrets);
+    pub(super) async fn reconcile_users(
+        &self,
+        ctx: &ReconcileContext<'_>,
+    ) -> Result<UsersResult, ReconcileError> {
+        let (cluster, secrets) = (ctx.cluster, &ctx.observed.secrets);
         let wanted = match keyring::wanted_users(cluster, secrets) {
             Ok(Some(wanted)) => wanted,
             Ok(None) => return Ok(unchanged(UsersState::NotAsked)),
@@ -47,15 +50,15 @@ impl Reconciler {
                 return Ok(unchanged(UsersState::Faulty { reason, message }));
             }
         };
-        let Some(leader) = pass.started_leader() else {
+        let Some(leader) = ctx.started_leader() else {
             return Ok(unchanged(UsersState::NoQuorum));
         };
         let both = hash(&wanted, &record, &leader.configuration_digest);
-        let known = |memory: &mut Remembered| memory.settled_users == Some(both);
+        let known = |memory: &mut Remembered| memory.reconciled_users == Some(both);
         if self.memory.of(cluster, known) {
             return Ok(unchanged(all_there(cluster, &wanted)));
         }
-        let Response::Users(held) = pass.ask(&leader.name, &Request::ListUsers {}).await? else {
+        let Response::Users(held) = ctx.ask(&leader.name, &Request::ListUsers {}).await? else {
             return Ok(unchanged(UsersState::NoQuorum));
         };
         let held: BTreeSet<String> = held.into_iter().map(|user| user.name).collect();
@@ -68,26 +71,26 @@ impl Reconciler {
         };
         progress.record.users.extend(changes.before);
         if progress.record.users != record.users {
-            self.write_users(pass, &progress.record).await?;
+            self.write_users(ctx, &progress.record).await?;
         }
         let noted = progress.record.users.clone();
         for name in &changes.stale {
             progress.record.users.remove(name);
         }
-        let result = progress.make(pass, &leader.name, changes.now).await;
+        let result = progress.make(ctx, &leader.name, changes.now).await;
         // Successful changes are recorded and reported even if a later one failed.
         if progress.record.users != noted {
-            self.write_users(pass, &progress.record).await?;
+            self.write_users(ctx, &progress.record).await?;
         }
         for (reason, users) in &progress.changed {
             let event = event(reason, users);
-            self.access.publish(pass.resource, event).await;
+            self.access.publish(ctx.resource, event).await;
         }
         result?;
 
         let changed = !progress.changed.is_empty();
         if !changed && changes.left == 0 && progress.faults.is_empty() {
-            let learn = |memory: &mut Remembered| memory.settled_users = Some(both);
+            let learn = |memory: &mut Remembered| memory.reconciled_users = Some(both);
             self.memory.of(cluster, learn);
         }
         let state = match faulty(cluster, &progress.faults) {
@@ -95,21 +98,25 @@ impl Reconciler {
             None if changes.left > 0 => UsersState::Changing { left: changes.left },
             None => all_there(cluster, &wanted),
         };
-        Ok(SettledUsers { state, changed })
+        Ok(UsersResult { state, changed })
     }
 
     /// Writes the operator's record of users.
-    async fn write_users(&self, pass: &Pass<'_>, record: &Record) -> Result<(), PassError> {
-        let secret = keyring::record_secret(pass.cluster, record);
-        let name = pass.cluster.names.user_record();
-        let found = pass.observed.object("Secret", &name);
+    async fn write_users(
+        &self,
+        ctx: &ReconcileContext<'_>,
+        record: &Record,
+    ) -> Result<(), ReconcileError> {
+        let secret = keyring::record_secret(ctx.cluster, record);
+        let name = ctx.cluster.names.user_record();
+        let found = ctx.observed.object("Secret", &name);
         self.access.apply(&secret, found).await?;
         Ok(())
     }
 }
 
-const fn unchanged(state: UsersState) -> SettledUsers {
-    SettledUsers {
+const fn unchanged(state: UsersState) -> UsersResult {
+    UsersResult {
         state,
         changed: false,
     }
@@ -129,18 +136,18 @@ impl Progress {
     /// Asks the leader for each change, until a request fails for a reason that concerns the whole cluster.
     async fn make(
         &mut self,
-        pass: &Pass<'_>,
+        ctx: &ReconcileContext<'_>,
         leader: &str,
         changes: Vec<Change>,
-    ) -> Result<(), PassError> {
+    ) -> Result<(), ReconcileError> {
         for change in changes {
-            match pass.ask(leader, &change.request).await {
+            match ctx.ask(leader, &change.request).await {
                 Ok(_) => self.note(change),
-                Err(PassError::Member {
+                Err(ReconcileError::Member {
                     error: ClientError::Refused(error),
                     ..
                 }) if error.code == ErrorCode::UnknownUser => self.note(change),
-                Err(PassError::Member {
+                Err(ReconcileError::Member {
                     error: ClientError::Refused(error),
                     ..
                 }) if is_of_user(&error) => {

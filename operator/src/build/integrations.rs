@@ -1,7 +1,7 @@
 //! Builds the objects for other controllers: an Ingress or a route of the Gateway API for browsers, a certificate of cert-manager,
 //! and the records of ExternalDNS. Pure.
 //!
-//! Their kinds may be missing in a Kubernetes cluster, so `crate::pass` applies them one by one, and reports what is refused.
+//! Their kinds may be missing in a Kubernetes cluster, so `crate::reconcile` applies them one by one, and reports what is refused.
 
 use std::collections::BTreeMap;
 
@@ -27,7 +27,7 @@ const OF_NGINX: [(&str, &str); 3] = [
 
 /// An object that another program fulfils.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Foreign {
+pub struct Integration {
     /// Its kind.
     pub kind: &'static str,
     /// Its name.
@@ -41,12 +41,16 @@ pub struct Foreign {
 /// *Pure.* All objects for other controllers, also those that the spec does not ask for. `trusted` tells whether there is a
 /// ConfigMap with the CA of the members' certificate.
 #[must_use]
-pub fn foreign(cluster: &Cluster, trusted: bool, outside: &[ExternalAddress]) -> Vec<Foreign> {
+pub fn integrations(
+    cluster: &Cluster,
+    trusted: bool,
+    outside: &[ExternalAddress],
+) -> Vec<Integration> {
     let names = &cluster.names;
     let web_socket = cluster.spec.web_socket();
     let ingress = web_socket.and_then(|asked| asked.ingress.as_ref());
     let route = web_socket.and_then(|asked| asked.http_route.as_ref());
-    let one = |kind, name: &str, field: Option<&'static str>, object| Foreign {
+    let one = |kind, name: &str, field: Option<&'static str>, object| Integration {
         kind,
         name: name.to_owned(),
         field,

@@ -7,10 +7,10 @@ impl World {
     async fn started() -> Self {
         let mut world = Self::new();
         for _ in 0..2 {
-            world.pass().await;
+            world.reconcile().await;
         }
         world.record("started", "true");
-        world.pass().await;
+        world.reconcile().await;
         world
     }
 
@@ -31,7 +31,7 @@ impl World {
         let mut secret = self.server.get("secrets", name);
         secret["data"]["xmpp-0.crt"] = "".into();
         self.server.put("secrets", name, secret);
-        let outcome = self.try_pass().await.expect("the pass goes on");
+        let outcome = self.try_reconcile().await.expect("the pass goes on");
         assert!(outcome.refused);
         assert_ne!(self.server.get("secrets", name)["data"]["xmpp-0.crt"], "");
         assert_eq!(self.condition("Reconciled").1, reason);
@@ -75,7 +75,7 @@ async fn a_statefulset_that_was_deleted_comes_back_with_the_image_that_it_had() 
     world.image = "xmpp-node:0.3.0";
     world.server.remove("statefulsets", "xmpp");
     for _ in 0..2 {
-        world.pass().await;
+        world.reconcile().await;
         assert_eq!(world.members_image(), "xmpp-node:0.2.0");
         assert_eq!(world.condition("UpdateAvailable").1, "WaitsForOwner");
     }
@@ -86,7 +86,7 @@ async fn a_record_that_was_deleted_is_no_consent_to_an_update() {
     let mut world = World::started().await;
     world.image = "xmpp-node:0.3.0";
     world.server.remove("configmaps", "xmpp-cluster");
-    world.pass().await;
+    world.reconcile().await;
     assert_eq!(world.members_image(), "xmpp-node:0.2.0");
 }
 
@@ -95,7 +95,7 @@ async fn the_level_counts_while_no_member_runs() {
     let mut world = World::started().await;
     world.record("level", "3");
     world.resource.spec.image = Some("xmpp-node:0.1.0".to_owned());
-    world.pass().await;
+    world.reconcile().await;
     assert_eq!(world.members_image(), "xmpp-node:0.2.0");
     assert_eq!(world.condition("Reconciled").1, "ImageTooOld");
 }
@@ -109,7 +109,7 @@ async fn kubernetes_is_made_to_try_again_while_it_cannot_create_pods() {
         "deprecatedLastTimestamp": Timestamp::now().to_string(),
     });
     world.server.put("events", "quota", event);
-    world.pass().await;
+    world.reconcile().await;
     let set = world.server.get("statefulsets", "xmpp");
     assert!(set["metadata"]["annotations"][crate::names::RETRIED].is_string());
     assert_eq!(world.condition("Degraded").1, "FailedCreate");

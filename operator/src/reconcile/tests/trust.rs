@@ -26,9 +26,9 @@ impl World {
         copy["data"] = json!({});
         self.server.put("secrets", "xmpp-certificate", copy);
         for _ in 0..3 {
-            self.pass().await;
+            self.reconcile().await;
         }
-        assert_eq!(self.pass().await.0, [""; 0]);
+        assert_eq!(self.reconcile().await.0, [""; 0]);
         let map = self.server.get("configmaps", "xmpp-trust");
         let trusted = map["data"]["ca.crt"].as_str();
         let bridge = &self.server.get("secrets", "xmpp-bridge-cb1")["data"];
@@ -49,7 +49,7 @@ async fn bridges_keep_no_ca_with_which_they_would_refuse_the_members() {
     for paused in [false, true] {
         let mut world = World::new();
         for _ in 0..2 {
-            world.pass().await;
+            world.reconcile().await;
         }
         world.resource.spec.paused = paused;
         for (what, issuer, beside, expected) in [

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::keep::{IMAGE, LEVEL};
+use super::retention::{IMAGE, LEVEL};
 use super::turns::Progress;
-use super::{Pass, Reconciler};
+use super::{ReconcileContext, Reconciler};
 use crate::api::Object;
 use crate::build::{self, Inputs};
 use crate::cluster::Cluster;
@@ -34,8 +34,13 @@ pub(super) struct Built {
 impl Reconciler {
     /// Builds the objects in the order in which they are applied: after `secrets`, which are to be renewed, and with the StatefulSet at the
     /// end, since its pods mount the others.
-    pub(super) fn build(&self, pass: &Pass<'_>, plan: &Plan, mut secrets: Vec<Value>) -> Built {
-        let mut built = self.try_build(pass, plan).unwrap_or_else(|fault| Built {
+    pub(super) fn build(
+        &self,
+        ctx: &ReconcileContext<'_>,
+        plan: &Plan,
+        mut secrets: Vec<Value>,
+    ) -> Built {
+        let mut built = self.try_build(ctx, plan).unwrap_or_else(|fault| Built {
             objects: Vec::new(),
             complete: false,
             update: None,
@@ -46,25 +51,25 @@ impl Reconciler {
         built
     }
 
-    fn try_build(&self, pass: &Pass<'_>, plan: &Plan) -> anyhow::Result<Built> {
-        let (mut built, mut update) = build(pass, plan, false)?;
+    fn try_build(&self, ctx: &ReconcileContext<'_>, plan: &Plan) -> anyhow::Result<Built> {
+        let (mut built, mut update) = build(ctx, plan, false)?;
         let mut refused = None;
-        if pass.cluster.spec.update_policy != Some(UpdatePolicy::Automatic)
-            || pass.cluster.spec.hibernated
+        if ctx.cluster.spec.update_policy != Some(UpdatePolicy::Automatic)
+            || ctx.cluster.spec.hibernated
         {
-            self.turns.give_up(pass.cluster);
+            self.turns.give_up(ctx.cluster);
         } else {
-            let waits = self.may_update(pass, plan, update.as_ref());
+            let waits = self.may_update(ctx, plan, update.as_ref());
             match (waits, &mut update) {
-                (Ok(Waits::Nothing), Some(_)) => (built, update) = build(pass, plan, true)?,
+                (Ok(Waits::Nothing), Some(_)) => (built, update) = build(ctx, plan, true)?,
                 (Ok(waits), Some(update)) if !update.needs_consent => update.waits = waits,
                 (Ok(_), _) => {}
                 (Err(fault), _) => refused = Some(("InvalidSpec".to_owned(), fault)),
             }
         }
         let refused = refused
-            .or_else(|| too_old(pass))
-            .or_else(|| too_new(pass.cluster, &built, &releases(pass)));
+            .or_else(|| too_old(ctx))
+            .or_else(|| too_new(ctx.cluster, &built, &releases(ctx)));
         Ok(Built {
             objects: built,
             complete: true,
@@ -81,24 +86,24 @@ impl Reconciler {
     /// The window is not valid.
     fn may_update(
         &self,
-        pass: &Pass<'_>,
+        ctx: &ReconcileContext<'_>,
         plan: &Plan,
         update: Option<&Update>,
     ) -> Result<Waits, String> {
-        let whole = plan.step == Step::Rest && pass.view.pods.iter().all(|pod| pod.ready);
+        let whole = plan.step == Step::Rest && ctx.view.pods.iter().all(|pod| pod.ready);
         let by_itself = update.filter(|update| !update.needs_consent);
-        let window = pass.cluster.spec.update_window.as_ref();
+        let window = ctx.cluster.spec.update_window.as_ref();
         let closed = match window.filter(|_| by_itself.is_some()) {
-            Some(window) if !window::is_open(window, pass.now)? => Some(window),
+            Some(window) if !window::is_open(window, ctx.now)? => Some(window),
             _ => None,
         };
         let progress = match by_itself {
             Some(_) if closed.is_none() => Progress::Waits,
-            _ if pass.view.pods.iter().any(|pod| pod.outdated) => Progress::Rolls,
+            _ if ctx.view.pods.iter().any(|pod| pod.outdated) => Progress::Rolls,
             _ if !whole => Progress::Recovers,
             _ => Progress::Rests,
         };
-        let turn = self.turns.ask(pass.cluster, progress);
+        let turn = self.turns.ask(ctx.cluster, progress);
         Ok(match (by_itself, closed, turn) {
             (None, ..) => Waits::Owner,
             (_, Some(window), _) => {
@@ -111,60 +116,60 @@ impl Reconciler {
 }
 
 /// The level of the cluster, also if no member answers at the moment.
-fn level(pass: &Pass<'_>) -> Option<i32> {
-    let said = pass.view.statuses().into_iter();
+fn level(ctx: &ReconcileContext<'_>) -> Option<i32> {
+    let said = ctx.view.statuses().into_iter();
     let said = said.filter_map(|node| Some(node.level.as_ref()?.current.into()));
-    let last = pass.resource.status.as_ref();
+    let last = ctx.resource.status.as_ref();
     let said = said.chain(last.and_then(|status| status.level)).max();
-    said.or_else(|| recorded(pass, LEVEL)?.parse().ok())
+    said.or_else(|| recorded(ctx, LEVEL)?.parse().ok())
 }
 
-fn recorded<'a>(pass: &'a Pass<'_>, key: &str) -> Option<&'a str> {
-    let name = pass.cluster.names.record();
-    pass.observed.object("ConfigMap", &name)?.0["data"][key].as_str()
+fn recorded<'a>(ctx: &'a ReconcileContext<'_>, key: &str) -> Option<&'a str> {
+    let name = ctx.cluster.names.record();
+    ctx.observed.object("ConfigMap", &name)?.0["data"][key].as_str()
 }
 
 /// The StatefulSet of a cluster that has been started, or what the record knows of it if it was deleted.
-fn stateful_set<'a>(pass: &'a Pass<'_>) -> Option<Cow<'a, Object>> {
-    match (&pass.view.record, pass.observed.stateful_set(pass.cluster)) {
+fn stateful_set<'a>(ctx: &'a ReconcileContext<'_>) -> Option<Cow<'a, Object>> {
+    match (&ctx.view.record, ctx.observed.stateful_set(ctx.cluster)) {
         (Record::New(_), _) => None,
         (Record::Started(_) | Record::Lost, Some(set)) => Some(Cow::Borrowed(set)),
         (Record::Started(_) | Record::Lost, None) => {
-            recorded(pass, IMAGE).map(|image| Cow::Owned(update::former_set(image)))
+            recorded(ctx, IMAGE).map(|image| Cow::Owned(update::former_set(image)))
         }
     }
 }
 
 /// The members on which an update has an effect.
-fn running<'a>(pass: &'a Pass<'_>, set: &'a Object) -> Running<'a> {
-    let (cluster, observed) = (pass.cluster, &pass.observed);
-    let seen = pass.resource.status.as_ref();
+fn running<'a>(ctx: &'a ReconcileContext<'_>, set: &'a Object) -> Running<'a> {
+    let (cluster, observed) = (ctx.cluster, &ctx.observed);
+    let seen = ctx.resource.status.as_ref();
     let seen = seen.and_then(|status| status.observed_generation);
     Running {
         set,
         config: observed.object("ConfigMap", &cluster.names.config()),
         spec_was_seen: seen == Some(cluster.generation),
-        level: level(pass),
+        level: level(ctx),
     }
 }
 
 /// An image of the spec that the members cannot go back to, as a refusal.
-fn too_old(pass: &Pass<'_>) -> Option<(String, String)> {
-    let set = stateful_set(pass)?;
-    let message = running(pass, &set).refuses(pass.cluster)?;
+fn too_old(ctx: &ReconcileContext<'_>) -> Option<(String, String)> {
+    let set = stateful_set(ctx)?;
+    let message = running(ctx, &set).refuses(ctx.cluster)?;
     Some(("ImageTooOld".to_owned(), message))
 }
 
 /// The releases of the images that members run, as they say themselves. A tag may have got another image meanwhile, and then the newest
 /// release counts.
-fn releases(pass: &Pass<'_>) -> BTreeMap<String, Release> {
+fn releases(ctx: &ReconcileContext<'_>) -> BTreeMap<String, Release> {
     let mut releases = BTreeMap::new();
-    for pod in &pass.observed.pods {
+    for pod in &ctx.observed.pods {
         let containers = pod.spec.iter().flat_map(|spec| &spec.containers);
         let mut containers = containers.filter(|one| one.name == CONTAINER);
         let image = containers.next().and_then(|one| one.image.clone());
         let name = pod.metadata.name.as_deref().unwrap_or_default();
-        let node = pass.view.named(name).and_then(|pod| pod.node.as_ref());
+        let node = ctx.view.named(name).and_then(|pod| pod.node.as_ref());
         let release = node.and_then(|node| Release::of_version(&node.version));
         if let Some((image, release)) = image.zip(release) {
             let known = releases.entry(image).or_insert(release);
@@ -194,12 +199,12 @@ fn too_new(
 
 /// *Pure.* Builds all objects but Secrets. `automatic` lets an update without the owner's request.
 fn build(
-    pass: &Pass<'_>,
+    ctx: &ReconcileContext<'_>,
     plan: &Plan,
     automatic: bool,
 ) -> anyhow::Result<(Vec<Value>, Option<Update>)> {
-    let observed = &pass.observed;
-    let mut cluster = pass.cluster.clone();
+    let observed = &ctx.observed;
+    let mut cluster = ctx.cluster.clone();
     cluster.spec.update_policy = automatic.then_some(UpdatePolicy::Automatic);
     let cluster = &cluster;
     let inputs = Inputs {
@@ -208,19 +213,19 @@ fn build(
         trust: keyring::trust(cluster, &observed.secrets),
         cas: observed.cas(cluster),
         lacks_keys: keyring::client_keys(cluster, &observed.secrets).lacking,
-        releases: releases(pass),
+        releases: releases(ctx),
     };
-    let set = stateful_set(pass);
-    let running = set.as_deref().map(|set| running(pass, set));
+    let set = stateful_set(ctx);
+    let running = set.as_deref().map(|set| running(ctx, set));
     let (mut objects, update) =
         update::build(cluster, running, |cluster| build::objects(cluster, &inputs))?;
     let mut sets = objects.iter_mut();
     if let Some(set) = sets.find(|one| one["kind"] == "StatefulSet") {
         let annotations = &mut set["metadata"]["annotations"];
         annotations[OPERATOR] = cluster.settings.operator.as_str().into();
-        if pass.view.creation_trouble.is_some() {
+        if ctx.view.creation_trouble.is_some() {
             // Kubernetes tries again after ever longer pauses, up to a quarter of an hour, but at once if the StatefulSet changes.
-            annotations[RETRIED] = (pass.now.as_second() / 60).to_string().into();
+            annotations[RETRIED] = (ctx.now.as_second() / 60).to_string().into();
         }
     }
     Ok((objects, update))

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 
-use super::{Done, Pass, backups, volumes};
+use super::{Done, ReconcileContext, backups, volumes};
 use crate::dns::DnsFinding;
 use crate::keyring::{self, NOT_ISSUED};
 use crate::plan::Plan;
@@ -17,42 +17,42 @@ const LATE_MS: i64 = 7 * 86_400_000;
 
 /// *Pure.* Collects the findings that status and events report.
 pub(super) fn conclude<'a>(
-    pass: &'a Pass<'_>,
+    ctx: &'a ReconcileContext<'_>,
     plan: &'a Plan,
     done: Done,
     dns: Option<DnsFinding>,
 ) -> Findings<'a> {
-    let (cluster, secrets, now) = (pass.cluster, &pass.observed.secrets, pass.now);
-    let cas = pass.observed.cas(cluster);
-    let mut copies = backups::copies(pass, plan, done.backups.as_ref());
-    copies.told.extend(done.rooms.told);
-    copies.told.extend(done.foreign.route);
+    let (cluster, secrets, now) = (ctx.cluster, &ctx.observed.secrets, ctx.now);
+    let cas = ctx.observed.cas(cluster);
+    let mut backup_findings = backups::backup_findings(ctx, plan, done.backups.as_ref());
+    backup_findings.told.extend(done.rooms.told);
+    backup_findings.told.extend(done.integrations.route);
     Findings {
         cluster,
-        view: &pass.view,
+        view: &ctx.view,
         plan,
-        refused_object: done.refused.or(done.foreign.refused),
+        refused_object: done.refused.or(done.integrations.refused),
         conflicts: done.applied.conflicts,
         certificate: keyring::certificate_fault(cluster, secrets, now)
-            .map(|fault| with_reason(fault, done.foreign.certificate.as_deref()))
+            .map(|fault| with_reason(fault, done.integrations.certificate.as_deref()))
             .or_else(|| keyring::ca_fault(cluster, secrets, &cas))
             .or_else(|| keyring::client_keys(cluster, secrets).fault),
         certificate_ends: keyring::certificate_ends(cluster, secrets, now)
-            .or_else(|| member_certificate_ends(&pass.view, now)),
+            .or_else(|| member_certificate_ends(&ctx.view, now)),
         bridge_faults: done.bridges.faults,
         users: match cluster.spec.users_secret() {
             Some(_) if cluster.spec.paused => UsersState::Paused,
             _ => done.users.state,
         },
-        refused: refused(pass),
+        refused: refused(ctx),
         volumes: done
             .volumes
-            .or_else(|| volumes::fault(cluster, &pass.observed, &pass.view)),
+            .or_else(|| volumes::fault(cluster, &ctx.observed, &ctx.view)),
         dns,
         update: done.update,
         rotating: done.bridges.rotating,
-        copies,
-        outside: pass.observed.outside(cluster),
+        backup_findings,
+        outside: ctx.observed.outside(cluster),
         now,
     }
 }
@@ -83,12 +83,12 @@ fn member_certificate_ends(view: &View, now: Timestamp) -> Option<String> {
 }
 
 /// Bridges of the spec that members refuse, by name.
-fn refused(pass: &Pass<'_>) -> BTreeMap<String, Refused> {
-    let statuses = pass.view.statuses();
-    let leader = pass.view.leader();
-    let bridges = pass.cluster.spec.bridges.iter();
+fn refused(ctx: &ReconcileContext<'_>) -> BTreeMap<String, Refused> {
+    let statuses = ctx.view.statuses();
+    let leader = ctx.view.leader();
+    let bridges = ctx.cluster.spec.bridges.iter();
     let refused = bridges.filter_map(|bridge| {
-        let refused = refusals::of_bridge(pass.cluster, bridge, &statuses, leader, pass.now)?;
+        let refused = refusals::of_bridge(ctx.cluster, bridge, &statuses, leader, ctx.now)?;
         Some((bridge.name.clone(), refused))
     });
     refused.collect()

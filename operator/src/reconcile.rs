@@ -10,10 +10,10 @@
 //! | 4 | judge | [`crate::view`] | *pure*: the state of each member and its pod | `Observed`, `Answers` | [`View`] |
 //! | 5 | plan | [`crate::plan`] | *pure*: the one next step | `View` | [`Plan`] |
 //! | 6 | build | `build` | *pure*: all objects that there should be | `Observed`, `Plan` | objects |
-//! | 7 | keep | `keep` | *writes* owners of objects that must last, and records the cluster's id, domain, image and level | `Observed` | |
+//! | 7 | keep | `retention` | *writes* owners of objects that must last, and records the cluster's id, domain, image and level | `Observed` | |
 //! | 8 | apply | `apply`, `trust` | *writes* these objects, **the StatefulSet included** | objects | [`Done`] |
 //! | 9 | grow | `volumes` | *writes* the size of claims | `Observed` | `Done` |
-//! | 10 | settle | `bridges`, `users`, `rooms`, `backups`, `foreign` | *writes* bridges, users and rooms, to the leader; the schedule of backups; and objects for other controllers | `Observed`, `View` | `Done` |
+//! | 10 | settle | `bridges`, `users`, `rooms`, `backups`, `integrations` | *writes* bridges, users and rooms, to the leader; the schedule of backups; and objects for other controllers | `Observed`, `View` | `Done` |
 //! | 11 | take | `step` | *writes* one change of the membership, the leadership or a pod | `Plan` | `Plan`, `Done` |
 //! | 12 | look up | [`crate::dns`] | *reads* the SRV records, if nothing else is to be done | `Cluster` | `DnsFinding` |
 //! | 13 | conclude | `conclude` | *pure*: everything that is wrong | all of the above | [`Findings`] |
@@ -33,7 +33,7 @@ use xmpp_node_api::admin::{Request, Response};
 use xmpp_node_api::status::NodeStatus;
 
 use crate::api::Access;
-use crate::backup::{self, Copying, recovery, restoring};
+use crate::backup::{self, BackupJobs, recovery, restoring};
 use crate::cluster::Cluster;
 use crate::crd::XmppCluster;
 use crate::dns::Dns;
@@ -55,10 +55,10 @@ mod conflicts;
 mod create;
 mod error;
 mod fingerprint;
-mod foreign;
-mod keep;
+mod integrations;
 mod memory;
 mod report;
+mod retention;
 mod rooms;
 mod route;
 mod step;
@@ -71,17 +71,17 @@ mod volumes;
 
 use self::apply::Applied;
 use self::backups::Refusal;
-use self::bridges::SettledBridges;
+use self::bridges::BridgesResult;
 use self::conclude::conclude;
 pub use self::conflicts::Conflict;
 use self::conflicts::stands_back;
-pub use self::error::PassError;
+pub use self::error::ReconcileError;
 pub use self::fingerprint::fingerprint;
-use self::foreign::SettledForeign;
+use self::integrations::IntegrationsResult;
 use self::memory::Memory;
-use self::rooms::SettledRooms;
+use self::rooms::RoomsResult;
 pub use self::turns::Turns;
-use self::users::SettledUsers;
+use self::users::UsersResult;
 use self::volumes::VolumeFault;
 
 /// Makes passes over the clusters of a namespace.
@@ -96,12 +96,12 @@ pub struct Reconciler {
 }
 
 /// Everything that one pass has read, for all its later steps. No step changes it.
-struct Pass<'a> {
+struct ReconcileContext<'a> {
     /// The resource as the API server has it, with its last status.
     resource: &'a XmppCluster,
     cluster: &'a Cluster,
     observed: Observed,
-    copying: Copying,
+    backup_jobs: BackupJobs,
     keyring: Keyring,
     members: Members,
     view: View,
@@ -116,10 +116,10 @@ struct Done {
     refused: Option<(String, String)>,
     /// A claim that the API server does not let grow.
     volumes: Option<VolumeFault>,
-    bridges: SettledBridges,
-    users: SettledUsers,
-    rooms: SettledRooms,
-    foreign: SettledForeign,
+    bridges: BridgesResult,
+    users: UsersResult,
+    rooms: RoomsResult,
+    integrations: IntegrationsResult,
     /// What the API server refused of the objects for backups.
     backups: Option<Refusal>,
     /// The plan's step was taken.
@@ -176,12 +176,12 @@ impl Reconciler {
     /// Makes one pass. If it fails, the resource's status says so.
     ///
     /// # Errors
-    /// [`PassError`]. A race is an error too, but is not reported.
+    /// [`ReconcileError`]. A race is an error too, but is not reported.
     pub async fn run(
         &self,
         resource: &XmppCluster,
         cluster: &Cluster,
-    ) -> Result<Outcome, PassError> {
+    ) -> Result<Outcome, ReconcileError> {
         let outcome = self.try_run(resource, cluster).await;
         if let Err(error) = &outcome
             && !error.is_race()
@@ -195,11 +195,11 @@ impl Reconciler {
         &self,
         resource: &XmppCluster,
         cluster: &Cluster,
-    ) -> Result<Outcome, PassError> {
+    ) -> Result<Outcome, ReconcileError> {
         let now = Timestamp::now();
         let observed = observe(&self.access, cluster).await?;
         if let Some(misfit) = observed.misfit(cluster) {
-            return Err(PassError::Misfit(misfit));
+            return Err(ReconcileError::Misfit(misfit));
         }
         let mut done = Done::default();
         if self
@@ -209,76 +209,81 @@ impl Reconciler {
             return Ok(Outcome::incomplete());
         }
         if cluster.spec.paused && observed.record(cluster).is_none() {
-            return Err(PassError::Paused);
+            return Err(ReconcileError::Paused);
         }
         let keyring = Keyring::load(cluster, &observed.secrets)?;
         let members = Members::new(keyring.caller(now)?, observed.addresses());
         let answers = members.statuses().await;
         let mut view = judge(cluster, &observed, &answers, now);
-        let copying = backup::observe(&self.access, cluster).await?;
+        let backup_jobs = backup::observe(&self.access, cluster).await?;
         let secrets = &observed.secrets;
-        view.restoring = restoring::progress(cluster, &copying, secrets, &view.record, now);
-        view.remains = recovery::ask(cluster, &members, &view).await;
+        view.restoring = restoring::progress(cluster, &backup_jobs, secrets, &view.record, now);
+        view.surviving = recovery::ask(cluster, &members, &view).await;
         let plan = plan(&cluster.names, &view);
-        let pass = Pass {
+        let ctx = ReconcileContext {
             resource,
             cluster,
             observed,
-            copying,
+            backup_jobs,
             keyring,
             members,
             view,
             now,
         };
 
-        let plan = self.write(&pass, plan, &mut done).await?;
+        let plan = self.write(&ctx, plan, &mut done).await?;
         let changed = done.changed();
         let dns = match !changed && plan.step == Step::Rest {
-            true => Some(self.look_up(&pass).await),
+            true => Some(self.look_up(&ctx).await),
             false => None,
         };
-        let findings = conclude(&pass, &plan, done, dns);
-        let complete = self.report(&pass, &findings).await?;
+        let findings = conclude(&ctx, &plan, done, dns);
+        let complete = self.report(&ctx, &findings).await?;
         Ok(Outcome {
             requeue: requeue(&findings, changed, complete),
             refused: findings.refused_object.is_some(),
             fingerprint: fingerprint(&answers),
-            members: Some(pass.members),
+            members: Some(ctx.members),
         })
     }
 
     /// The steps from *build* to *take*. Returns the plan with what has become of it.
-    async fn write(&self, pass: &Pass<'_>, plan: Plan, done: &mut Done) -> Result<Plan, PassError> {
-        let cluster = pass.cluster;
-        let secrets = &pass.observed.secrets;
-        let secrets = pass.keyring.renewed(cluster, secrets, pass.now)?;
+    async fn write(
+        &self,
+        ctx: &ReconcileContext<'_>,
+        plan: Plan,
+        done: &mut Done,
+    ) -> Result<Plan, ReconcileError> {
+        let cluster = ctx.cluster;
+        let secrets = &ctx.observed.secrets;
+        let secrets = ctx.keyring.renewed(cluster, secrets, ctx.now)?;
         if cluster.spec.paused {
             self.turns.give_up(cluster);
-            done.note(self.renew_certificates(pass, &secrets).await)?;
-            done.note(self.correct_trust(pass).await)?;
+            done.note(self.renew_certificates(ctx, &secrets).await)?;
+            done.note(self.correct_trust(ctx).await)?;
             return Ok(plan);
         }
-        let built = self.build(pass, &plan, secrets);
-        self.keep(pass, done).await?;
-        done.applied = self.apply(pass, &built.objects).await?;
+        let built = self.build(ctx, &plan, secrets);
+        self.reconcile_retention(ctx, done).await?;
+        done.applied = self.apply(ctx, &built.objects).await?;
         done.refused = done.refused.take().or_else(|| done.applied.refused.take());
         if built.complete {
             done.update = Some(built.update);
-            done.note(self.delete_unneeded(pass, &built.objects).await)?;
+            done.note(self.delete_unneeded(ctx, &built.objects).await)?;
         }
-        done.note(self.correct_trust(pass).await)?;
-        done.volumes = self.grow_volumes(pass).await?;
-        done.bridges = self.settle_bridges(pass).await?;
-        done.users = match self.settle_users(pass).await {
-            Err(PassError::Api(error)) if error.is_refusal() => SettledUsers::refused(&error),
+        done.note(self.correct_trust(ctx).await)?;
+        done.volumes = self.grow_volumes(ctx).await?;
+        done.bridges = self.reconcile_bridges(ctx).await?;
+        done.users = match self.reconcile_users(ctx).await {
+            Err(ReconcileError::Api(error)) if error.is_refusal() => UsersResult::refused(&error),
             other => other?,
         };
-        done.rooms = self.settle_rooms(pass).await?;
+        done.rooms = self.reconcile_rooms(ctx).await?;
         if built.complete {
-            let refusal = done.note(self.settle_backups(pass).await)?;
+            let refusal = done.note(self.reconcile_backups(ctx).await)?;
             done.backups = refusal.flatten();
         }
-        done.foreign = self.settle_foreign(pass).await?;
+        done.integrations = self.reconcile_integrations(ctx).await?;
         done.refused = done.refused.take().or(built.refused);
         if done.applied.changed {
             return Ok(plan.after_changes());
@@ -287,14 +292,14 @@ impl Reconciler {
         if stands_back(cluster, &done.applied.conflicts) {
             return Ok(plan);
         }
-        let taken = done.note(self.take_step(pass, plan.clone()).await)?;
+        let taken = done.note(self.take_step(ctx, plan.clone()).await)?;
         let (plan, step) = taken.unwrap_or((plan, false));
         done.step = step;
         Ok(plan)
     }
 }
 
-impl Pass<'_> {
+impl ReconcileContext<'_> {
     /// The leader's status, once the cluster has been started: only then does it accept bridges and users.
     fn started_leader(&self) -> Option<&NodeStatus> {
         let started = matches!(self.view.record, Record::Started(_));
@@ -302,9 +307,9 @@ impl Pass<'_> {
     }
 
     /// Sends a request to the node in a pod.
-    async fn ask(&self, pod: &str, request: &Request) -> Result<Response, PassError> {
+    async fn ask(&self, pod: &str, request: &Request) -> Result<Response, ReconcileError> {
         let answer = self.members.call(pod, request).await;
-        answer.map_err(|error| PassError::Member {
+        answer.map_err(|error| ReconcileError::Member {
             request: request.name(),
             pod: pod.to_owned(),
             error,
@@ -318,9 +323,9 @@ impl Done {
         clippy::result_large_err,
         reason = "it passes on what the steps return"
     )]
-    fn note<T>(&mut self, result: Result<T, PassError>) -> Result<Option<T>, PassError> {
+    fn note<T>(&mut self, result: Result<T, ReconcileError>) -> Result<Option<T>, ReconcileError> {
         match result {
-            Err(PassError::Api(error)) if error.is_refusal() => {
+            Err(ReconcileError::Api(error)) if error.is_refusal() => {
                 let refused = (error.reason().to_owned(), error.to_string());
                 self.refused.get_or_insert(refused);
                 Ok(None)
@@ -368,7 +373,15 @@ fn requeue(found: &Findings<'_>, changed: bool, complete: bool) -> Requeue {
         Step::Rest if !found.rotating.is_empty() || !complete => Requeue::Later,
         Step::Rest if dns.is_some_and(|dns| dns.holds != Some(true)) => Requeue::Slowly,
         // The operator does not watch routes, whose kind may be missing.
-        Step::Rest if found.copies.told.iter().any(|it| it.kind == route::KIND) => Requeue::Slowly,
+        Step::Rest
+            if found
+                .backup_findings
+                .told
+                .iter()
+                .any(|it| it.kind == route::KIND) =>
+        {
+            Requeue::Slowly
+        }
         Step::Rest => Requeue::Rest,
         Step::Wait(Waiting::Drain | Waiting::Controllers) => Requeue::Soon,
         Step::Wait(_) if starting => Requeue::Soon,

@@ -7,7 +7,7 @@
 
 use serde_json::{Map, Value, json};
 
-use super::{Done, Pass, PassError, Reconciler};
+use super::{Done, ReconcileContext, ReconcileError, Reconciler};
 use crate::api::Object;
 use crate::cluster::Cluster;
 use crate::crd::Retention;
@@ -23,10 +23,14 @@ pub(super) const LEVEL: &str = "level";
 impl Reconciler {
     /// *Writes.* Corrects owners and annotations of the cluster's objects, and notes in the resource and in the record what a later
     /// resource of the same name has to know.
-    pub(super) async fn keep(&self, pass: &Pass<'_>, done: &mut Done) -> Result<(), PassError> {
-        let Pass {
+    pub(super) async fn reconcile_retention(
+        &self,
+        ctx: &ReconcileContext<'_>,
+        done: &mut Done,
+    ) -> Result<(), ReconcileError> {
+        let ReconcileContext {
             cluster, observed, ..
-        } = pass;
+        } = ctx;
         let namespace = cluster.names.namespace.as_str();
         for object in observed.objects.values().chain(&observed.claims) {
             if let Some(metadata) = correction(cluster, object) {
@@ -34,22 +38,22 @@ impl Reconciler {
                 let what = (kind, namespace, object.name());
                 let patch = json!({ "metadata": metadata });
                 let patched = self.access.patch(what, object.uid(), patch).await;
-                done.note(patched.map_err(PassError::Api))?;
+                done.note(patched.map_err(ReconcileError::Api))?;
             }
         }
-        done.note(self.keep_record(pass).await)?;
+        done.note(self.keep_record(ctx).await)?;
         Ok(())
     }
 
-    async fn keep_record(&self, pass: &Pass<'_>) -> Result<(), PassError> {
-        let (cluster, observed) = (pass.cluster, &pass.observed);
+    async fn keep_record(&self, ctx: &ReconcileContext<'_>) -> Result<(), ReconcileError> {
+        let (cluster, observed) = (ctx.cluster, &ctx.observed);
         let namespace = cluster.names.namespace.as_str();
-        let Record::Started(id) = &pass.view.record else {
+        let Record::Started(id) = &ctx.view.record else {
             return Ok(());
         };
         let record = observed.object("ConfigMap", &cluster.names.record());
         if record.is_some_and(|record| record.0["data"]["domain"].is_null()) {
-            self.write_record(pass, id, true).await?;
+            self.write_record(ctx, id, true).await?;
         }
         if cluster.annotations.get(CLUSTER_ID) != Some(id) {
             let what = ("XmppCluster", namespace, cluster.names.cluster());
@@ -59,7 +63,7 @@ impl Reconciler {
                 .await?;
         }
         if let Some(record) = record {
-            let mut data = release(pass);
+            let mut data = release(ctx);
             data.retain(|key, value| record.0["data"][key] != *value);
             if !data.is_empty() {
                 let what = ("ConfigMap", namespace, record.name());
@@ -74,10 +78,10 @@ impl Reconciler {
 
 /// The image and the level of the members, as far as they are known now. The record has them for times without a StatefulSet or without
 /// pods, in which the members must not get another release by accident either.
-fn release(pass: &Pass<'_>) -> Map<String, Value> {
-    let set = pass.observed.stateful_set(pass.cluster);
+fn release(ctx: &ReconcileContext<'_>) -> Map<String, Value> {
+    let set = ctx.observed.stateful_set(ctx.cluster);
     let image = set.map(|set| update::image(&set.0["spec"]["template"]).to_owned());
-    let level = pass.view.leader().and_then(|node| node.level.as_ref());
+    let level = ctx.view.leader().and_then(|node| node.level.as_ref());
     let level = level.map(|level| i32::from(level.current).to_string());
     let known = [(IMAGE, image), (LEVEL, level)].into_iter();
     known

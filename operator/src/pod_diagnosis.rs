@@ -11,7 +11,7 @@ use k8s_openapi::api::core::v1::{
 
 use crate::api::{Object, SeenEvent};
 use crate::observe;
-use crate::view::Trouble;
+use crate::view::Diagnosis;
 
 /// Longest message of Kubernetes or of a container that is passed on, in characters.
 const LONGEST: usize = 500;
@@ -31,7 +31,7 @@ pub fn of_pod(
     events: &[SeenEvent],
     answers: bool,
     now: Timestamp,
-) -> Option<Trouble> {
+) -> Option<Diagnosis> {
     let status = pod.status.as_ref()?;
     if pod.metadata.deletion_timestamp.is_some() {
         // Its containers end because they were told to, if their machine is there to tell them.
@@ -46,13 +46,13 @@ pub fn of_pod(
 
 /// Why the StatefulSet's controller cannot create a pod, according to its events.
 #[must_use]
-pub fn of_creation(events: &[SeenEvent]) -> Option<Trouble> {
+pub fn of_creation(events: &[SeenEvent]) -> Option<Diagnosis> {
     let failed = events.iter().find(|event| event.reason == "FailedCreate")?;
-    Some(trouble("FailedCreate", short(&failed.note)))
+    Some(diagnosis("FailedCreate", short(&failed.note)))
 }
 
-fn trouble(reason: &str, message: String) -> Trouble {
-    Trouble {
+fn diagnosis(reason: &str, message: String) -> Diagnosis {
+    Diagnosis {
         reason: reason.to_owned(),
         message,
     }
@@ -76,11 +76,11 @@ fn machine_is_silent(status: &PodStatus) -> bool {
 }
 
 /// A pod that should have terminated. Its deletion timestamp is the end of the grace period.
-fn overdue(pod: &KubePod, now: Timestamp) -> Option<Trouble> {
+fn overdue(pod: &KubePod, now: Timestamp) -> Option<Diagnosis> {
     let end = pod.metadata.deletion_timestamp.as_ref()?.0;
     (now.duration_since(end) >= OVERDUE).then(|| {
         let machine = machine(pod);
-        trouble(
+        diagnosis(
             "StuckTerminating",
             format!(
                 "it should have ended at {end}, and {machine} does not confirm that it did: bring {machine} back; if it is gone \
@@ -94,19 +94,19 @@ fn unscheduled(
     status: &PodStatus,
     claim: Option<&Object>,
     events: &[SeenEvent],
-) -> Option<Trouble> {
+) -> Option<Diagnosis> {
     let mut conditions = status.conditions.iter().flatten();
     let found = conditions.find(|one| one.type_ == "PodScheduled" && one.status == "False")?;
-    if let Some(trouble) = claim.and_then(|claim| unbound(claim, events)) {
-        return Some(trouble);
+    if let Some(diagnosis) = claim.and_then(|claim| unbound(claim, events)) {
+        return Some(diagnosis);
     }
     let reason = found.reason.as_deref().unwrap_or("Unschedulable");
     let message = found.message.as_deref().unwrap_or_default();
-    Some(trouble(reason, short(message)))
+    Some(diagnosis(reason, short(message)))
 }
 
 /// Why a claim has no volume.
-fn unbound(claim: &Object, events: &[SeenEvent]) -> Option<Trouble> {
+fn unbound(claim: &Object, events: &[SeenEvent]) -> Option<Diagnosis> {
     let phase = claim.0["status"]["phase"].as_str();
     let name = claim.name();
     if phase == Some("Lost") {
@@ -114,7 +114,7 @@ fn unbound(claim: &Object, events: &[SeenEvent]) -> Option<Trouble> {
             "the volume of claim {name} no longer exists: restore it, or delete the claim and the pod, so that the member \
              starts with an empty volume and takes its old place"
         );
-        return Some(trouble("VolumeLost", message));
+        return Some(diagnosis("VolumeLost", message));
     }
     if phase == Some("Bound") {
         return None;
@@ -132,21 +132,24 @@ fn unbound(claim: &Object, events: &[SeenEvent]) -> Option<Trouble> {
         ),
         (Some(_), None) => return None,
     };
-    Some(trouble("VolumePending", message))
+    Some(diagnosis("VolumePending", message))
 }
 
 /// The trouble of a container that `spec.podTemplate` or another program has added.
-fn other_container(status: &PodStatus, now: Timestamp) -> Option<Trouble> {
+fn other_container(status: &PodStatus, now: Timestamp) -> Option<Diagnosis> {
     let first = status.init_container_statuses.iter().flatten();
     let mut all = first.chain(status.container_statuses.iter().flatten());
     all.find_map(|one| {
-        let trouble = container(one, now)?;
-        let message = format!("container {}: {}", one.name, trouble.message);
-        Some(Trouble { message, ..trouble })
+        let diagnosis = container(one, now)?;
+        let message = format!("container {}: {}", one.name, diagnosis.message);
+        Some(Diagnosis {
+            message,
+            ..diagnosis
+        })
     })
 }
 
-fn container(status: &ContainerStatus, now: Timestamp) -> Option<Trouble> {
+fn container(status: &ContainerStatus, now: Timestamp) -> Option<Diagnosis> {
     let state = status.state.as_ref()?;
     if let Some(waiting) = &state.waiting {
         let reason = waiting.reason.as_deref().unwrap_or_default();
@@ -155,7 +158,7 @@ fn container(status: &ContainerStatus, now: Timestamp) -> Option<Trouble> {
             // Every container passes through these states when it starts.
             "" | "ContainerCreating" | "PodInitializing" => crashed(status, now),
             // The kubelet alternates between the two.
-            "ErrImagePull" | "ImagePullBackOff" => Some(trouble(
+            "ErrImagePull" | "ImagePullBackOff" => Some(diagnosis(
                 "ImagePullBackOff",
                 format!(
                     "image {} cannot be pulled: {}: correct spec.image, or the access to the registry",
@@ -166,9 +169,9 @@ fn container(status: &ContainerStatus, now: Timestamp) -> Option<Trouble> {
             "CrashLoopBackOff" => {
                 let last = status.last_state.as_ref();
                 let ended = last.and_then(|last| last.terminated.as_ref());
-                Some(ended.map_or_else(|| trouble(reason, short(text)), crash))
+                Some(ended.map_or_else(|| diagnosis(reason, short(text)), crash))
             }
-            other => Some(trouble(other, short(text))),
+            other => Some(diagnosis(other, short(text))),
         };
     }
     if let Some(ended) = &state.terminated {
@@ -188,7 +191,7 @@ fn pull_failure(text: &str) -> String {
     short(cause)
 }
 
-fn crashed(status: &ContainerStatus, now: Timestamp) -> Option<Trouble> {
+fn crashed(status: &ContainerStatus, now: Timestamp) -> Option<Diagnosis> {
     let last: &ContainerState = status.last_state.as_ref()?;
     let ended = last.terminated.as_ref()?;
     let finished = ended.finished_at.as_ref()?.0;
@@ -200,9 +203,9 @@ const fn failed(ended: &ContainerStateTerminated) -> bool {
     ended.exit_code != 0
 }
 
-fn crash(ended: &ContainerStateTerminated) -> Trouble {
+fn crash(ended: &ContainerStateTerminated) -> Diagnosis {
     if ended.reason.as_deref() == Some("OOMKilled") {
-        return trouble(
+        return diagnosis(
             "OOMKilled",
             "it used more memory than spec.resources.limits.memory: raise that, or lower spec.limits".to_owned(),
         );
@@ -222,14 +225,14 @@ fn crash(ended: &ContainerStateTerminated) -> Trouble {
             short(last)
         )
     };
-    trouble("CrashLoopBackOff", message)
+    diagnosis("CrashLoopBackOff", message)
 }
 
-fn silent(pod: &KubePod, now: Timestamp) -> Option<Trouble> {
+fn silent(pod: &KubePod, now: Timestamp) -> Option<Diagnosis> {
     let running = observe::container(pod)?.state.as_ref()?.running.as_ref()?;
     let since = running.started_at.as_ref()?.0;
     (now.duration_since(since) >= PATIENCE).then(|| {
-        trouble(
+        diagnosis(
             "NotAnswering",
             format!(
                 "its container has been running since {since} and does not answer: see its log, and whether {} is up and \

@@ -5,17 +5,17 @@
 
 use tokio::time::Instant;
 
-use super::{Pass, PassError, Reconciler, route};
+use super::{ReconcileContext, ReconcileError, Reconciler, route};
 use crate::api::{ApiError, Object};
 use crate::backup::Told;
-use crate::build::{Foreign, foreign};
+use crate::build::{Integration, integrations};
 use crate::cluster::Cluster;
 use crate::keyring;
 use crate::names::MANAGER;
 
 /// The objects of other programs after this step.
 #[derive(Default)]
-pub(super) struct SettledForeign {
+pub(super) struct IntegrationsResult {
     /// Why an object is refused: a reason in one word, and a message with field and remedy.
     pub(super) refused: Option<(String, String)>,
     /// What cert-manager says about a certificate that is not issued yet.
@@ -26,20 +26,20 @@ pub(super) struct SettledForeign {
 
 impl Reconciler {
     /// *Writes.* Brings the objects for other controllers in line with the spec.
-    pub(super) async fn settle_foreign(
+    pub(super) async fn reconcile_integrations(
         &self,
-        pass: &Pass<'_>,
-    ) -> Result<SettledForeign, PassError> {
-        let cluster = pass.cluster;
-        let trusted = keyring::trust(cluster, &pass.observed.secrets).is_some();
-        let mut settled = SettledForeign::default();
+        ctx: &ReconcileContext<'_>,
+    ) -> Result<IntegrationsResult, ReconcileError> {
+        let cluster = ctx.cluster;
+        let trusted = keyring::trust(cluster, &ctx.observed.secrets).is_some();
+        let mut result = IntegrationsResult::default();
         // Once the others are known to be gone, nobody has to ask for them again.
         let looked = self.memory.of(cluster, |memory| {
-            std::mem::take(&mut memory.without_foreign)
+            std::mem::take(&mut memory.absent_integrations)
         });
         let mut gone = looked.clone();
         let (mut found_route, mut found_policy) = (None, None);
-        for one in foreign(cluster, trusted, &pass.observed.outside(cluster)) {
+        for one in integrations(cluster, trusted, &ctx.observed.outside(cluster)) {
             let Some(field) = one.field else {
                 if !looked.contains(one.kind) {
                     self.remove(cluster, &one).await?;
@@ -50,7 +50,7 @@ impl Reconciler {
             gone.remove(one.kind);
             match self.put(cluster, &one).await {
                 Ok(found) if one.kind == "Certificate" => {
-                    settled.certificate = found.as_ref().and_then(said);
+                    result.certificate = found.as_ref().and_then(said);
                 }
                 Ok(found) if one.kind == "HTTPRoute" => found_route = found.map(|it| it.0),
                 Ok(found) if one.kind == "BackendTLSPolicy" => found_policy = found.map(|it| it.0),
@@ -58,22 +58,22 @@ impl Reconciler {
                 Err(refused) => {
                     let (reason, what) = refusal(&one, refused)?;
                     let message = format!("{field}: {what}");
-                    settled.refused.get_or_insert((reason, message));
+                    result.refused.get_or_insert((reason, message));
                 }
             }
         }
         self.memory
-            .of(cluster, |memory| memory.without_foreign = gone);
+            .of(cluster, |memory| memory.absent_integrations = gone);
         let asked = cluster
             .spec
             .web_socket()
             .and_then(|it| it.http_route.as_ref());
-        settled.route = asked.map(|_| route::told(found_route.as_ref(), found_policy.as_ref()));
-        Ok(settled)
+        result.route = asked.map(|_| route::told(found_route.as_ref(), found_policy.as_ref()));
+        Ok(result)
     }
 
     /// Applies an object, and returns it as it was before.
-    async fn put(&self, cluster: &Cluster, one: &Foreign) -> Result<Option<Object>, ApiError> {
+    async fn put(&self, cluster: &Cluster, one: &Integration) -> Result<Option<Object>, ApiError> {
         let namespace = &cluster.names.namespace;
         let found = self.access.find(one.kind, namespace, &one.name).await?;
         if found.as_ref().is_some_and(|found| !is_ours(cluster, found)) {
@@ -99,7 +99,7 @@ impl Reconciler {
     }
 
     /// Deletes an object that the spec no longer asks for. If its kind or the right to it is missing, there is none.
-    async fn remove(&self, cluster: &Cluster, one: &Foreign) -> Result<(), ApiError> {
+    async fn remove(&self, cluster: &Cluster, one: &Integration) -> Result<(), ApiError> {
         let namespace = &cluster.names.namespace;
         match self.access.find(one.kind, namespace, &one.name).await {
             Ok(Some(found)) if is_ours(cluster, &found) => {
@@ -122,7 +122,7 @@ fn is_ours(cluster: &Cluster, object: &Object) -> bool {
 }
 
 /// The refusal in an error. Any other error ends the pass.
-fn refusal(one: &Foreign, error: ApiError) -> Result<(String, String), ApiError> {
+fn refusal(one: &Integration, error: ApiError) -> Result<(String, String), ApiError> {
     if error.is_missing() {
         let of = match one.kind {
             "Certificate" => "cert-manager",

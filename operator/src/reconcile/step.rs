@@ -7,7 +7,7 @@ use xmpp_node_client::admin::ClientError;
 
 use super::backups::is_restored;
 use super::create::record;
-use super::{Pass, PassError, Reconciler};
+use super::{ReconcileContext, ReconcileError, Reconciler};
 use crate::api::NewEvent;
 use crate::backup::objects;
 use crate::keyring;
@@ -26,18 +26,18 @@ impl Reconciler {
     /// *Writes.* Takes the plan's step. Returns the plan with what has become of it, and whether the next pass should follow soon.
     pub(super) async fn take_step(
         &self,
-        pass: &Pass<'_>,
+        ctx: &ReconcileContext<'_>,
         plan: Plan,
-    ) -> Result<(Plan, bool), PassError> {
-        let (cluster, step) = (&pass.cluster.names.cluster, plan.step.name());
-        match self.perform(pass, &plan.step).await {
+    ) -> Result<(Plan, bool), ReconcileError> {
+        let (cluster, step) = (&ctx.cluster.names.cluster, plan.step.name());
+        match self.perform(ctx, &plan.step).await {
             Ok(Taken::No) => Ok((plan, false)),
             Ok(Taken::NotNow(why)) => {
                 let step = Step::Wait(Waiting::Members);
                 Ok((Plan { step, why, ..plan }, false))
             }
             Ok(Taken::Yes) => {
-                let namespace = &pass.cluster.names.namespace;
+                let namespace = &ctx.cluster.names.namespace;
                 info!(cluster, namespace, step, why = plan.why, "step taken");
                 self.metrics.stepped(step);
                 let event = NewEvent {
@@ -46,11 +46,11 @@ impl Reconciler {
                     subject: plan.step.pod().unwrap_or_default().to_owned(),
                     note: plan.why.clone(),
                 };
-                self.access.publish(pass.resource, event).await;
+                self.access.publish(ctx.resource, event).await;
                 Ok((plan, true))
             }
             // The next pass tries again. Meanwhile the status names the obstacle.
-            Err(error @ PassError::Member { .. }) if error.is_race() => {
+            Err(error @ ReconcileError::Member { .. }) if error.is_race() => {
                 info!(cluster, step, %error, "not done yet");
                 let why = format!("{} (last try: {error})", plan.why);
                 Ok((Plan { why, ..plan }, true))
@@ -59,42 +59,46 @@ impl Reconciler {
         }
     }
 
-    async fn perform(&self, pass: &Pass<'_>, step: &Step) -> Result<Taken, PassError> {
-        let names = &pass.cluster.names;
+    async fn perform(
+        &self,
+        ctx: &ReconcileContext<'_>,
+        step: &Step,
+    ) -> Result<Taken, ReconcileError> {
+        let names = &ctx.cluster.names;
         let namespace = names.namespace.as_str();
-        let leader = pass.view.group().map(|group| group.leader);
+        let leader = ctx.view.group().map(|group| group.leader);
         let leader = leader.unwrap_or_default();
         match step {
             Step::Rest | Step::Wait(_) => return Ok(Taken::No),
             // The step *apply* lowers the StatefulSet's number of replicas.
             Step::Shrink => return Ok(Taken::No),
             Step::Initialize { pod } => {
-                let cluster_id = pass.view.record.id().unwrap_or_default().to_owned();
-                let done = pass.ask(pod, &Request::Initialize { cluster_id }).await;
+                let cluster_id = ctx.view.record.id().unwrap_or_default().to_owned();
+                let done = ctx.ask(pod, &Request::Initialize { cluster_id }).await;
                 if !is_repeated(&done) {
                     done?;
                 }
             }
             Step::Restore { .. } => {
-                let restore = pass.cluster.spec.restore_from.as_ref();
-                let Some((restore, id)) = restore.zip(pass.view.record.id()) else {
+                let restore = ctx.cluster.spec.restore_from.as_ref();
+                let Some((restore, id)) = restore.zip(ctx.view.record.id()) else {
                     return Ok(Taken::No);
                 };
-                let job = objects::restore(pass.cluster, restore, id);
+                let job = objects::restore(ctx.cluster, restore, id);
                 self.access.create(&job).await?;
             }
             Step::Recover { pod } => {
-                pass.ask(pod, &Request::Recover {}).await?;
+                ctx.ask(pod, &Request::Recover {}).await?;
             }
             Step::Record { id } => {
-                self.write_record(pass, id, true).await?;
+                self.write_record(ctx, id, true).await?;
             }
             Step::StartAnew => {
                 let id = keyring::cluster_id()?;
-                self.write_record(pass, &id, false).await?;
+                self.write_record(ctx, &id, false).await?;
             }
             Step::Join { pod, through } => {
-                let member = pass.view.named(through);
+                let member = ctx.view.named(through);
                 let Some(node) = member.and_then(|pod| pod.node.as_ref()) else {
                     return Ok(Taken::No);
                 };
@@ -102,22 +106,22 @@ impl Reconciler {
                     address: node.address.clone(),
                     bridges: Vec::new(),
                 };
-                let done = pass.ask(pod, &join).await;
+                let done = ctx.ask(pod, &join).await;
                 if !is_repeated(&done) {
                     done?;
                 }
             }
             Step::Remove { id, .. } => {
                 let member = Member::Id(*id);
-                pass.ask(&leader, &Request::RemoveMember { member }).await?;
+                ctx.ask(&leader, &Request::RemoveMember { member }).await?;
             }
             Step::ChangeVoters { ids } => {
                 let ids = ids.clone();
-                pass.ask(&leader, &Request::ChangeVoters { ids }).await?;
+                ctx.ask(&leader, &Request::ChangeVoters { ids }).await?;
             }
             Step::Transfer { to } => {
                 let to = Some(Member::Name(to.clone()));
-                pass.ask(&leader, &Request::TransferLeader { to }).await?;
+                ctx.ask(&leader, &Request::TransferLeader { to }).await?;
             }
             Step::Drain { pod, uid } => {
                 let since = Some(Timestamp::now());
@@ -129,7 +133,7 @@ impl Reconciler {
             Step::Restart { pod, uid, ask } => {
                 if *ask {
                     let name = pod.clone();
-                    let answer = pass.ask(&leader, &Request::MayRestart { name }).await?;
+                    let answer = ctx.ask(&leader, &Request::MayRestart { name }).await?;
                     if let Response::Decision(decision) = answer
                         && !decision.allowed
                     {
@@ -148,7 +152,7 @@ impl Reconciler {
             }
             Step::Replace { pod, uid } => {
                 let claim = names.claim(names.ordinal(pod).unwrap_or(-1));
-                let mut claims = pass.observed.claims.iter();
+                let mut claims = ctx.observed.claims.iter();
                 if let Some(claim) = claims.find(|found| found.name() == claim) {
                     let (kind, name) = ("PersistentVolumeClaim", claim.name());
                     self.access
@@ -164,24 +168,24 @@ impl Reconciler {
     /// Writes the record of the cluster.
     pub(super) async fn write_record(
         &self,
-        pass: &Pass<'_>,
+        ctx: &ReconcileContext<'_>,
         id: &str,
         started: bool,
-    ) -> Result<(), PassError> {
+    ) -> Result<(), ReconcileError> {
         // If the spec names a backup, nobody initialises a member, so the state comes from there.
-        let restored = started && (is_restored(pass) || pass.view.restoring.is_some());
-        let record = record(pass.cluster, id, started, restored);
-        let name = pass.cluster.names.record();
-        let found = pass.observed.object("ConfigMap", &name);
+        let restored = started && (is_restored(ctx) || ctx.view.restoring.is_some());
+        let record = record(ctx.cluster, id, started, restored);
+        let name = ctx.cluster.names.record();
+        let found = ctx.observed.object("ConfigMap", &name);
         self.access.apply(&record, found).await?;
         Ok(())
     }
 }
 
 /// Whether the member has fulfilled the request before. The operator stopped then before it got the answer.
-fn is_repeated(done: &Result<Response, PassError>) -> bool {
+fn is_repeated(done: &Result<Response, ReconcileError>) -> bool {
     matches!(
         done,
-        Err(PassError::Member { error: ClientError::Refused(error), .. }) if error.code == ErrorCode::AlreadyInitialized
+        Err(ReconcileError::Member { error: ClientError::Refused(error), .. }) if error.code == ErrorCode::AlreadyInitialized
     )
 }

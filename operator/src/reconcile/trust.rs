@@ -5,20 +5,23 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 
-use super::keep::bridge_of;
-use super::{Pass, PassError, Reconciler};
+use super::retention::bridge_of;
+use super::{ReconcileContext, ReconcileError, Reconciler};
 use crate::keyring;
 
 impl Reconciler {
     /// *Writes.* Replaces or removes each `ca.crt` with which a bridge would refuse the members.
-    pub(super) async fn correct_trust(&self, pass: &Pass<'_>) -> Result<(), PassError> {
-        let (cluster, secrets) = (pass.cluster, &pass.observed.secrets);
+    pub(super) async fn correct_trust(
+        &self,
+        ctx: &ReconcileContext<'_>,
+    ) -> Result<(), ReconcileError> {
+        let (cluster, secrets) = (ctx.cluster, &ctx.observed.secrets);
         let known = keyring::trust(cluster, secrets);
         let known = known.as_deref();
         if known.is_some() && !cluster.spec.paused {
             return Ok(());
         }
-        for ((kind, name), object) in &pass.observed.objects {
+        for ((kind, name), object) in &ctx.observed.objects {
             let (held, value) = if *kind == "Secret" && bridge_of(cluster, object).is_some() {
                 let held = secrets.own.get(name).and_then(|data| data.get("ca.crt"));
                 let value = known.map(|ca| STANDARD.encode(ca));
@@ -32,7 +35,7 @@ impl Reconciler {
             let wrong = match known {
                 Some(ca) => held != Some(ca.as_bytes()),
                 // A certificate of the same CA may come without `ca.crt`, and bridges then still need theirs.
-                None => held.is_some_and(|ca| keyring::is_other_ca(cluster, secrets, ca, pass.now)),
+                None => held.is_some_and(|ca| keyring::is_other_ca(cluster, secrets, ca, ctx.now)),
             };
             if wrong {
                 let what = (&**kind, cluster.names.namespace.as_str(), name.as_str());

@@ -7,7 +7,7 @@ use tokio::time::Instant;
 use tracing::warn;
 
 use super::conflicts::stands_back;
-use super::{Pass, PassError, Reconciler};
+use super::{ReconcileContext, ReconcileError, Reconciler};
 use crate::api::NewEvent;
 use crate::cluster::Cluster;
 use crate::crd::{XmppCluster, XmppClusterStatus};
@@ -23,20 +23,20 @@ const MOST_UNKNOWN_BRIDGES: usize = 16;
 
 impl Reconciler {
     /// *Reads.* Looks up the SRV records for bridges, and compares them with the members' addresses.
-    pub(super) async fn look_up(&self, pass: &Pass<'_>) -> DnsFinding {
-        let cluster = pass.cluster;
+    pub(super) async fn look_up(&self, ctx: &ReconcileContext<'_>) -> DnsFinding {
+        let cluster = ctx.cluster;
         let found = self.dns.look(&dns::owner(cluster)).await;
-        dns::compare(cluster, &pass.observed.outside(cluster), &found)
+        dns::compare(cluster, &ctx.observed.outside(cluster), &found)
     }
 
     /// *Writes.* Updates the status if it has changed, and writes an event for everything that got worse. Returns `false` if a change
     /// of bridges has to wait for a later pass.
     pub(super) async fn report(
         &self,
-        pass: &Pass<'_>,
+        ctx: &ReconcileContext<'_>,
         found: &Findings<'_>,
-    ) -> Result<bool, PassError> {
-        let (resource, cluster) = (pass.resource, pass.cluster);
+    ) -> Result<bool, ReconcileError> {
+        let (resource, cluster) = (ctx.resource, ctx.cluster);
         if stands_back(cluster, &found.conflicts) {
             return Ok(true);
         }
@@ -50,7 +50,7 @@ impl Reconciler {
                 self.access.publish(resource, event).await;
             }
         }
-        self.report_unknown_bridges(pass).await;
+        self.report_unknown_bridges(ctx).await;
         Ok(complete)
     }
 
@@ -59,7 +59,7 @@ impl Reconciler {
         &self,
         resource: &XmppCluster,
         cluster: &Cluster,
-        error: &PassError,
+        error: &ReconcileError,
     ) {
         let (reason, text) = (error.reason(), error.to_string());
         let before = resource.status.as_ref();
@@ -82,7 +82,7 @@ impl Reconciler {
         resource: &XmppCluster,
         cluster: &Cluster,
         status: &XmppClusterStatus,
-    ) -> Result<bool, PassError> {
+    ) -> Result<bool, ReconcileError> {
         if resource.status.as_ref() == Some(status) {
             return Ok(false);
         }
@@ -97,10 +97,10 @@ impl Reconciler {
     }
 
     /// Writes an event for each bridge that tried to connect and is not in the spec, once a name.
-    async fn report_unknown_bridges(&self, pass: &Pass<'_>) {
-        let statuses = pass.view.statuses();
-        for (name, note) in refusals::unknown_bridges(pass.cluster, &statuses, pass.now) {
-            let new = self.memory.of(pass.cluster, |memory| {
+    async fn report_unknown_bridges(&self, ctx: &ReconcileContext<'_>) {
+        let statuses = ctx.view.statuses();
+        for (name, note) in refusals::unknown_bridges(ctx.cluster, &statuses, ctx.now) {
+            let new = self.memory.of(ctx.cluster, |memory| {
                 let known = &mut memory.unknown_bridges;
                 known.len() < MOST_UNKNOWN_BRIDGES && known.insert(name.clone())
             });
@@ -111,7 +111,7 @@ impl Reconciler {
                     subject: name,
                     note,
                 };
-                self.access.publish(pass.resource, event).await;
+                self.access.publish(ctx.resource, event).await;
             }
         }
     }

@@ -21,13 +21,13 @@ pub(super) struct Memory {
 #[derive(Debug, Default)]
 pub(super) struct Remembered {
     /// Hash of wanted and existing bridges when they were last found equal.
-    pub(super) settled_bridges: Option<u64>,
+    pub(super) reconciled_bridges: Option<u64>,
     /// Hash of wanted and existing users when they were last found equal.
-    pub(super) settled_users: Option<u64>,
+    pub(super) reconciled_users: Option<u64>,
     /// The chat rooms when they were last found or made as the spec says.
     pub(super) rooms: KnownRooms,
     /// Kinds of other programs of which the cluster has no object.
-    pub(super) without_foreign: BTreeSet<&'static str>,
+    pub(super) absent_integrations: BTreeSet<&'static str>,
     /// The last writes of its objects.
     pub(super) writes: Writes,
     /// When the status was last written.

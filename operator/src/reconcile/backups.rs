@@ -2,25 +2,25 @@
 //!
 //! A schedule or storage class that the API server refuses concerns backups alone, so it does not end the pass.
 
-use super::{Pass, PassError, Reconciler};
+use super::{ReconcileContext, ReconcileError, Reconciler};
 use crate::api::ApiError;
 use crate::backup::{conclude, objects, restoring};
 use crate::crd::status::BackupStatus;
 use crate::plan::Plan;
-use crate::report::Copies;
+use crate::report::BackupFindings;
 
 /// Why the API server did not take an object: a reason in one word, and a message.
 pub(super) type Refusal = (&'static str, String);
 
 impl Reconciler {
     /// *Writes.* Brings the objects for backups in line with the spec. Returns what the API server refused.
-    pub(super) async fn settle_backups(
+    pub(super) async fn reconcile_backups(
         &self,
-        pass: &Pass<'_>,
-    ) -> Result<Option<Refusal>, PassError> {
-        let (cluster, found) = (pass.cluster, &pass.copying);
+        ctx: &ReconcileContext<'_>,
+    ) -> Result<Option<Refusal>, ReconcileError> {
+        let (cluster, found) = (ctx.cluster, &ctx.backup_jobs);
         let namespace = &cluster.names.namespace;
-        for job in restoring::outdated(cluster, found, &pass.view.record) {
+        for job in restoring::outdated(cluster, found, &ctx.view.record) {
             self.access
                 .delete("Job", namespace, job.name(), job.uid())
                 .await?;
@@ -55,34 +55,38 @@ fn refusal(answer: Result<(), ApiError>) -> Result<Option<Refusal>, ApiError> {
 }
 
 /// Whether the cluster's record says that it began with a backup.
-pub(super) fn is_restored(pass: &Pass<'_>) -> bool {
-    let name = pass.cluster.names.record();
-    let record = pass.observed.object("ConfigMap", &name);
+pub(super) fn is_restored(ctx: &ReconcileContext<'_>) -> bool {
+    let name = ctx.cluster.names.record();
+    let record = ctx.observed.object("ConfigMap", &name);
     record.is_some_and(|record| record.0["data"][restoring::RESTORED] == "true")
 }
 
 /// *Pure.* What there is to say about backups.
-pub(super) fn copies(pass: &Pass<'_>, plan: &Plan, refused: Option<&Refusal>) -> Copies {
-    let cluster = pass.cluster;
+pub(super) fn backup_findings(
+    ctx: &ReconcileContext<'_>,
+    plan: &Plan,
+    refused: Option<&Refusal>,
+) -> BackupFindings {
+    let cluster = ctx.cluster;
     let backup = conclude(
         cluster,
-        &pass.copying,
-        &pass.observed.secrets,
+        &ctx.backup_jobs,
+        &ctx.observed.secrets,
         refused,
-        pass.now,
+        ctx.now,
     );
     let (last, told) = backup.unzip();
-    let mut before = pass.resource.status.iter().flat_map(|it| &it.conditions);
+    let mut before = ctx.resource.status.iter().flat_map(|it| &it.conditions);
     let before = before.find(|condition| condition.type_ == "Restored");
-    let report = restoring::report(&pass.copying, before.map(|it| &*it.message));
+    let report = restoring::report(&ctx.backup_jobs, before.map(|it| &*it.message));
     let restored = restoring::told(
         cluster,
-        &pass.view.record,
-        is_restored(pass),
+        &ctx.view.record,
+        is_restored(ctx),
         report.as_deref(),
         &plan.why,
     );
-    Copies {
+    BackupFindings {
         last: last.filter(|last| *last != BackupStatus::default()),
         told: told.into_iter().chain(restored).collect(),
     }

@@ -8,7 +8,7 @@ use crate::keyring::KeyError;
 
 /// Why a pass failed.
 #[derive(Debug, thiserror::Error)]
-pub enum PassError {
+pub enum ReconcileError {
     /// A request to the API server failed.
     #[error(transparent)]
     Api(#[from] ApiError),
@@ -33,7 +33,7 @@ pub enum PassError {
     Misfit(String),
 }
 
-impl PassError {
+impl ReconcileError {
     /// The reason in one word, for conditions and events.
     #[must_use]
     pub fn reason(&self) -> &'static str {

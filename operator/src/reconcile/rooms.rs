@@ -7,7 +7,7 @@ use xmpp_node_api::admin::{Request, Response, Rooms};
 use xmpp_node_client::admin::ClientError;
 
 use super::memory::Remembered;
-use super::{Pass, PassError, Reconciler};
+use super::{ReconcileContext, ReconcileError, Reconciler};
 use crate::api::NewEvent;
 use crate::backup::Told;
 use crate::crd::{RoomsSpec, XmppClusterSpec};
@@ -26,7 +26,7 @@ pub(super) struct KnownRooms {
 
 /// The chat rooms after this step.
 #[derive(Default)]
-pub(super) struct SettledRooms {
+pub(super) struct RoomsResult {
     /// The condition, if the spec says something about rooms.
     pub(super) told: Option<Told>,
     /// They were switched on or off, or changed.
@@ -35,58 +35,61 @@ pub(super) struct SettledRooms {
 
 impl Reconciler {
     /// *Writes.* Asks the leader to offer chat rooms as the spec says.
-    pub(super) async fn settle_rooms(&self, pass: &Pass<'_>) -> Result<SettledRooms, PassError> {
-        let spec = &pass.cluster.spec;
+    pub(super) async fn reconcile_rooms(
+        &self,
+        ctx: &ReconcileContext<'_>,
+    ) -> Result<RoomsResult, ReconcileError> {
+        let spec = &ctx.cluster.spec;
         let Some(asked) = &spec.rooms else {
-            return Ok(SettledRooms::default());
+            return Ok(RoomsResult::default());
         };
-        let settled = |holds, reason: &str, message: String| SettledRooms {
+        let result = |holds, reason: &str, message: String| RoomsResult {
             told: Some(told(holds, reason, message)),
             changed: false,
         };
-        let Some(leader) = pass.started_leader() else {
+        let Some(leader) = ctx.started_leader() else {
             let message = "the cluster has no leader".to_owned();
-            return Ok(settled(None, "NoQuorum", message));
+            return Ok(result(None, "NoQuorum", message));
         };
         let level = leader.level.as_ref().map_or(0, |level| level.current);
         if level < LEVEL {
             let blocked = leader.level.iter().flat_map(|level| &level.blocked_by);
             let blocked: Vec<&str> = blocked.map(String::as_str).collect();
             return Ok(match asked.enabled {
-                true => settled(Some(false), "WaitsForLevel", waiting(level, &blocked)),
-                false => settled(Some(true), "Off", there_are_none()),
+                true => result(Some(false), "WaitsForLevel", waiting(level, &blocked)),
+                false => result(Some(true), "Off", there_are_none()),
             });
         }
         let digest = hash(asked, &leader.configuration_digest);
-        let known = self.memory.of(pass.cluster, |memory| memory.rooms);
+        let known = self.memory.of(ctx.cluster, |memory| memory.rooms);
         if known.digest == Some(digest) {
-            return Ok(settled(Some(true), in_force(asked), describe(spec, asked)));
+            return Ok(result(Some(true), in_force(asked), describe(spec, asked)));
         }
-        let held = service(pass, &leader.name).await?;
+        let held = service(ctx, &leader.name).await?;
         // The cluster writes addresses in their normal form, so what it made of the spec counts as that.
         let same = known.service == Some(hash(asked, &held));
         let Some(request) = change(spec, asked, &held).filter(|_| !same) else {
             let learn = |memory: &mut Remembered| memory.rooms.digest = Some(digest);
-            self.memory.of(pass.cluster, learn);
-            return Ok(settled(Some(true), in_force(asked), describe(spec, asked)));
+            self.memory.of(ctx.cluster, learn);
+            return Ok(result(Some(true), in_force(asked), describe(spec, asked)));
         };
-        match pass.ask(&leader.name, &request).await {
+        match ctx.ask(&leader.name, &request).await {
             Ok(_) => {}
             // The spec is wrong, and nothing else is.
             Err(
-                ref error @ PassError::Member {
+                ref error @ ReconcileError::Member {
                     error: ClientError::Refused(ref refused),
                     ..
                 },
             ) if !error.is_race() => {
                 let message = format!("spec.rooms: {refused}");
-                return Ok(settled(Some(false), "Refused", message));
+                return Ok(result(Some(false), "Refused", message));
             }
             Err(error) => return Err(error),
         }
-        let made = hash(asked, &service(pass, &leader.name).await?);
+        let made = hash(asked, &service(ctx, &leader.name).await?);
         let learn = |memory: &mut Remembered| memory.rooms.service = Some(made);
-        self.memory.of(pass.cluster, learn);
+        self.memory.of(ctx.cluster, learn);
         let event = NewEvent {
             warning: false,
             reason: if asked.enabled {
@@ -98,17 +101,17 @@ impl Reconciler {
             subject: String::new(),
             note: describe(spec, asked),
         };
-        self.access.publish(pass.resource, event).await;
-        Ok(SettledRooms {
+        self.access.publish(ctx.resource, event).await;
+        Ok(RoomsResult {
             changed: true,
-            ..settled(Some(true), in_force(asked), describe(spec, asked))
+            ..result(Some(true), in_force(asked), describe(spec, asked))
         })
     }
 }
 
 /// Where the rooms are in the cluster, and who may do what in them.
-async fn service(pass: &Pass<'_>, leader: &str) -> Result<Rooms, PassError> {
-    match pass.ask(leader, &Request::ListRooms {}).await? {
+async fn service(ctx: &ReconcileContext<'_>, leader: &str) -> Result<Rooms, ReconcileError> {
+    match ctx.ask(leader, &Request::ListRooms {}).await? {
         Response::Rooms(held) => Ok(Rooms {
             rooms: Vec::new(),
             ..held

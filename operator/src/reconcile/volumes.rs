@@ -1,6 +1,6 @@
 //! The step *grow* of a pass: lets volumes grow, and finds those that are missing or too small.
 
-use super::{Pass, PassError, Reconciler};
+use super::{ReconcileContext, ReconcileError, Reconciler};
 use crate::api::{ApiError, Object, quantity};
 use crate::cluster::Cluster;
 use crate::observe::Observed;
@@ -17,12 +17,12 @@ impl Reconciler {
     /// grow.
     pub(super) async fn grow_volumes(
         &self,
-        pass: &Pass<'_>,
-    ) -> Result<Option<VolumeFault>, PassError> {
-        let size = pass.cluster.spec.volume_size();
-        let namespace = &pass.cluster.names.namespace;
+        ctx: &ReconcileContext<'_>,
+    ) -> Result<Option<VolumeFault>, ReconcileError> {
+        let size = ctx.cluster.spec.volume_size();
+        let namespace = &ctx.cluster.names.namespace;
         let mut fault = None;
-        for claim in &pass.observed.claims {
+        for claim in &ctx.observed.claims {
             let has = claim.0["spec"]["resources"]["requests"]["storage"].as_str();
             // Only a claim with a volume can grow.
             if claim.0["status"]["phase"] != "Bound" || has.and_then(quantity) >= quantity(size) {
