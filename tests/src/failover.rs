@@ -24,7 +24,7 @@ use callbridge::State;
 use clap::ValueEnum;
 use tokio::time::{Instant, sleep};
 use xmpp_demo::audit::audit;
-use xmpp_demo::books::Direction;
+use xmpp_demo::delivery_log::Direction;
 use xmpp_demo::traffic::Run;
 
 pub use self::figures::{Group, Report};

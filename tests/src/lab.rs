@@ -14,7 +14,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::{Instant, sleep, timeout};
-use xmpp_demo::books::Totals;
+use xmpp_demo::delivery_log::Totals;
 use xmpp_demo::traffic::Run;
 use xmpp_demo::{Cluster, DemoError, Plan, files, site};
 use xmpp_node_api::admin::{Request, Response};

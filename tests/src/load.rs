@@ -15,7 +15,7 @@ use anyhow::{Context as _, Result};
 use serde::Serialize;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
-use xmpp_demo::books::latencies;
+use xmpp_demo::delivery_log::latencies;
 
 use self::direction::Direction;
 pub use self::end::Ends;

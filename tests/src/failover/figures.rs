@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use serde::Serialize;
-use xmpp_demo::books::Totals;
+use xmpp_demo::delivery_log::Totals;
 
 use super::{Kind, PAIRS, Plan};
 use crate::measure::load_average;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
 use tokio::time::{Instant, sleep};
-use xmpp_demo::books::Totals;
+use xmpp_demo::delivery_log::Totals;
 use xmpp_tests::lab::{Lab, PATIENCE, progress, until};
 use xmpp_tests::measure::cpu;
 

@@ -10,7 +10,7 @@ use callbridge::{Config, HostPort, Secret, Security, Servers};
 use clap::{Parser, ValueEnum};
 use xmpp_web::{Certificate, CertificateFiles};
 
-use crate::kept::Kept;
+use crate::saved_settings::SavedSettings;
 
 /// Keeps one Call Bridge registered with an XMPP cluster.
 #[derive(Debug, Parser)]
@@ -141,14 +141,14 @@ pub(crate) enum LogFormat {
 impl Arguments {
     /// The bridge's configuration.
     pub(crate) fn config(&self) -> anyhow::Result<Config> {
-        let kept = self.kept()?;
+        let saved = self.saved()?;
         let name = self
-            .value(&self.name, "name", &kept.name)?
+            .value(&self.name, "name", &saved.name)?
             .context("--name is missing")?;
         let domain = self
-            .value(&self.domain, "domain", &kept.domain)?
+            .value(&self.domain, "domain", &saved.domain)?
             .context("--domain is missing")?;
-        let secret = self.secret(&kept).context("--secret-file is missing")?;
+        let secret = self.secret(&saved).context("--secret-file is missing")?;
         let security = match (&self.ca, self.bound("ca.crt")) {
             _ if self.plain_loopback => Security::LoopbackOnly,
             (Some(ca), _) => Security::Tls { ca: ca.clone() },
@@ -159,7 +159,7 @@ impl Arguments {
         config.dns = self.dns;
         let certificate = self.certificate.clone().zip(self.key.clone());
         config.certificate = certificate.map(|(chain, key)| OwnCertificate { chain, key });
-        config.servers = match self.servers(&kept)? {
+        config.servers = match self.servers(&saved)? {
             list if list.is_empty() => Servers::Srv {
                 owner: self.value(&self.srv, "srv", "")?,
             },
@@ -239,14 +239,14 @@ impl Arguments {
     }
 
     /// The settings of the form; empty without --state-dir.
-    pub(crate) fn kept(&self) -> anyhow::Result<Kept> {
+    pub(crate) fn saved(&self) -> anyhow::Result<SavedSettings> {
         let dir = self.state_dir.as_deref();
-        dir.map_or_else(|| Ok(Kept::default()), Kept::read)
+        dir.map_or_else(|| Ok(SavedSettings::default()), SavedSettings::read)
     }
 
     /// Whether there is a secret.
     pub(crate) fn has_secret(&self) -> bool {
-        match self.secret(&self.kept().unwrap_or_default()) {
+        match self.secret(&self.saved().unwrap_or_default()) {
             Some(Secret::File(path)) => path.exists(),
             Some(Secret::Text(_)) => true,
             None => false,
@@ -254,11 +254,11 @@ impl Arguments {
     }
 
     /// The given servers; empty to use SRV records.
-    fn servers(&self, kept: &Kept) -> anyhow::Result<Vec<HostPort>> {
+    fn servers(&self, saved: &SavedSettings) -> anyhow::Result<Vec<HostPort>> {
         if !self.server.is_empty() || self.srv.is_some() {
             return Ok(self.server.clone());
         }
-        let text = self.value(&None, "server", &kept.server)?;
+        let text = self.value(&None, "server", &saved.server)?;
         Ok(addresses(&text.unwrap_or_default())?)
     }
 
@@ -267,13 +267,13 @@ impl Arguments {
         &self,
         flag: &Option<String>,
         file: &str,
-        kept: &str,
+        saved: &str,
     ) -> anyhow::Result<Option<String>> {
         if flag.is_some() {
             return Ok(flag.clone());
         }
         let Some(path) = self.bound(file).filter(|path| path.exists()) else {
-            return Ok(Some(kept.to_owned()).filter(|kept| !kept.is_empty()));
+            return Ok(Some(saved.to_owned()).filter(|saved| !saved.is_empty()));
         };
         match text(&path)?.trim() {
             "" => bail!("{} is empty", path.display()),
@@ -282,13 +282,13 @@ impl Arguments {
     }
 
     /// The same for the secret. The file of the binding may appear later.
-    fn secret(&self, kept: &Kept) -> Option<Secret> {
+    fn secret(&self, saved: &SavedSettings) -> Option<Secret> {
         let bound = self.bound("secret");
         let there = bound.clone().filter(|path| path.exists());
         let file = self.secret_file.clone().or(there);
-        match (file, kept.secret.is_empty()) {
+        match (file, saved.secret.is_empty()) {
             (Some(file), _) => Some(Secret::File(file)),
-            (None, false) => Some(Secret::text(&*kept.secret)),
+            (None, false) => Some(Secret::text(&*saved.secret)),
             (None, true) => bound.map(Secret::File),
         }
     }
@@ -358,22 +358,22 @@ mod tests {
             tempfile::tempdir().expect("a directory"),
             tempfile::tempdir().expect("a directory"),
         );
-        let kept = Kept {
+        let saved = SavedSettings {
             name: "form".to_owned(),
             domain: "form.test".to_owned(),
             server: "n1.form.test:7000, n2.form.test".to_owned(),
             secret: "hidden".to_owned(),
         };
-        kept.write(state.path()).expect("written");
+        saved.write(state.path()).expect("written");
         std::fs::write(binding.path().join("domain"), "bound.test\n").expect("written");
         let at =
             |directory: &tempfile::TempDir| directory.path().to_str().expect("a path").to_owned();
-        let (bound, kept) = (at(&binding), at(&state));
+        let (bound, saved) = (at(&binding), at(&state));
         let given = [
             "callbridge",
             "--plain-loopback",
             "--state-dir",
-            &kept,
+            &saved,
             "--binding",
             &bound,
         ];

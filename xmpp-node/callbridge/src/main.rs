@@ -2,8 +2,8 @@
 //! test that answers pings.
 
 mod arguments;
-mod kept;
-mod life;
+mod runner;
+mod saved_settings;
 mod web;
 
 use std::io::Write;
@@ -20,7 +20,7 @@ use tracing_subscriber::EnvFilter;
 use xmpp_core::stanza::Kind;
 
 use crate::arguments::{Arguments, LogFormat};
-use crate::life::Life;
+use crate::runner::Runner;
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> ExitCode {
@@ -38,7 +38,9 @@ async fn main() -> ExitCode {
         return ExitCode::from(2);
     }
     let arguments = Arguments::parse();
-    let filter = EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new("info"));
+    let filter = std::env::var(EnvFilter::DEFAULT_ENV).unwrap_or_else(|_| "info".to_owned());
+    let filter = xmpp_web::log::with_present_paths(&filter, "callbridge", &[("life", "runner")]);
+    let filter = EnvFilter::try_new(filter).unwrap_or_else(|_| EnvFilter::new("info"));
     xmpp_web::log::start(filter, arguments.log_format == LogFormat::Json);
     match run(arguments).await {
         Ok(0) => ExitCode::SUCCESS,
@@ -75,12 +77,12 @@ async fn run(arguments: Arguments) -> anyhow::Result<u64> {
         return Ok(bridge.stop().await);
     }
     let page = arguments.web()?;
-    let life = Arc::new(Life::new(arguments));
+    let runner = Arc::new(Runner::new(arguments));
     let served = match page {
-        Some(page) => Some(web::serve(page, Arc::clone(&life), shutdown.clone()).await?),
+        Some(page) => Some(web::serve(page, Arc::clone(&runner), shutdown.clone()).await?),
         None => None,
     };
-    let unaccepted = life.run(shutdown.clone(), watch).await?;
+    let unaccepted = runner.run(shutdown.clone(), watch).await?;
     shutdown.cancel();
     if let Some(served) = served {
         // The server ends by itself. A panic in it does not change the exit code.

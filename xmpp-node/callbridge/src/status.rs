@@ -103,7 +103,7 @@ impl Status {
             Some(server) => server.target.host.clone(),
             None => self.domain.clone(),
         };
-        let ago = |since: SystemTime| Spell(now.duration_since(since).unwrap_or_default());
+        let ago = |since: SystemTime| HumanDuration(now.duration_since(since).unwrap_or_default());
         match (self.state, &self.last_failure) {
             (State::Registered, _) => {
                 let secure = if self.secure { " (secure)" } else { "" };
@@ -249,9 +249,12 @@ pub(crate) fn count(figure: &AtomicU64, by: u64) {
 
 /// A duration in its two largest units, as the status page shows it.
 #[derive(Debug, Clone, Copy)]
-pub struct Spell(pub Duration);
+pub struct HumanDuration(pub Duration);
 
-impl fmt::Display for Spell {
+/// The former name of [`HumanDuration`].
+pub use self::HumanDuration as Spell;
+
+impl fmt::Display for HumanDuration {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&age(self.0.as_secs()))
     }

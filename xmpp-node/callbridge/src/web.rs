@@ -20,7 +20,7 @@ use xmpp_web::{About, Passwords, Site, Visitor, live};
 
 use self::status::View;
 use crate::arguments::WebPage;
-use crate::life::Life;
+use crate::runner::Runner;
 
 /// Serves the pages in a task until `shutdown`.
 ///
@@ -28,7 +28,7 @@ use crate::life::Life;
 /// The address cannot be used.
 pub(crate) async fn serve(
     page: WebPage,
-    life: Arc<Life>,
+    runner: Arc<Runner>,
     shutdown: CancellationToken,
 ) -> anyhow::Result<JoinHandle<()>> {
     let listener = TcpListener::bind(page.listen).await;
@@ -54,7 +54,7 @@ pub(crate) async fn serve(
         .route("/events", get(events))
         .route(form::PATH, get(form::show).post(form::take))
         .layer(Extension(Pages {
-            life,
+            runner,
             started: Instant::now(),
         }));
     let listener = listener.tap_io(|stream| {
@@ -72,13 +72,13 @@ pub(crate) async fn serve(
 /// State for the pages.
 #[derive(Clone)]
 struct Pages {
-    life: Arc<Life>,
+    runner: Arc<Runner>,
     started: Instant,
 }
 
 impl Pages {
     fn view(&self) -> View {
-        let running = self.life.running.borrow().clone();
+        let running = self.runner.running.borrow().clone();
         View {
             uptime: self.started.elapsed(),
             now: SystemTime::now(),
@@ -92,7 +92,7 @@ impl Pages {
 
     /// A title with the address of the bridge, for users with several open pages.
     fn title(&self, page: &str) -> String {
-        match &self.life.running.borrow().bridge {
+        match &self.runner.running.borrow().bridge {
             Some((_, told)) => format!("{page} · {}", told.jid),
             None => page.to_owned(),
         }
@@ -122,7 +122,7 @@ async fn events(
     let events = futures::stream::unfold((pages, String::new()), |(pages, last)| async move {
         loop {
             // Subscribing before rendering avoids a missed change.
-            let mut running = pages.life.running.subscribe();
+            let mut running = pages.runner.running.subscribe();
             let status = running
                 .borrow()
                 .bridge

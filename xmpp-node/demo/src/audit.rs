@@ -19,8 +19,8 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 use xmpp_node_api::status::{Ledger, NodeStatus};
 
-use super::books::Totals;
 use super::cluster::Cluster;
+use super::delivery_log::Totals;
 use super::traffic::Run;
 
 /// Compares until books and ledgers agree, for some seconds at most, and returns a description of each difference.

@@ -11,7 +11,7 @@ use tokio_util::sync::CancellationToken;
 use tracing_subscriber::EnvFilter;
 use xmpp_node_api::time::parse_duration;
 
-use crate::{DemoError, Fault, Options, Outcome, Plan, View, files, stage};
+use crate::{DemoError, Fault, Options, Outcome, Plan, View, files, scenario};
 
 /// Exits with 0 if every message was received or answered exactly once and in order, and all nodes agree on that.
 #[derive(Debug, Args)]
@@ -84,7 +84,7 @@ impl DemoCommand {
             every: self.every,
         };
         let outcome = tokio::select! {
-            outcome = stage::run(options, view, &signals.stop, log_bridges) => outcome,
+            outcome = scenario::run(options, view, &signals.stop, log_bridges) => outcome,
             // Dropping the demo kills its nodes.
             () = signals.abort.cancelled() => Err(DemoError::Aborted),
         };

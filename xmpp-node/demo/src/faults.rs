@@ -61,7 +61,7 @@ pub struct Faults {
 
 /// The state of the deployment at one moment.
 #[derive(Debug)]
-pub struct Sight<'a> {
+pub struct ClusterState<'a> {
     /// Which processes have ended, by node.
     pub ended: &'a [bool],
     /// The leader if the cluster is whole, else what is missing, see [`super::settled`].
@@ -104,8 +104,8 @@ impl Faults {
     }
 
     /// The next action that is due. Callers repeat the call until it returns `None`.
-    pub fn step(&mut self, now: Duration, sight: &Sight<'_>) -> Option<Step> {
-        for (node, ended) in sight.ended.iter().enumerate() {
+    pub fn step(&mut self, now: Duration, cluster_state: &ClusterState<'_>) -> Option<Step> {
+        for (node, ended) in cluster_state.ended.iter().enumerate() {
             if *ended && self.down[node].is_none() {
                 self.down[node] = Some(now + AWAY);
                 self.postpone(now);
@@ -122,8 +122,8 @@ impl Faults {
         if self.down.iter().any(Option::is_some) {
             return None;
         }
-        let reason = match sight.whole {
-            Ok(_) if sight.registered => None,
+        let reason = match cluster_state.whole {
+            Ok(_) if cluster_state.registered => None,
             Ok(_) => Some("not all bridges are registered".to_owned()),
             Err(reason) => Some(reason.clone()),
         };
@@ -136,7 +136,7 @@ impl Faults {
                 Some(Step::Stuck(node, reason))
             }
             (None, None) if self.next.is_some_and(|next| next <= now) => {
-                let node = self.choose(*sight.whole.as_ref().ok()?, sight.draw)?;
+                let node = self.choose(*cluster_state.whole.as_ref().ok()?, cluster_state.draw)?;
                 self.down[node] = Some(now + AWAY);
                 self.postpone(now);
                 Some(Step::Kill(node))
@@ -210,13 +210,13 @@ mod tests {
         }
 
         fn at(&mut self, now: Duration) -> Option<Step> {
-            let sight = Sight {
+            let cluster_state = ClusterState {
                 ended: &self.ended,
                 whole: &self.whole,
                 registered: self.registered,
                 draw: 5,
             };
-            self.faults.step(now, &sight)
+            self.faults.step(now, &cluster_state)
         }
     }
 

@@ -9,12 +9,12 @@
 //! | Module | Contains |
 //! |---|---|
 //! | [`command`] | the command line |
-//! | [`stage`] | one demo from start to end |
+//! | [`scenario`] | one demo from start to end |
 //! | [`cluster`] | a cluster of real processes, also for tests and benchmarks |
 //! | [`site`], [`files`], [`pki`], [`dns`], [`process`], [`manifest`] | addresses, files, certificates, DNS records, child processes, `demo.json` |
 //! | [`settled`] | whether a cluster is whole |
 //! | [`traffic`], [`message`] | bridges that send messages to each other, also for tests and benchmarks |
-//! | [`books`], [`gaps`] | the books of the bridges, without I/O |
+//! | [`delivery_log`], [`gaps`] | the books of the bridges, without I/O |
 //! | [`faults`] | which node is killed when, without I/O |
 //! | [`report`], [`audit`] | the figures, and the comparison of the books with the nodes' ledgers |
 //! | [`view`] | the display |
@@ -22,7 +22,7 @@
 //! It needs Linux, where all addresses of 127.0.0.0/8 work without configuration.
 
 pub mod command;
-pub mod stage;
+pub mod scenario;
 
 pub mod cluster;
 
@@ -38,7 +38,7 @@ pub mod settled;
 pub mod message;
 pub mod traffic;
 
-pub mod books;
+pub mod delivery_log;
 pub mod gaps;
 
 pub mod faults;
@@ -53,6 +53,6 @@ pub use self::cluster::{Cluster, Plan};
 pub use self::command::DemoCommand;
 pub use self::error::DemoError;
 pub use self::faults::Fault;
-pub use self::stage::{Options, Outcome, run};
+pub use self::scenario::{Options, Outcome, run};
 pub use self::traffic::Run;
 pub use self::view::View;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-use super::books::Totals;
+use super::delivery_log::Totals;
 
 /// The object that `-o json` prints. Gaps are in milliseconds, rounded up.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

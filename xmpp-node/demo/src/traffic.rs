@@ -15,7 +15,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use self::tasks::{receive, send};
-use super::books::{Books, Direction, Totals};
+use super::delivery_log::{DeliveryLog, Direction, Totals};
 use super::error::DemoError;
 
 /// Traffic between bridges. Dropping it ends the bridges.
@@ -32,7 +32,7 @@ struct Inner {
     bridges: Vec<Bridge>,
     /// The partners that each bridge sends to.
     partners: Vec<Vec<usize>>,
-    books: Mutex<Books>,
+    deliveries: Mutex<DeliveryLog>,
     foreign: Mutex<u64>,
     clock: Instant,
     /// Ends the sending.
@@ -103,7 +103,7 @@ impl Run {
             receivers.push(receiver);
         }
         let inner = Arc::new(Inner {
-            books: Mutex::new(Books::new(bridges.len())),
+            deliveries: Mutex::new(DeliveryLog::new(bridges.len())),
             names,
             jids,
             bridges,
@@ -147,12 +147,12 @@ impl Run {
 
     /// Records a fault, so that gaps count for it. To be called right before the fault.
     pub fn fault(&self) {
-        self.inner.books().fault(self.inner.now());
+        self.inner.deliveries().fault(self.inner.now());
     }
 
     /// Records that the last fault is over, so that later gaps do not count for it.
     pub fn over(&self) {
-        self.inner.books().over(self.inner.now());
+        self.inner.deliveries().over(self.inner.now());
     }
 
     /// All ordered pairs with traffic.
@@ -164,21 +164,21 @@ impl Run {
     /// Messages delivered to each of these pairs.
     #[must_use]
     pub fn delivered(&self) -> Vec<u64> {
-        let books = self.inner.books();
-        let delivered = self.directions().map(|pair| books.delivered(pair));
+        let deliveries = self.inner.deliveries();
+        let delivered = self.directions().map(|pair| deliveries.delivered(pair));
         delivered.collect()
     }
 
     /// The longest gap of one ordered pair by fault.
     #[must_use]
     pub fn gaps(&self, direction: Direction) -> Vec<Duration> {
-        self.inner.books().gaps(direction).by_fault()
+        self.inner.deliveries().gaps(direction).by_fault()
     }
 
     /// The present totals of the books.
     #[must_use]
     pub fn totals(&self) -> Totals {
-        self.inner.books().totals()
+        self.inner.deliveries().totals()
     }
 
     /// Offered messages per second in total.
@@ -245,21 +245,21 @@ impl Run {
         inner.stop.cancel();
         self.senders.close();
         self.senders.wait().await;
-        inner.books().close(inner.now());
+        inner.deliveries().close(inner.now());
         let deadline = Instant::now() + patience;
-        while inner.books().open() > 0 && Instant::now() < deadline {
+        while inner.deliveries().open() > 0 && Instant::now() < deadline {
             sleep(POLL).await;
         }
         // The wait for duplicates is no part of a gap.
-        inner.books().finish(inner.now());
+        inner.deliveries().finish(inner.now());
         sleep(QUIET).await;
-        inner.books().totals()
+        inner.deliveries().totals()
     }
 
-    /// Open numbers as text; see [`Books::open_numbers`].
+    /// Open numbers as text; see [`DeliveryLog::open_numbers`].
     #[must_use]
     pub fn open_numbers(&self, most: usize) -> Vec<String> {
-        self.inner.books().open_numbers(most)
+        self.inner.deliveries().open_numbers(most)
     }
 
     /// Stops the bridges.
@@ -297,8 +297,8 @@ impl Inner {
         self.clock.elapsed()
     }
 
-    fn books(&self) -> MutexGuard<'_, Books> {
-        lock(&self.books)
+    fn deliveries(&self) -> MutexGuard<'_, DeliveryLog> {
+        lock(&self.deliveries)
     }
 }
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use xmpp_node_api::status::{Ledger, NodeStatus};
 
-use super::books::Totals;
+use super::delivery_log::Totals;
 use super::settled::role_text;
 
 /// The display of a demo.
@@ -144,7 +144,7 @@ fn draw(picture: &Picture) -> String {
     for bridge in &picture.bridges {
         lines.push(format!("  {}: {}", bridge.name, bridge.line));
     }
-    lines.push(format!("  bridges: {}", books(&picture.totals)));
+    lines.push(format!("  bridges: {}", totals_line(&picture.totals)));
     lines.push(format!("           {}", pace(picture)));
     if let Some(ledger) = ledger(picture) {
         lines.push(format!("  ledger:  {}", ledger_line(ledger)));
@@ -162,7 +162,7 @@ fn line(picture: &Picture) -> String {
     format!(
         "[{:>5.1} s] {leader}; {}; {}",
         picture.elapsed.as_secs_f64(),
-        books(&picture.totals),
+        totals_line(&picture.totals),
         pace(picture)
     )
 }
@@ -228,7 +228,7 @@ fn ledger(picture: &Picture) -> Option<&Ledger> {
     Some(&leader.or_else(any)?.status.as_ref()?.ledger)
 }
 
-fn books(totals: &Totals) -> String {
+fn totals_line(totals: &Totals) -> String {
     format!(
         "{} sent, {} delivered, {} errors, {} duplicates, {} out of order, {} under way",
         totals.sent,

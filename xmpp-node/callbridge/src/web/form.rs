@@ -21,7 +21,7 @@ use xmpp_web::{Site, Visitor};
 
 use super::{Pages, status};
 use crate::arguments::addresses;
-use crate::kept::Kept;
+use crate::saved_settings::SavedSettings;
 
 pub(super) const PATH: &str = "/configuration/general";
 
@@ -52,14 +52,14 @@ pub(super) async fn show(
     Extension(visitor): Extension<Visitor>,
     Query(after): Query<After>,
 ) -> Response {
-    let arguments = &pages.life.arguments;
+    let arguments = &pages.runner.arguments;
     // The status page reports damaged settings, and the next submitted form replaces them.
-    let kept = arguments.kept().unwrap_or_default();
-    let present = |field: &str, kept| arguments.fixed(field).map_or(kept, |(_, value)| value);
+    let saved = arguments.saved().unwrap_or_default();
+    let present = |field: &str, saved| arguments.fixed(field).map_or(saved, |(_, value)| value);
     let fields = Fields {
-        name: present("name", kept.name),
-        domain: present("domain", kept.domain),
-        server: present("server", kept.server),
+        name: present("name", saved.name),
+        domain: present("domain", saved.domain),
+        server: present("server", saved.server),
         ..Fields::default()
     };
     render(&pages, &site, &visitor, &fields, &[], after.saved)
@@ -72,7 +72,7 @@ pub(super) async fn take(
     Extension(visitor): Extension<Visitor>,
     Form(mut fields): Form<Fields>,
 ) -> Response {
-    let arguments = &pages.life.arguments;
+    let arguments = &pages.runner.arguments;
     let Some(dir) = arguments.state_dir.as_deref() else {
         let faults = [(
             "form",
@@ -95,7 +95,7 @@ pub(super) async fn take(
         match store(dir, &fields, fixed) {
             Ok(()) => {
                 tracing::info!(by = visitor.name(), "settings of the XMPP server changed");
-                pages.life.changed.send_replace(());
+                pages.runner.changed.send_replace(());
                 return Redirect::to(&format!("{PATH}?saved=true")).into_response();
             }
             Err(error) => faults.push(("form", format!("{}: {error}", dir.display()))),
@@ -201,19 +201,19 @@ fn check(fields: &Fields, has_secret: bool, fixed: impl Fn(&str) -> bool) -> Vec
 
 /// Stores the editable fields. An empty secret keeps the old one.
 fn store(dir: &Path, fields: &Fields, fixed: impl Fn(&str) -> bool) -> io::Result<()> {
-    let mut kept = Kept::read(dir).unwrap_or_default();
-    for (field, text, kept) in [
-        ("name", &fields.name, &mut kept.name),
-        ("domain", &fields.domain, &mut kept.domain),
-        ("server", &fields.server, &mut kept.server),
-        ("secret", &fields.secret, &mut kept.secret),
+    let mut saved = SavedSettings::read(dir).unwrap_or_default();
+    for (field, text, saved) in [
+        ("name", &fields.name, &mut saved.name),
+        ("domain", &fields.domain, &mut saved.domain),
+        ("server", &fields.server, &mut saved.server),
+        ("secret", &fields.secret, &mut saved.secret),
     ] {
         let stays = field == "secret" && text.is_empty();
         if !fixed(field) && !stays {
-            text.trim().clone_into(kept);
+            text.trim().clone_into(saved);
         }
     }
-    kept.write(dir)
+    saved.write(dir)
 }
 
 fn render(
@@ -224,7 +224,7 @@ fn render(
     faults: &[Fault],
     saved: bool,
 ) -> Response {
-    let arguments = &pages.life.arguments;
+    let arguments = &pages.runner.arguments;
     let view = pages.view();
     let writable = arguments.state_dir.is_some();
     let field = |field: Field<'_>| {

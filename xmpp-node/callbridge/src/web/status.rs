@@ -3,7 +3,7 @@
 use std::time::{Duration, SystemTime};
 
 use callbridge::error::Failure;
-use callbridge::status::Spell;
+use callbridge::status::HumanDuration;
 use callbridge::{Counters, State, Status};
 use maud::{Markup, html};
 use tracing::Level;
@@ -11,7 +11,7 @@ use xmpp_web::log::{Filter, ring};
 use xmpp_web::logs::table;
 use xmpp_web::page::{Mood, badge, card, rows, verdict, when, with_commands};
 
-use crate::life::Told;
+use crate::runner::Told;
 
 /// The content of the page.
 pub(super) struct View {
@@ -93,7 +93,7 @@ fn connection(view: &View) -> Markup {
 
 fn general(view: &View) -> Markup {
     let mut known = vec![
-        ("Uptime", html! { (Spell(view.uptime).to_string()) }),
+        ("Uptime", html! { (HumanDuration(view.uptime).to_string()) }),
         ("Build version", html! { (xmpp_node_api::version::VERSION) }),
         ("XMPP connection", connection(view)),
     ];

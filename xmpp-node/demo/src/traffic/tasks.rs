@@ -7,7 +7,7 @@ use callbridge::{Incoming, Receiver, TrySendError};
 use tokio::time::{Instant, sleep_until};
 
 use super::{ARREARS, Inner, lock};
-use crate::books::{Books, Direction};
+use crate::delivery_log::{DeliveryLog, Direction};
 use crate::message::{self, Arrival};
 
 impl Inner {
@@ -20,13 +20,13 @@ impl Inner {
         let now = self.now();
         loop {
             let bytes = {
-                let mut books = self.books();
-                let number = books.submit(direction, now);
+                let mut deliveries = self.deliveries();
+                let number = deliveries.submit(direction, now);
                 let message = message::write(from, to, number, now);
                 let Err(refused) = bridge.try_send(message) else {
                     return true;
                 };
-                books.withdraw(direction, number);
+                deliveries.withdraw(direction, number);
                 match refused {
                     TrySendError::Full(message) => message.len(),
                     TrySendError::Stopped | TrySendError::NotAStanza(_) => return false,
@@ -41,7 +41,12 @@ impl Inner {
     }
 
     /// Records a stanza that bridge `at` received, and returns an answer if it needs one.
-    fn enter(&self, books: &mut Books, at: usize, incoming: &Incoming) -> Option<bytes::Bytes> {
+    fn enter(
+        &self,
+        deliveries: &mut DeliveryLog,
+        at: usize,
+        incoming: &Incoming,
+    ) -> Option<bytes::Bytes> {
         let now = self.now();
         let other = |jid: &str| self.number_of(jid).filter(|other| *other != at);
         match message::read(incoming) {
@@ -51,12 +56,12 @@ impl Inner {
                 submitted,
             } if other(&from).is_some() => {
                 let from = other(&from)?;
-                books.deliver(Direction { from, to: at }, number, submitted, now);
+                deliveries.deliver(Direction { from, to: at }, number, submitted, now);
                 return None;
             }
             Arrival::Error { from, number } if other(&from).is_some() => {
                 let to = other(&from)?;
-                books.fail(Direction { from: at, to }, number);
+                deliveries.fail(Direction { from: at, to }, number);
                 return None;
             }
             Arrival::Question { answer } => {
@@ -89,8 +94,8 @@ pub(super) async fn receive(inner: Arc<Inner>, at: usize, mut receiver: Receiver
     let mut batch = Vec::new();
     while receiver.recv_many(&mut batch, BATCH).await > 0 {
         let answers: Vec<_> = {
-            let mut books = inner.books();
-            let enter = |incoming: &Incoming| inner.enter(&mut books, at, incoming);
+            let mut deliveries = inner.deliveries();
+            let enter = |incoming: &Incoming| inner.enter(&mut deliveries, at, incoming);
             batch.iter().filter_map(enter).collect()
         };
         batch.clear();

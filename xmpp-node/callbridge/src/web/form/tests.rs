@@ -120,8 +120,8 @@ fn what_a_flag_rules_is_neither_judged_nor_stored() {
     assert_eq!(check(&fields, false, fixed), []);
     let place = tempfile::tempdir().expect("a directory");
     store(place.path(), &fields, fixed).expect("written");
-    let kept = || Kept::read(place.path()).expect("what was written");
-    assert_eq!((&*kept().name, &*kept().domain), ("", "example.test"));
+    let saved = || SavedSettings::read(place.path()).expect("what was written");
+    assert_eq!((&*saved().name, &*saved().domain), ("", "example.test"));
     // With more than one file, a crash could leave half a change.
     let files: Vec<_> = std::fs::read_dir(place.path()).expect("there").collect();
     let [Ok(file)] = files.as_slice() else {
@@ -134,7 +134,7 @@ fn what_a_flag_rules_is_neither_judged_nor_stored() {
         ..good()
     };
     store(place.path(), &blank, fixed).expect("written");
-    assert_eq!(kept().secret, "s3cret");
+    assert_eq!(saved().secret, "s3cret");
 }
 
 #[test]

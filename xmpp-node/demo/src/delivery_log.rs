@@ -23,7 +23,7 @@ use super::gaps::Gaps;
 
 /// The books of all pairs.
 #[derive(Clone, Debug)]
-pub struct Books {
+pub struct DeliveryLog {
     bridges: usize,
     pairs: Vec<Pair>,
     /// Whether messages are still submitted.
@@ -97,7 +97,7 @@ impl Totals {
     }
 }
 
-impl Books {
+impl DeliveryLog {
     /// Empty books of that many bridges.
     #[must_use]
     pub fn new(bridges: usize) -> Self {

@@ -92,17 +92,17 @@ fn what_became_of_every_number_is_told_apart() {
         ),
     ];
     for (name, events, expected) in cases {
-        let mut books = Books::new(2);
+        let mut deliveries = DeliveryLog::new(2);
         for (at, event) in (1..).zip(events) {
             match *event {
                 Sends(direction) => {
-                    books.submit(direction, ms(at));
+                    deliveries.submit(direction, ms(at));
                 }
-                Receives(direction, number) => books.deliver(direction, number, ms(0), ms(at)),
-                IsRefused(direction, number) => books.fail(direction, number),
+                Receives(direction, number) => deliveries.deliver(direction, number, ms(0), ms(at)),
+                IsRefused(direction, number) => deliveries.fail(direction, number),
             }
         }
-        let totals = books.totals();
+        let totals = deliveries.totals();
         let found = [
             totals.sent,
             totals.delivered,
@@ -122,83 +122,91 @@ fn what_became_of_every_number_is_told_apart() {
 
 #[test]
 fn what_a_stopped_bridge_did_not_take_was_not_sent() {
-    let mut books = Books::new(2);
-    books.submit(AB, ms(0));
-    let number = books.submit(AB, ms(1));
-    books.withdraw(AB, number);
-    assert_eq!(books.totals().sent, 1);
-    assert_eq!(books.open_numbers(9), ["1>2:1"]);
+    let mut deliveries = DeliveryLog::new(2);
+    deliveries.submit(AB, ms(0));
+    let number = deliveries.submit(AB, ms(1));
+    deliveries.withdraw(AB, number);
+    assert_eq!(deliveries.totals().sent, 1);
+    assert_eq!(deliveries.open_numbers(9), ["1>2:1"]);
 }
 
 #[test]
 fn the_longest_gap_is_that_of_the_worst_pair() {
-    let mut books = Books::new(2);
+    let mut deliveries = DeliveryLog::new(2);
     for at in [0, 10, 20, 30] {
-        books.submit(AB, ms(at));
-        books.submit(BA, ms(at));
+        deliveries.submit(AB, ms(at));
+        deliveries.submit(BA, ms(at));
     }
     // One direction flows all the time, the other is held up from 5 to 95.
     for (number, at) in [(1, 5), (2, 15), (3, 25), (4, 35)] {
-        books.deliver(AB, number, ms(0), ms(at));
+        deliveries.deliver(AB, number, ms(0), ms(at));
     }
-    books.deliver(BA, 1, ms(0), ms(5));
-    books.deliver(BA, 2, ms(10), ms(95));
-    assert_eq!(books.totals().longest_gap, ms(90));
+    deliveries.deliver(BA, 1, ms(0), ms(5));
+    deliveries.deliver(BA, 2, ms(10), ms(95));
+    assert_eq!(deliveries.totals().longest_gap, ms(90));
 }
 
 #[test]
 fn each_pair_has_gaps_of_its_own() {
-    let mut books = Books::new(2);
+    let mut deliveries = DeliveryLog::new(2);
     for at in [0, 10] {
-        books.submit(AB, ms(at));
-        books.submit(BA, ms(at));
+        deliveries.submit(AB, ms(at));
+        deliveries.submit(BA, ms(at));
     }
-    books.deliver(AB, 1, ms(0), ms(5));
-    books.deliver(BA, 1, ms(0), ms(5));
-    books.fault(ms(7));
-    books.deliver(AB, 2, ms(10), ms(15));
-    books.deliver(BA, 2, ms(10), ms(95));
-    books.over(ms(96));
-    assert_eq!(books.gaps(AB).by_fault(), [ms(10)]);
-    assert_eq!(books.gaps(BA).by_fault(), [ms(90)]);
-    assert_eq!(books.totals().gap_by_fault, [ms(90)]);
-    assert_eq!((books.delivered(AB), books.delivered(BA)), (2, 2));
-    books.finish(ms(1000));
-    assert_eq!(books.totals().gap_by_fault, [ms(90)], "it was over");
+    deliveries.deliver(AB, 1, ms(0), ms(5));
+    deliveries.deliver(BA, 1, ms(0), ms(5));
+    deliveries.fault(ms(7));
+    deliveries.deliver(AB, 2, ms(10), ms(15));
+    deliveries.deliver(BA, 2, ms(10), ms(95));
+    deliveries.over(ms(96));
+    assert_eq!(deliveries.gaps(AB).by_fault(), [ms(10)]);
+    assert_eq!(deliveries.gaps(BA).by_fault(), [ms(90)]);
+    assert_eq!(deliveries.totals().gap_by_fault, [ms(90)]);
+    assert_eq!((deliveries.delivered(AB), deliveries.delivered(BA)), (2, 2));
+    deliveries.finish(ms(1000));
+    assert_eq!(deliveries.totals().gap_by_fault, [ms(90)], "it was over");
 }
 
 #[test]
 fn the_first_message_opens_the_first_gap() {
-    let mut books = Books::new(2);
-    books.submit(AB, ms(1000));
-    books.deliver(AB, 1, ms(1000), ms(1007));
-    let totals = books.totals();
+    let mut deliveries = DeliveryLog::new(2);
+    deliveries.submit(AB, ms(1000));
+    deliveries.deliver(AB, 1, ms(1000), ms(1007));
+    let totals = deliveries.totals();
     assert_eq!(totals.longest_gap, ms(7));
     assert!((7000..7200).contains(&totals.latency_p50_us), "{totals:?}");
 }
 
 #[test]
 fn a_gap_counts_only_while_something_is_offered_or_open() {
-    let mut books = Books::new(2);
-    books.submit(AB, ms(0));
-    books.submit(BA, ms(0));
-    books.deliver(AB, 1, ms(0), ms(10));
-    books.close(ms(30));
-    assert_eq!(books.totals().longest_gap, ms(20), "offered, but idle");
-    books.deliver(BA, 1, ms(0), ms(50));
-    assert_eq!(books.totals().longest_gap, ms(50), "open beyond the end");
-    books.finish(ms(1000));
-    assert_eq!(books.totals().longest_gap, ms(50), "nothing was awaited");
+    let mut deliveries = DeliveryLog::new(2);
+    deliveries.submit(AB, ms(0));
+    deliveries.submit(BA, ms(0));
+    deliveries.deliver(AB, 1, ms(0), ms(10));
+    deliveries.close(ms(30));
+    assert_eq!(deliveries.totals().longest_gap, ms(20), "offered, but idle");
+    deliveries.deliver(BA, 1, ms(0), ms(50));
+    assert_eq!(
+        deliveries.totals().longest_gap,
+        ms(50),
+        "open beyond the end"
+    );
+    deliveries.finish(ms(1000));
+    assert_eq!(
+        deliveries.totals().longest_gap,
+        ms(50),
+        "nothing was awaited"
+    );
 }
 
 #[test]
 fn what_never_arrives_is_a_gap_to_the_end() {
-    let mut books = Books::new(2);
-    books.submit(AB, ms(0));
-    books.fault(ms(100));
-    books.close(ms(200));
-    books.finish(ms(10_200));
-    let totals = books.totals();
+    let mut deliveries = DeliveryLog::new(2);
+    deliveries.submit(AB, ms(0));
+    deliveries.fault(ms(100));
+    deliveries.close(ms(200));
+    deliveries.finish(ms(10_200));
+    let totals = deliveries.totals();
     assert_eq!(totals.longest_gap, ms(10_200));
     assert_eq!(totals.gap_by_fault, [ms(10_200)]);
     assert_eq!(totals.unaccounted, 1);

@@ -12,14 +12,14 @@ use xmpp_web::passwords::write_private;
 /// The settings. Unset ones are empty. The type has no `Debug`, since it contains the secret.
 #[derive(Clone, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, deny_unknown_fields)]
-pub(crate) struct Kept {
+pub(crate) struct SavedSettings {
     pub(crate) name: String,
     pub(crate) domain: String,
     pub(crate) server: String,
     pub(crate) secret: String,
 }
 
-impl Kept {
+impl SavedSettings {
     /// Reads the settings in a directory; all are empty without a file.
     pub(crate) fn read(dir: &Path) -> anyhow::Result<Self> {
         let path = dir.join(FILE);
@@ -59,7 +59,7 @@ mod tests {
     #[test]
     fn what_is_damaged_is_named_and_not_quoted() {
         let dir = tempfile::tempdir().expect("a directory");
-        assert!(Kept::read(dir.path()).expect("nothing yet") == Kept::default());
+        assert!(SavedSettings::read(dir.path()).expect("nothing yet") == SavedSettings::default());
         let damaged = "is damaged at line 1";
         let newer = "was written by a newer release";
         for (text, fault) in [
@@ -68,7 +68,7 @@ mod tests {
             (r#"{"secret": ["s3cr3t"]}"#, damaged),
         ] {
             std::fs::write(dir.path().join(FILE), text).expect("written");
-            let Err(error) = Kept::read(dir.path()) else {
+            let Err(error) = SavedSettings::read(dir.path()) else {
                 panic!("{text} was read");
             };
             let said = format!("{error:#}");

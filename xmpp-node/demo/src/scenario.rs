@@ -16,7 +16,7 @@ use xmpp_node_api::status::{BridgeState, NodeStatus};
 
 use super::cluster::{Cluster, Plan};
 use super::error::DemoError;
-use super::faults::{AWAY, Fault, Faults, RECOVERY, Sight, Step};
+use super::faults::{AWAY, ClusterState, Fault, Faults, RECOVERY, Step};
 use super::report::Report;
 use super::settled::{leader, settled};
 use super::traffic::{Run, explain};
@@ -80,14 +80,14 @@ pub async fn run(
     for (name, status) in run.names().iter().zip(run.statuses()) {
         view.say(&format!("{name} is {}", explain(&status)));
     }
-    let mut stage = Stage::new(options, cluster, run);
-    stage.print_statuses(view).await;
-    stage.play(view, stop).await?;
-    stage.wind_up(view).await
+    let mut scenario = Scenario::new(options, cluster, run);
+    scenario.print_statuses(view).await;
+    scenario.play(view, stop).await?;
+    scenario.wind_up(view).await
 }
 
 /// A running demo.
-struct Stage {
+struct Scenario {
     options: Options,
     cluster: Arc<Cluster>,
     run: Run,
@@ -102,7 +102,7 @@ struct Stage {
     begin: Instant,
 }
 
-impl Stage {
+impl Scenario {
     fn new(options: Options, cluster: Arc<Cluster>, mut run: Run) -> Self {
         let (watching, statuses) = watch_statuses(&cluster);
         run.offer(options.rate);
@@ -158,13 +158,13 @@ impl Stage {
         let whole = settled(&statuses);
         loop {
             let ended = self.cluster.ended();
-            let sight = Sight {
+            let cluster_state = ClusterState {
                 ended: &ended,
                 whole: &whole,
                 registered: self.run.all_registered(),
                 draw: fastrand::usize(..),
             };
-            let Some(step) = self.faults.step(self.begin.elapsed(), &sight) else {
+            let Some(step) = self.faults.step(self.begin.elapsed(), &cluster_state) else {
                 return Ok(());
             };
             self.perform(step, whole.as_ref().ok().copied(), view)

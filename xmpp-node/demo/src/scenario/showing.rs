@@ -2,12 +2,12 @@
 
 use xmpp_node_api::time::duration_text;
 
-use super::Stage;
+use super::Scenario;
 use crate::faults::Fault;
 use crate::traffic::explain;
 use crate::view::{BridgeLine, NodeLine, Picture};
 
-impl Stage {
+impl Scenario {
     pub(super) fn picture(&self) -> Picture {
         let statuses = self.statuses.borrow().clone();
         let nodes = self.cluster.sites().iter().zip(statuses).enumerate();

@@ -36,7 +36,7 @@ pub(crate) struct Told {
 }
 
 /// Runs the bridges of this process.
-pub(crate) struct Life {
+pub(crate) struct Runner {
     pub(crate) arguments: Arguments,
     pub(crate) running: watch::Sender<Running>,
     /// Notifies of changed settings.
@@ -45,7 +45,7 @@ pub(crate) struct Life {
     address: watch::Sender<Option<SocketAddr>>,
 }
 
-impl Life {
+impl Runner {
     pub(crate) fn new(arguments: Arguments) -> Self {
         Self {
             arguments,

@@ -5,13 +5,13 @@ use std::time::Duration;
 use tokio::time::sleep;
 use xmpp_node_api::admin::{Request, Response};
 
-use super::{Outcome, SHUTDOWN, Stage, TICK};
+use super::{Outcome, SHUTDOWN, Scenario, TICK};
 use crate::audit::audit;
 use crate::error::DemoError;
 use crate::report::Report;
 use crate::view::View;
 
-impl Stage {
+impl Scenario {
     /// Stops sending, waits until all nodes are back and all messages have arrived, and checks the books.
     pub(super) async fn wind_up(mut self, view: &mut View) -> Result<Outcome, DemoError> {
         self.faults.cease();
