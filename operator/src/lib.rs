@@ -6,6 +6,7 @@
 //! |---|---|
 //! | [`crd`] | the resource `XmppCluster`: its spec and its status |
 //! | [`names`], [`cluster`], [`release`] | names, labels and ports; the resource with the operator's settings; releases of members |
+//! | [`model`] | the values that the steps hand to each other |
 //! | [`observe`], [`members`] | *reads*: the cluster's objects, the members' status |
 //! | [`view`], [`plan`], [`build`], [`keyring`], [`bridges`], [`users`] | *pure*: the state of the members, the next step, and everything that there should be |
 //! | [`backup`] | backups on a schedule, a cluster that begins with one, and the recovery from the last member that is left |
@@ -33,6 +34,7 @@ pub mod keyring;
 pub mod lease;
 pub mod members;
 pub mod metrics;
+pub mod model;
 pub mod names;
 pub mod observe;
 pub mod plan;

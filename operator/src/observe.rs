@@ -15,8 +15,8 @@ use crate::build::{BRIDGES_CA, CLIENTS_CA, ClaimTemplate};
 use crate::cluster::Cluster;
 use crate::dns::ExternalAddress;
 use crate::keyring::{self, Cas, Data, Secrets};
+use crate::model::Record;
 use crate::names::CONTAINER;
-use crate::view::Record;
 
 /// Age up to which an event counts. Kubernetes repeats an event more often than that while its cause lasts.
 const RECENT: Duration = Duration::from_secs(900);

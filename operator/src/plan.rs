@@ -34,9 +34,9 @@
 //! **Members leave together**, in one joint change of the voters. If they left one by one, a cluster on its way from three members
 //! to one would pass through a group of two, in which no member may fail.
 
-use crate::backup::recovery::SurvivingMembers;
+use crate::model::{Plan, Record, Step, SurvivingMembers, Waiting};
 use crate::names::Names;
-use crate::view::{Pod, Record, View};
+use crate::view::{Pod, View};
 
 /// *Pure.* Decides the next step, and how many pods there should be meanwhile.
 #[must_use]
@@ -277,9 +277,7 @@ mod divergence;
 mod group;
 #[cfg(test)]
 mod simulation;
-mod step;
 #[cfg(test)]
 pub(crate) mod tests;
 
 pub use self::divergence::state_differs;
-pub use self::step::{Plan, Step, Waiting};

@@ -10,8 +10,8 @@ use k8s_openapi::api::core::v1::{
 };
 
 use crate::api::{Object, SeenEvent};
+use crate::model::Diagnosis;
 use crate::observe;
-use crate::view::Diagnosis;
 
 /// Longest message of Kubernetes or of a container that is passed on, in characters.
 const LONGEST: usize = 500;

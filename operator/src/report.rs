@@ -15,8 +15,7 @@ use crate::crd::status::{
 };
 use crate::dns::{DnsFinding, ExternalAddress};
 use crate::keyring;
-use crate::plan::Plan;
-use crate::reconcile::Conflict;
+use crate::model::{Conflict, Plan};
 use crate::refusals::Refused;
 use crate::update::{Update, Waits};
 use crate::view::{Group, Pod, View};

@@ -4,8 +4,7 @@
 
 use xmpp_node_api::status::{Health, MemberRole, NodeId, NodeRole, NodeStatus};
 
-use crate::backup::recovery::SurvivingMembers;
-use crate::backup::restoring::Restoring;
+use crate::model::{Diagnosis, Record, Restoring, SurvivingMembers};
 
 mod judge;
 
@@ -40,29 +39,6 @@ pub struct View {
     pub restoring: Option<Restoring>,
     /// What is left of a cluster that cannot get its majority back.
     pub surviving: Option<SurvivingMembers>,
-}
-
-/// The operator's record of a cluster, kept in the ConfigMap `<cluster>-cluster`.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub enum Record {
-    /// There is no record although there are pods or volumes: it was lost.
-    #[default]
-    Lost,
-    /// The cluster has this id, and no member has been initialised yet.
-    New(String),
-    /// The cluster has this id, and its members hold its state.
-    Started(String),
-}
-
-impl Record {
-    /// The cluster's id, if it is known.
-    #[must_use]
-    pub fn id(&self) -> Option<&str> {
-        match self {
-            Self::Lost => None,
-            Self::New(id) | Self::Started(id) => Some(id),
-        }
-    }
 }
 
 /// A member's volume, by its claim. It stays when its pod is deleted, and when the StatefulSet gets fewer replicas.
@@ -111,15 +87,6 @@ pub struct Pod {
     pub node: Option<NodeStatus>,
     /// Why its node did not answer.
     pub silence: Option<String>,
-}
-
-/// Why a pod does not run or is not ready.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Diagnosis {
-    /// The reason in one word, such as `ImagePullBackOff` or `Unschedulable`.
-    pub reason: String,
-    /// The cause, and what to do about it.
-    pub message: String,
 }
 
 /// A member, as the leader reports it.

@@ -10,26 +10,12 @@
 use futures::future::join_all;
 use xmpp_node_api::admin::{Request, Response, Survivors};
 use xmpp_node_api::status::{MemberRole, NodeRole, NodeStatus};
-use xmpp_node_client::text::loss;
 
 use crate::cluster::Cluster;
 use crate::members::Members;
+use crate::model::{Record, SurvivingMembers};
 use crate::names::RECOVER;
-use crate::plan::{Step, Waiting};
-use crate::view::{Record, View};
-
-/// What is left of a cluster that cannot get its majority back.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct SurvivingMembers {
-    /// What the member with the most up-to-date log has.
-    pub survivors: Survivors,
-    /// Names of the lost members.
-    pub lost: Vec<String>,
-    /// The command by which an administrator consents.
-    command: String,
-    /// The consent was given.
-    confirmed: bool,
-}
+use crate::view::View;
 
 /// *Reads.* Asks the members that are left what they have, if too many are lost for a majority.
 pub async fn ask(cluster: &Cluster, members: &Members, view: &View) -> Option<SurvivingMembers> {
@@ -92,25 +78,4 @@ pub fn lost(view: &View) -> Option<Vec<String>> {
     let lost = voters.filter(|peer| replaced(&peer.name, peer.id));
     let lost: Vec<String> = lost.map(|peer| peer.name.clone()).collect();
     (count - lost.len() <= count / 2).then_some(lost)
-}
-
-impl SurvivingMembers {
-    /// The next step of a cluster of which this is left.
-    #[must_use]
-    pub fn next(&self) -> (Step, String) {
-        let Survivors { name, .. } = &self.survivors;
-        let lost = self.lost.join(" and ");
-        if self.confirmed {
-            return (
-                Step::Recover { pod: name.clone() },
-                format!("{lost} lost their volumes, and going on with {name} was confirmed"),
-            );
-        }
-        let why = format!(
-            "{lost} lost their volumes, so the cluster cannot get its majority back. {}. To go on with {name}, run `{}`",
-            loss(&self.survivors),
-            self.command
-        );
-        (Step::Wait(Waiting::Recovery), why)
-    }
 }

@@ -11,8 +11,7 @@ use super::objects::{self, RESTORE};
 use super::{BackupJobs, Told, missing};
 use crate::cluster::Cluster;
 use crate::keyring::Secrets;
-use crate::plan::{Step, Waiting};
-use crate::view::Record;
+use crate::model::{Record, Restoring};
 
 /// Key of the cluster's record: `true` if the cluster began with a backup.
 pub const RESTORED: &str = "restored";
@@ -20,34 +19,6 @@ pub const RESTORED: &str = "restored";
 /// The message of the condition `Restored` has the report of the Job between these two.
 const BEGAN: &str = "the cluster began with a backup";
 const NO_EFFECT: &str = "; spec.restoreFrom has no further effect";
-
-/// How far the restoration is.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Restoring {
-    /// The Job is to be created.
-    Due,
-    /// The Job runs, or has just ended.
-    Running(String),
-    /// It cannot succeed before something is corrected.
-    Failed(String),
-}
-
-impl Restoring {
-    /// The next step, once the first member is empty and answers.
-    #[must_use]
-    pub fn next(&self, pod: &str) -> (Step, String) {
-        match self {
-            Self::Due => (
-                Step::Restore {
-                    pod: pod.to_owned(),
-                },
-                format!("the cluster is to begin with a backup; {pod} is empty and answers"),
-            ),
-            Self::Running(why) => (Step::Wait(Waiting::Restore), why.clone()),
-            Self::Failed(why) => (Step::Wait(Waiting::RestoreFailed), why.clone()),
-        }
-    }
-}
 
 /// *Pure.* How far the restoration is, if the spec asks for one and the cluster has no data.
 #[must_use]

@@ -8,14 +8,14 @@ use xmpp_node_api::admin::{Place, Survivors};
 
 use super::objects::{BACKUP, RESTORE};
 use super::recovery::{lost, surviving};
-use super::restoring::Restoring;
 use super::*;
 use crate::build::tests::cluster;
 use crate::crd::XmppCluster;
+use crate::model::{Record, Restoring, Step, Waiting};
 use crate::names::RECOVER;
+use crate::plan::plan;
 use crate::plan::tests::{names, node, pod};
-use crate::plan::{Step, Waiting, plan};
-use crate::view::{Pod as Member, Record, View};
+use crate::view::{Pod as Member, View};
 
 fn now() -> Timestamp {
     "2026-12-21T12:00:00Z".parse().expect("a time")

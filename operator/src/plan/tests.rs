@@ -7,7 +7,8 @@ use xmpp_node_api::testing::sample;
 use xmpp_node_api::time::Timestamp;
 
 use super::*;
-use crate::view::{Diagnosis, Volume};
+use crate::model::Diagnosis;
+use crate::view::Volume;
 
 mod mishaps;
 

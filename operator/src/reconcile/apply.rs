@@ -6,11 +6,12 @@
 use serde_json::Value;
 use tokio::time::Instant;
 
-use super::conflicts::{Conflict, stands_back};
+use super::conflicts::stands_back;
 use super::retention::bridge_of;
 use super::{ReconcileContext, ReconcileError, Reconciler};
 use crate::api::{Object, is_applied};
 use crate::cluster::Cluster;
+use crate::model::Conflict;
 
 /// The objects after this step.
 #[derive(Default)]

@@ -6,7 +6,7 @@ use super::{ReconcileContext, ReconcileError, Reconciler};
 use crate::api::ApiError;
 use crate::backup::{conclude, objects, restoring};
 use crate::crd::status::BackupStatus;
-use crate::plan::Plan;
+use crate::model::Plan;
 use crate::report::BackupFindings;
 
 /// Why the API server did not take an object: a reason in one word, and a message.

@@ -13,11 +13,10 @@ use crate::build::{self, Inputs};
 use crate::cluster::Cluster;
 use crate::crd::UpdatePolicy;
 use crate::keyring;
+use crate::model::{Plan, Record, Step};
 use crate::names::{CONTAINER, OPERATOR, RETRIED};
-use crate::plan::{Plan, Step};
 use crate::release::Release;
 use crate::update::{self, Running, Update, Waits, window};
-use crate::view::Record;
 
 /// The objects that the cluster should have.
 pub(super) struct Built {

@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use super::{Done, ReconcileContext, backups, volumes};
 use crate::dns::DnsFinding;
 use crate::keyring::{self, NOT_ISSUED};
-use crate::plan::Plan;
+use crate::model::Plan;
 use crate::refusals::{self, Refused};
 use crate::report::{Findings, UsersState};
 use crate::view::{Pod, View};

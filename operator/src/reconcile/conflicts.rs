@@ -12,6 +12,7 @@ use tokio::time::Instant;
 
 use crate::api::{Object, difference, hash};
 use crate::cluster::Cluster;
+use crate::model::Conflict;
 use crate::names::{MANAGER, OPERATOR};
 
 /// Number of equal writes of an object after which its content counts as disputed.
@@ -20,15 +21,6 @@ const MANY: u32 = 3;
 const LONGEST: Duration = Duration::from_secs(300);
 /// Time without a need to write after which a dispute is over. It is longer than the longest pause.
 const OVER: Duration = Duration::from_secs(600);
-
-/// Another program changes an object that the operator applies.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Conflict {
-    /// The object, the field, and who sets it.
-    pub message: String,
-    /// The other operator, if it is one.
-    pub operator: Option<String>,
-}
 
 /// Whether this operator leaves the cluster to another one that serves it too: to the one whose name comes first.
 pub(super) fn stands_back(cluster: &Cluster, conflicts: &[Conflict]) -> bool {

@@ -11,9 +11,9 @@ use super::{Done, ReconcileContext, ReconcileError, Reconciler};
 use crate::api::Object;
 use crate::cluster::Cluster;
 use crate::crd::Retention;
+use crate::model::Record;
 use crate::names::{BRIDGE, CLUSTER_ID, NOT_PRUNED};
 use crate::update;
-use crate::view::Record;
 
 /// Key of the cluster's record: the image of the members.
 pub(super) const IMAGE: &str = "image";

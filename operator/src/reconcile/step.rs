@@ -11,7 +11,7 @@ use super::{ReconcileContext, ReconcileError, Reconciler};
 use crate::api::NewEvent;
 use crate::backup::objects;
 use crate::keyring;
-use crate::plan::{Plan, Step, Waiting};
+use crate::model::{Plan, Step, Waiting};
 
 /// What became of a step.
 enum Taken {

@@ -5,7 +5,8 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 
 use super::{Findings, UsersState};
 use crate::crd::status::XmppClusterStatus;
-use crate::plan::{Step, Waiting, state_differs};
+use crate::model::{Step, Waiting};
+use crate::plan::state_differs;
 use crate::view::Group;
 
 mod spread;

@@ -6,9 +6,8 @@ use std::collections::BTreeMap;
 
 use super::*;
 use crate::build::tests::cluster;
+use crate::model::{Diagnosis, Plan, Record, Step, Waiting};
 use crate::plan::tests::{node, pod};
-use crate::plan::{Plan, Step, Waiting};
-use crate::view::{Diagnosis, Record};
 
 fn now() -> Timestamp {
     "2026-03-01T12:00:00Z".parse().expect("a time")

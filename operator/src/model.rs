@@ -1,0 +1,111 @@
+//! The values that the steps of a reconciliation hand to each other. This module imports none of the steps.
+
+mod step;
+
+use xmpp_node_api::admin::Survivors;
+use xmpp_node_client::text::loss;
+
+pub use self::step::{Plan, Step, Waiting};
+
+/// The operator's record of a cluster, kept in the ConfigMap `<cluster>-cluster`.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum Record {
+    /// There is no record although there are pods or volumes: it was lost.
+    #[default]
+    Lost,
+    /// The cluster has this id, and no member has been initialised yet.
+    New(String),
+    /// The cluster has this id, and its members hold its state.
+    Started(String),
+}
+
+impl Record {
+    /// The cluster's id, if it is known.
+    #[must_use]
+    pub fn id(&self) -> Option<&str> {
+        match self {
+            Self::Lost => None,
+            Self::New(id) | Self::Started(id) => Some(id),
+        }
+    }
+}
+
+/// Why a pod does not run or is not ready.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Diagnosis {
+    /// The reason in one word, such as `ImagePullBackOff` or `Unschedulable`.
+    pub reason: String,
+    /// The cause, and what to do about it.
+    pub message: String,
+}
+
+/// Another program changes an object that the operator applies.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Conflict {
+    /// The object, the field, and who sets it.
+    pub message: String,
+    /// The other operator, if it is one.
+    pub operator: Option<String>,
+}
+
+/// How far the restoration is.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Restoring {
+    /// The Job is to be created.
+    Due,
+    /// The Job runs, or has just ended.
+    Running(String),
+    /// It cannot succeed before something is corrected.
+    Failed(String),
+}
+
+impl Restoring {
+    /// The next step, once the first member is empty and answers.
+    #[must_use]
+    pub fn next(&self, pod: &str) -> (Step, String) {
+        match self {
+            Self::Due => (
+                Step::Restore {
+                    pod: pod.to_owned(),
+                },
+                format!("the cluster is to begin with a backup; {pod} is empty and answers"),
+            ),
+            Self::Running(why) => (Step::Wait(Waiting::Restore), why.clone()),
+            Self::Failed(why) => (Step::Wait(Waiting::RestoreFailed), why.clone()),
+        }
+    }
+}
+
+/// What is left of a cluster that cannot get its majority back.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SurvivingMembers {
+    /// What the member with the most up-to-date log has.
+    pub survivors: Survivors,
+    /// Names of the lost members.
+    pub lost: Vec<String>,
+    /// The command by which an administrator consents.
+    pub command: String,
+    /// The consent was given.
+    pub confirmed: bool,
+}
+
+impl SurvivingMembers {
+    /// The next step of a cluster of which this is left.
+    #[must_use]
+    pub fn next(&self) -> (Step, String) {
+        let Survivors { name, .. } = &self.survivors;
+        let lost = self.lost.join(" and ");
+        if self.confirmed {
+            return (
+                Step::Recover { pod: name.clone() },
+                format!("{lost} lost their volumes, and going on with {name} was confirmed"),
+            );
+        }
+        let why = format!(
+            "{lost} lost their volumes, so the cluster cannot get its majority back. {}. To go on with {name}, run `{}`",
+            loss(&self.survivors),
+            self.command
+        );
+        (Step::Wait(Waiting::Recovery), why)
+    }
+}
