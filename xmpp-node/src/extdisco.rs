@@ -15,7 +15,7 @@ use xmpp_files::text;
 use xmpp_node_api::config::{self, Fault};
 use xmpp_node_api::status::RelayStatus;
 
-use crate::reread::Reread;
+use crate::key_file::KeyFile;
 
 /// All relays.
 #[derive(Debug, Default)]
@@ -24,7 +24,7 @@ pub struct Relays(Vec<Relay>);
 #[derive(Debug)]
 struct Relay {
     config: config::Relay,
-    secret: Option<Reread<hmac::Key>>,
+    secret: Option<KeyFile<hmac::Key>>,
 }
 
 impl Relays {
@@ -36,7 +36,7 @@ impl Relays {
         let (mut good, mut faults) = (Vec::new(), Vec::new());
         for config in relays {
             let path = config.secret.as_ref().map(|path| base.join(path));
-            match path.map(|path| Reread::open(path, secret)).transpose() {
+            match path.map(|path| KeyFile::open(path, secret)).transpose() {
                 Ok(secret) => good.push(Relay { config, secret }),
                 Err(reason) => faults.push(Fault::new("relay.secret", reason)),
             }

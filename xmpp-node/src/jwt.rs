@@ -26,7 +26,7 @@ use xmpp_core::text::escape;
 use xmpp_node_api::config::{self, Fault};
 
 use self::keys::Keys;
-use crate::reread::Reread;
+use crate::key_file::{KeyFile, Parse};
 
 /// The longest token, bytes.
 const MAX_BYTES: usize = 8 << 10;
@@ -83,7 +83,7 @@ pub enum TokenError {
 /// The keys and the rules for tokens.
 #[derive(Debug)]
 pub struct Tokens {
-    keys: Reread<Keys>,
+    keys: KeyFile<Keys>,
     audience: Option<String>,
     issuer: Option<String>,
 }
@@ -106,13 +106,12 @@ impl Tokens {
     /// # Errors
     /// The file cannot be used.
     pub fn load(config: &config::Token, base: &Path) -> Result<Self, Fault> {
-        type Make = fn(&[u8]) -> Result<Keys, String>;
-        let (name, path, make): (_, _, Make) = match (&config.key, &config.jwks) {
+        let (name, path, parse): (_, _, Parse<Keys>) = match (&config.key, &config.jwks) {
             (Some(path), _) => ("clients.token.key", path, keys::single),
             (None, Some(path)) => ("clients.token.jwks", path, keys::set),
             (None, None) => return Err(Fault::new("clients.token", "names no key")),
         };
-        let keys = Reread::open(base.join(path), make);
+        let keys = KeyFile::open(base.join(path), parse);
         Ok(Self {
             keys: keys.map_err(|reason| Fault::new(name, reason))?,
             audience: config.audience.clone(),

@@ -9,7 +9,7 @@
 //! | [`listener`], [`admission`], [`throttle`] | accept connections, bound their number, delay attempts after failures |
 //! | `workers` | the threads for TLS handshakes, passwords and tokens |
 //! | [`connection`] | one task for each stream |
-//! | [`jwt`], [`extdisco`], `reread` | what web apps need: tokens of clients without a password, passwords for relays, and the files with their keys |
+//! | [`jwt`], [`extdisco`], `key_file` | what web apps need: tokens of clients without a password, passwords for relays, and the files with their keys |
 //! | [`proposals`], [`consensus`], [`applied_state`] | the way of a command into the replicated log, and its effect |
 //! | [`leader_contact`] | whether this node may write to streams |
 //! | [`peer`] | the links between nodes |
@@ -38,7 +38,7 @@ pub mod detach_times;
 
 pub mod extdisco;
 pub mod jwt;
-mod reread;
+mod key_file;
 
 pub mod applied_state;
 pub mod consensus;

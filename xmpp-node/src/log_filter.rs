@@ -42,6 +42,7 @@ const MOVED: &[(&str, &str)] = &[
     ("node::anew", "node::recovery"),
     ("node::leaving", "node::shutdown"),
     ("relays", "extdisco"),
+    ("reread", "key_file"),
     ("tls::asking", "tls::client_certificates"),
     ("tokens", "jwt"),
 ];

@@ -30,7 +30,7 @@ mod verify;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use arc_swap::{ArcSwap, ArcSwapOption};
+use arc_swap::ArcSwap;
 use rustls::client::danger::ServerCertVerifier;
 use rustls::server::danger::ClientCertVerifier;
 use rustls::server::{
@@ -39,6 +39,7 @@ use rustls::server::{
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::version::TLS13;
 use rustls::{ClientConfig, ServerConfig};
+use xmpp_files::watched::WatchedFile;
 use xmpp_node_api::config::Fault;
 use xmpp_node_api::status::CertificateStatus;
 pub use xmpp_node_client::identity::{IdentityError, PeerIdentity, Role};
@@ -75,7 +76,7 @@ pub struct Tls {
     users: Arc<Verifier<ClientCertificates>>,
     peer: ArcSwap<PeerTls>,
     component_status: ArcSwap<CertificateStatus>,
-    contents: ArcSwapOption<contents::Digest>,
+    watched: WatchedFile,
     failures: AtomicU64,
 }
 
@@ -85,6 +86,7 @@ impl Tls {
     /// # Errors
     /// Every fault found, each with the configuration key of its file.
     pub fn load(files: TlsFiles) -> Result<Self, Vec<Fault>> {
+        let watched = contents::watch(&files);
         let material = Material::read(&files)?;
         let component = Arc::new(Swapped::new(material.component.key));
         let bridges = Arc::new(Verifier(ClientCertificates::new(material.bridges)));
@@ -98,7 +100,7 @@ impl Tls {
             component,
             peer: ArcSwap::from_pointee(PeerTls::new(material.peer)?),
             component_status: ArcSwap::from_pointee(material.component.status),
-            contents: ArcSwapOption::from_pointee(material.digest),
+            watched,
             failures: AtomicU64::new(0),
             files,
         })
@@ -173,7 +175,8 @@ impl Tls {
     /// # Errors
     /// Every fault found; the failure is counted.
     pub fn reload(&self) -> Result<bool, Vec<Fault>> {
-        self.replace().inspect_err(|_| {
+        let reloaded = self.watched.refresh_or_retry(|| self.replace());
+        reloaded.inspect_err(|_| {
             self.failures.fetch_add(1, Ordering::Relaxed);
         })
     }
@@ -202,11 +205,7 @@ impl Tls {
         self.peer.load().status.clone()
     }
 
-    fn replace(&self) -> Result<bool, Vec<Fault>> {
-        let digest = contents::digest(&self.files)?;
-        if self.contents.load().as_deref() == Some(&digest) {
-            return Ok(false);
-        }
+    fn replace(&self) -> Result<(), Vec<Fault>> {
         let material = Material::read(&self.files)?;
         let peer = PeerTls::new(material.peer)?;
         // Nothing below can fail, so all ports change together.
@@ -216,9 +215,8 @@ impl Tls {
         self.component_status
             .store(Arc::new(material.component.status));
         self.peer.store(Arc::new(peer));
-        self.contents.store(Some(Arc::new(material.digest)));
         reload::warn(self);
-        Ok(true)
+        Ok(())
     }
 }
 

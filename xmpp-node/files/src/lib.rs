@@ -1,5 +1,5 @@
 //! Reads the files that people bring: text as their editors save it ([`text`]), secrets ([`secret`]), and certificates
-//! and keys ([`pem`]).
+//! and keys ([`pem`]). [`watched`] loads them again when they change.
 //!
 //! Reading a file gives either its correct content or a fault that names the cause. A fault never
 //! quotes the content, since that may be secret.
@@ -7,3 +7,4 @@
 pub mod pem;
 pub mod secret;
 pub mod text;
+pub mod watched;

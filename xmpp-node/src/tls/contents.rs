@@ -1,30 +1,20 @@
 //! What the files of certificates and keys hold, whether they have changed, and what is dubious in them.
 //!
-//! Bound: [`MAX_FILE_BYTES`] for each file.
+//! Bound: [`watched::MAX_BYTES`] for each file.
 
 use std::path::Path;
 
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use xmpp_files::pem::{self, Reading, Wanted};
+use xmpp_files::watched::{self, Compare, WatchedFile};
 use xmpp_node_api::config::Fault;
 use zeroize::Zeroizing;
 
 use super::{TlsFiles, Trust};
 
-/// SHA-256 over the content of all files.
-pub(super) type Digest = [u8; 32];
-
-/// The digest that tells whether any file changed.
-pub(super) fn digest(files: &TlsFiles) -> Result<Digest, Vec<Fault>> {
-    let mut context = ring::digest::Context::new(&ring::digest::SHA256);
-    for (key, path, _) in named(files) {
-        let content = read(key, path)?;
-        context.update(&(content.len() as u64).to_be_bytes());
-        context.update(&content);
-    }
-    let mut digest = [0; 32];
-    digest.copy_from_slice(context.finish().as_ref());
-    Ok(digest)
+/// Begins to watch all files.
+pub(super) fn watch(files: &TlsFiles) -> WatchedFile {
+    WatchedFile::new(named(files).map(|(_, path, _)| path), Compare::Content)
 }
 
 /// The blocks that are skipped or ambiguous, in all files that can be read.
@@ -97,17 +87,9 @@ fn named(files: &TlsFiles) -> impl Iterator<Item = (&'static str, &Path, Wanted)
 }
 
 fn read(key: &str, path: &Path) -> Result<Zeroizing<Vec<u8>>, Vec<Fault>> {
-    let unreadable = |error| vec![fault(key, path, format!("cannot be read: {error}"))];
-    if std::fs::metadata(path).map_err(unreadable)?.len() > MAX_FILE_BYTES {
-        let reason = format!("is larger than {MAX_FILE_BYTES} bytes");
-        return Err(vec![fault(key, path, reason)]);
-    }
-    std::fs::read(path).map(Zeroizing::new).map_err(unreadable)
+    watched::read(path, watched::MAX_BYTES).map_err(|reason| vec![fault(key, path, reason)])
 }
 
 fn fault(key: &str, path: &Path, reason: impl std::fmt::Display) -> Fault {
     Fault::new(key, format!("{}: {reason}", path.display()))
 }
-
-/// A bundle of some hundred certificates; more is another kind of file.
-const MAX_FILE_BYTES: u64 = 1 << 20;

@@ -16,7 +16,7 @@ use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::tls::{Shown, misplaced, misplaced_text};
 
 use super::client_certificates::{Chains, chains, is_valid_for};
-use super::contents::{Digest, certificates, digest, private_key};
+use super::contents::{certificates, private_key};
 use super::pins::Pins;
 use super::{ComponentFiles, IdentityError, PeerFiles, PeerIdentity, TlsFiles, Trust, provider};
 
@@ -28,7 +28,6 @@ pub(super) struct Material {
     /// Judges certificates of users, if any are asked for.
     pub(super) users: Option<Chains>,
     pub(super) peer: PeerMaterial,
-    pub(super) digest: Digest,
 }
 
 /// The component certificate with its key.
@@ -67,9 +66,6 @@ pub(super) enum Use {
 impl Material {
     /// Reads all files, and reports the faults of all of them.
     pub(super) fn read(files: &TlsFiles) -> Result<Self, Vec<Fault>> {
-        // The digest comes first. If a file changes before it is read, the next look finds another digest, and reads
-        // again.
-        let digest = digest(files);
         let component = ComponentMaterial::read(&files.component);
         let peer = PeerMaterial::read(&files.peer, "peer.", Use::Both);
         let bridges = trusted("component.client_ca", files.component.client_ca.as_deref());
@@ -85,7 +81,6 @@ impl Material {
             bridges,
             users,
             peer,
-            digest: digest?,
         })
     }
 }

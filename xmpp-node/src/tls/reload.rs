@@ -1,7 +1,4 @@
 //! Checks every ten seconds, and on SIGHUP, whether certificates have changed, and puts the new ones in force.
-//!
-//! It compares contents instead of waiting for file events: the kubelet replaces a symbolic link, and a watch of the
-//! file itself does not notice that.
 
 use std::sync::Arc;
 use std::time::Duration;

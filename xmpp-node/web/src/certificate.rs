@@ -10,7 +10,7 @@
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError, RwLock};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use rcgen::{CertificateParams, DnType, KeyPair};
@@ -23,6 +23,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 use xmpp_files::pem::{self, Reading, Wanted};
+use xmpp_files::watched::{self, Compare, WatchedFile};
 use zeroize::Zeroizing;
 
 use crate::server::Welcome;
@@ -38,25 +39,23 @@ pub struct CertificateFiles {
     pub chain: Option<PathBuf>,
 }
 
+impl CertificateFiles {
+    /// Certificate, key and chain.
+    fn paths(&self) -> impl Iterator<Item = &PathBuf> {
+        [&self.certificate, &self.key]
+            .into_iter()
+            .chain(&self.chain)
+    }
+}
+
 /// The present certificate. Clones share it.
 #[derive(Clone, Debug)]
 pub struct Certificate {
     shown: Arc<Shown>,
-    files: Option<Arc<Watched>>,
+    files: Option<CertificateFiles>,
+    /// The time of the last check of the files.
+    checked: Arc<Mutex<Instant>>,
     config: Arc<ServerConfig>,
-}
-
-#[derive(Debug)]
-struct Watched {
-    files: CertificateFiles,
-    looked: Mutex<Looked>,
-}
-
-#[derive(Debug)]
-struct Looked {
-    at: Instant,
-    /// Digest of the files, so that no copy of the key is kept.
-    digest: Vec<u8>,
 }
 
 impl Certificate {
@@ -65,16 +64,8 @@ impl Certificate {
     /// # Errors
     /// The name of the faulty file, and the fault.
     pub fn read(files: CertificateFiles) -> Result<Self, String> {
-        let content = contents(&files)?;
-        let key = certified(&files, &content)?;
-        let watched = Watched {
-            files,
-            looked: Mutex::new(Looked {
-                at: Instant::now(),
-                digest: digest(&content),
-            }),
-        };
-        Ok(Self::new(key, Some(watched)))
+        let watched = WatchedFile::new(files.paths(), Compare::Content);
+        Ok(Self::new(watched.holding(certified(&files)?), Some(files)))
     }
 
     /// Creates a self-signed certificate for `localhost` and both loopback addresses, which is used until the process
@@ -99,13 +90,14 @@ impl Certificate {
             )?)
         };
         let key = made().map_err(|error| format!("no certificate could be made: {error}"))?;
-        Ok(Self::new(key, None))
+        let no_files = WatchedFile::new(None::<PathBuf>, Compare::Content);
+        Ok(Self::new(no_files.holding(key), None))
     }
 
     /// SHA-256 of the certificate as browsers show it, so that users can compare a self-signed one.
     #[must_use]
     pub fn fingerprint(&self) -> String {
-        let key = self.shown.key();
+        let key = self.shown.0.value();
         let digest = ring::digest::digest(&ring::digest::SHA256, &key.cert[0]);
         let bytes: Vec<String> = digest.as_ref().iter().map(|b| format!("{b:02X}")).collect();
         bytes.join(":")
@@ -114,7 +106,7 @@ impl Certificate {
     /// The blocks in the files that are skipped or ambiguous, each with the name of its file.
     #[must_use]
     pub fn warnings(&self) -> Vec<String> {
-        let Some(Watched { files, .. }) = self.files.as_deref() else {
+        let Some(files) = &self.files else {
             return Vec::new();
         };
         let chain = files.chain.iter().map(|path| (path, Wanted::Certificate));
@@ -132,8 +124,8 @@ impl Certificate {
         own.into_iter().chain(chain).flat_map(of_file).collect()
     }
 
-    fn new(key: CertifiedKey, watched: Option<Watched>) -> Self {
-        let shown = Arc::new(Shown(RwLock::new(Arc::new(key))));
+    fn new(key: WatchedFile<CertifiedKey>, files: Option<CertificateFiles>) -> Self {
+        let shown = Arc::new(Shown(key));
         let mut config = ServerConfig::builder_with_provider(provider())
             .with_safe_default_protocol_versions()
             .expect("the provider has cipher suites of TLS 1.2 and 1.3")
@@ -144,38 +136,26 @@ impl Certificate {
         config.session_storage = Arc::new(NoServerSessionStorage {});
         Self {
             shown,
-            files: watched.map(Arc::new),
+            files,
+            checked: Arc::new(Mutex::new(Instant::now())),
             config: Arc::new(config),
         }
     }
 
     /// Reloads the files if the last check was some time ago. A fault is logged, and the old certificate stays.
     fn refresh(&self) {
-        let Some(watched) = &self.files else { return };
-        let mut looked = watched
-            .looked
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
-        if looked.at.elapsed() < LOOK_AGAIN {
+        let Some(files) = &self.files else { return };
+        let mut checked = self.checked.lock().unwrap_or_else(PoisonError::into_inner);
+        if checked.elapsed() < LOOK_AGAIN {
             return;
         }
-        looked.at = Instant::now();
-        let read = contents(&watched.files).and_then(|content| {
-            let digest = digest(&content);
-            let changed = digest != looked.digest;
-            looked.digest = digest;
-            let key = changed.then(|| certified(&watched.files, &content));
-            key.transpose()
-        });
-        match read {
-            Ok(None) => {}
-            Ok(Some(key)) => {
-                self.shown.replace(key);
-                tracing::info!(
-                    fingerprint = self.fingerprint(),
-                    "certificate of the web page reloaded"
-                );
-            }
+        *checked = Instant::now();
+        match self.shown.0.refresh(|| certified(files)) {
+            Ok(false) => {}
+            Ok(true) => tracing::info!(
+                fingerprint = self.fingerprint(),
+                "certificate of the web page reloaded"
+            ),
             Err(error) => tracing::warn!(%error, "certificate of the web page not reloaded"),
         }
     }
@@ -200,21 +180,11 @@ pub struct CameFrom(pub IpAddr);
 
 /// The certificate and key for handshakes.
 #[derive(Debug)]
-struct Shown(RwLock<Arc<CertifiedKey>>);
-
-impl Shown {
-    fn key(&self) -> Arc<CertifiedKey> {
-        Arc::clone(&self.0.read().unwrap_or_else(PoisonError::into_inner))
-    }
-
-    fn replace(&self, key: CertifiedKey) {
-        *self.0.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(key);
-    }
-}
+struct Shown(WatchedFile<CertifiedKey>);
 
 impl ResolvesServerCert for Shown {
     fn resolve(&self, _hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
-        Some(self.key())
+        Some(self.0.value())
     }
 }
 
@@ -222,49 +192,15 @@ fn provider() -> Arc<CryptoProvider> {
     Arc::new(rustls::crypto::ring::default_provider())
 }
 
-/// Reads certificate, key and chain.
-fn contents(files: &CertificateFiles) -> Result<Vec<Zeroizing<Vec<u8>>>, String> {
-    let paths = [
-        Some(&files.certificate),
-        Some(&files.key),
-        files.chain.as_ref(),
-    ];
-    paths
-        .into_iter()
-        .flatten()
-        .map(|path| content(path))
-        .collect()
-}
-
-/// The digest of all files. Each file is hashed separately, so that moving text from one to another changes the result.
-fn digest(content: &[Zeroizing<Vec<u8>>]) -> Vec<u8> {
-    let of = |file: &Zeroizing<Vec<u8>>| ring::digest::digest(&ring::digest::SHA256, file);
-    content
-        .iter()
-        .flat_map(|file| of(file).as_ref().to_vec())
-        .collect()
-}
-
 fn content(path: &Path) -> Result<Zeroizing<Vec<u8>>, String> {
-    let wrong = |error: &dyn std::fmt::Display| format!("{}: {error}", path.display());
-    let size = std::fs::metadata(path)
-        .map_err(|error| wrong(&error))?
-        .len();
-    if size > MAX_FILE_BYTES {
-        return Err(wrong(&format_args!(
-            "is larger than {MAX_FILE_BYTES} bytes"
-        )));
-    }
-    std::fs::read(path)
-        .map(Zeroizing::new)
-        .map_err(|error| wrong(&error))
+    watched::read(path, watched::MAX_BYTES)
+        .map_err(|reason| format!("{}: {reason}", path.display()))
 }
 
-fn certified(
-    files: &CertificateFiles,
-    content: &[Zeroizing<Vec<u8>>],
-) -> Result<CertifiedKey, String> {
-    pem::either(|reading| certified_as(reading, files, content))
+fn certified(files: &CertificateFiles) -> Result<CertifiedKey, String> {
+    let contents = files.paths().map(|path| content(path));
+    let contents = contents.collect::<Result<Vec<_>, _>>()?;
+    pem::either(|reading| certified_as(reading, files, &contents))
 }
 
 fn certified_as(
@@ -310,9 +246,6 @@ fn certified_as(
 
 /// Time between two checks of the files.
 const LOOK_AGAIN: Duration = Duration::from_secs(10);
-
-/// The largest file, enough for some hundred certificates.
-const MAX_FILE_BYTES: u64 = 1 << 20;
 
 #[cfg(test)]
 mod tests {

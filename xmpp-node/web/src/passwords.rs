@@ -4,13 +4,13 @@
 //! The file is reloaded when it changes, so a new password is valid at once and ends the sessions of the old one. At
 //! most 64 KiB and 100 users are read. Invalid lines are logged and skipped.
 
+use std::convert::Infallible;
 use std::fmt;
 use std::io::Write as _;
 use std::num::NonZeroU32;
 use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
-use std::time::SystemTime;
+use std::sync::Arc;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::{STANDARD_NO_PAD as BASE64, URL_SAFE_NO_PAD};
@@ -18,20 +18,15 @@ use ring::rand::{SecureRandom as _, SystemRandom};
 use ring::{hmac, pbkdf2};
 use subtle::ConstantTimeEq as _;
 use tokio::sync::Semaphore;
+use xmpp_files::watched::{self, Compare, WatchedFile};
 
 /// The present content of the file.
 #[derive(Debug)]
 pub struct Passwords {
     path: PathBuf,
-    read: Mutex<Read>,
+    file: WatchedFile<Vec<Entry>>,
     /// Allows one comparison at a time, since each needs a processor for a tenth of a second.
     turn: Semaphore,
-}
-
-#[derive(Debug, Default)]
-struct Read {
-    stamp: Option<(SystemTime, u64)>,
-    entries: Arc<Vec<Entry>>,
 }
 
 /// A user with the hash of the password.
@@ -65,8 +60,8 @@ impl Passwords {
     #[must_use]
     pub fn new(path: PathBuf) -> Self {
         Self {
+            file: WatchedFile::new([&path], Compare::Metadata).holding(load(&path)),
             path,
-            read: Mutex::default(),
             turn: Semaphore::new(1),
         }
     }
@@ -129,36 +124,31 @@ impl Passwords {
     }
 
     fn entries(&self) -> Arc<Vec<Entry>> {
-        let stamp = std::fs::metadata(&self.path)
-            .and_then(|found| Ok((found.modified()?, found.len())))
-            .ok();
-        let mut read = self.read.lock().unwrap_or_else(PoisonError::into_inner);
-        if read.stamp != stamp {
-            read.stamp = stamp;
-            read.entries = Arc::new(stamp.map(|_| self.load()).unwrap_or_default());
-        }
-        Arc::clone(&read.entries)
+        let Ok(_) = self.file.refresh(|| Ok::<_, Infallible>(load(&self.path)));
+        self.file.value()
     }
+}
 
-    fn load(&self) -> Vec<Entry> {
-        let text = match text(&self.path) {
-            Ok(text) => text,
-            Err(error) => {
-                tracing::warn!(%error, "nobody can log in to the web page");
-                return Vec::new();
-            }
-        };
-        let mut entries = Vec::new();
-        for (number, line) in lines(&text) {
-            match Entry::parse(line) {
-                Some(entry) if entries.len() < MAX_NAMES => entries.push(entry),
-                _ => {
-                    tracing::warn!(file = %self.path.display(), line = number, "not `name:hash` as `xmpp web passwd` writes it, or one too many")
-                }
+/// The users in the file; none if it cannot be read.
+fn load(path: &Path) -> Vec<Entry> {
+    let text = match text(path) {
+        Ok(text) => text,
+        Err(_) if !path.exists() => return Vec::new(),
+        Err(error) => {
+            tracing::warn!(%error, "nobody can log in to the web page");
+            return Vec::new();
+        }
+    };
+    let mut entries = Vec::new();
+    for (number, line) in lines(&text) {
+        match Entry::parse(line) {
+            Some(entry) if entries.len() < MAX_NAMES => entries.push(entry),
+            _ => {
+                tracing::warn!(file = %path.display(), line = number, "not `name:hash` as `xmpp web passwd` writes it, or one too many")
             }
         }
-        entries
     }
+    entries
 }
 
 /// Sets the password of a user in the file at `path`, which is created with mode 0600 or replaced atomically.
@@ -268,15 +258,7 @@ pub fn write_private(path: &Path, content: &[u8]) -> std::io::Result<()> {
 
 fn text(path: &Path) -> Result<String, String> {
     let wrong = |error: &dyn fmt::Display| format!("{}: {error}", path.display());
-    let size = std::fs::metadata(path)
-        .map_err(|error| wrong(&error))?
-        .len();
-    if size > MAX_FILE_BYTES {
-        return Err(wrong(&format_args!(
-            "is larger than {MAX_FILE_BYTES} bytes"
-        )));
-    }
-    let bytes = std::fs::read(path).map_err(|error| wrong(&error))?;
+    let bytes = watched::read(path, MAX_FILE_BYTES).map_err(|error| wrong(&error))?;
     let text = xmpp_files::text::decode(&bytes).map_err(|error| wrong(&error))?;
     Ok(text.to_string())
 }
@@ -375,11 +357,15 @@ mod tests {
             );
         }
         assert!(passwords.holds(&proof));
-        let (shown, hash) = (format!("{passwords:?}"), format!("{:?}", proof.0.hash));
+        let (shown, hash) = (
+            format!("{passwords:?} {proof:?}"),
+            format!("{:?}", proof.0.hash),
+        );
         assert!(shown.contains("ann") && !shown.contains(&hash), "{shown}");
         set(&path, "ann", "another horse").expect("written");
         // Two writes within a clock tick may give the same time and length.
-        passwords.read.lock().expect("not poisoned").stamp = None;
+        let file = std::fs::File::open(&path).expect("there");
+        file.set_modified(std::time::UNIX_EPOCH).expect("set");
         assert!(!passwords.holds(&proof));
         assert!(remove(&path, "ann").expect("written") && !remove(&path, "ann").expect("read"));
     }
