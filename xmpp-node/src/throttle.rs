@@ -35,11 +35,11 @@
 //! Each of four tables has [`ENTRIES`] entries. They are 64-bit keyed hashes, so long names need no more memory. A full
 //! table forgets the entry that would matter for the shortest time. The tables end with the process.
 
-use std::collections::HashMap;
 use std::hash::{BuildHasher as _, RandomState};
 use std::time::Duration;
 
 use tokio::time::Instant;
+use xmpp_web::backoff::{Expires, Table, delay};
 
 use crate::admission::Source;
 
@@ -67,10 +67,10 @@ pub struct Policy {
 pub struct Throttle {
     policy: Policy,
     hasher: RandomState,
-    pairs: Table<Failures>,
-    sources: Table<Bucket>,
-    names: Table<Bucket>,
-    proved: Table<Proved>,
+    pairs: Table<Failures, ENTRIES>,
+    sources: Table<Bucket, ENTRIES>,
+    names: Table<Bucket, ENTRIES>,
+    proved: Table<Proved, ENTRIES>,
 }
 
 impl Throttle {
@@ -112,7 +112,7 @@ impl Throttle {
     pub fn proved(&mut self, source: Source, name: &str, now: Instant) {
         let pair = self.pair(source, name);
         self.pairs.remove(pair);
-        *self.proved.entry(pair, || Proved(now)) = Proved(now);
+        *self.proved.entry(pair, Proved(now)) = Proved(now);
     }
 
     /// The secret was wrong, or there is no such bridge.
@@ -129,23 +129,22 @@ impl Throttle {
             self.hasher.hash_one(name),
         );
         let known = self.proved.get(pair).is_some();
-        let bucket = self.names.entry(name, || Bucket(now));
+        let bucket = self.names.entry(name, Bucket(now));
         let hot = !bucket.wait(self.policy.per_name, first, now).is_zero();
         bucket.add(first, now);
 
-        let failures = self.pairs.entry(pair, || Failures::none(now, longest));
+        let failures = self.pairs.entry(pair, Failures::none(now, longest));
         if failures.forgotten <= now {
             *failures = Failures::none(now, longest);
         }
         failures.count = failures.count.saturating_add(1);
         failures.forgotten = now + longest * 2;
         let free = if hot && !known { 0 } else { allowed - 1 };
-        if let Some(doublings) = failures.count.checked_sub(free + 1) {
-            let wait = first.saturating_mul(1 << doublings.min(20)).min(longest);
+        if let Some(wait) = delay(failures.count, free + 1, first, longest) {
             failures.until = now + if known { first } else { wait };
         }
         if failures.count <= allowed {
-            let bucket = self.sources.entry(source, || Bucket(now));
+            let bucket = self.sources.entry(source, Bucket(now));
             bucket.add(first, now);
         }
     }
@@ -195,55 +194,21 @@ impl Bucket {
 #[derive(Debug)]
 struct Proved(Instant);
 
-trait Entry {
-    /// When the entry ceases to matter; or, for entries that always matter, when it was made.
-    fn matters(&self) -> Instant;
-}
-
-impl Entry for Failures {
-    fn matters(&self) -> Instant {
+impl Expires for Failures {
+    fn expires(&self) -> impl Ord {
         self.forgotten
     }
 }
 
-impl Entry for Bucket {
-    fn matters(&self) -> Instant {
+impl Expires for Bucket {
+    fn expires(&self) -> impl Ord {
         self.0
     }
 }
 
-impl Entry for Proved {
-    fn matters(&self) -> Instant {
+impl Expires for Proved {
+    fn expires(&self) -> impl Ord {
         self.0
-    }
-}
-
-#[derive(Debug)]
-struct Table<E>(HashMap<u64, E>);
-
-impl<E> Default for Table<E> {
-    fn default() -> Self {
-        Self(HashMap::new())
-    }
-}
-
-impl<E: Entry> Table<E> {
-    fn get(&self, key: u64) -> Option<&E> {
-        self.0.get(&key)
-    }
-
-    fn remove(&mut self, key: u64) {
-        self.0.remove(&key);
-    }
-
-    fn entry(&mut self, key: u64, new: impl FnOnce() -> E) -> &mut E {
-        if self.0.len() >= ENTRIES && !self.0.contains_key(&key) {
-            let least = self.0.iter().min_by_key(|(_, entry)| entry.matters());
-            if let Some(key) = least.map(|(key, _)| *key) {
-                self.0.remove(&key);
-            }
-        }
-        self.0.entry(key).or_insert_with(new)
     }
 }
 

@@ -180,8 +180,8 @@ fn tables_are_bounded() {
         throttle.failed(source(other), &name, now);
         throttle.proved(source(other), &format!("{name}.x"), now);
     }
-    assert_eq!(throttle.pairs.0.len(), ENTRIES);
-    assert_eq!(throttle.sources.0.len(), ENTRIES);
-    assert_eq!(throttle.names.0.len(), ENTRIES);
-    assert_eq!(throttle.proved.0.len(), ENTRIES);
+    assert_eq!(throttle.pairs.count(), ENTRIES);
+    assert_eq!(throttle.sources.count(), ENTRIES);
+    assert_eq!(throttle.names.count(), ENTRIES);
+    assert_eq!(throttle.proved.count(), ENTRIES);
 }

@@ -9,16 +9,17 @@
 //! IPv6 network of 64 bits counts as one address, and so does 127.0.0.0/8, since every user of the machine may use all
 //! of it.
 
-use std::collections::HashMap;
 use std::hash::{BuildHasher as _, RandomState};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::time::{Duration, Instant};
+
+use crate::backoff::{Expires, Table, delay};
 
 /// The failures of all sources.
 #[derive(Debug, Default)]
 pub(crate) struct Throttle {
     hasher: RandomState,
-    failures: HashMap<u64, Failures>,
+    failures: Table<Failures, ENTRIES>,
 }
 
 /// The source of an attempt.
@@ -36,11 +37,17 @@ struct Failures {
     until: Instant,
 }
 
+impl Expires for Failures {
+    fn expires(&self) -> impl Ord {
+        self.until
+    }
+}
+
 impl Throttle {
     /// How long this attempt must wait; `None` if it may go on.
     pub(crate) fn wait(&self, from: Source<'_>, name: &str, now: Instant) -> Option<Duration> {
         let waits = self.keys(from, name).into_iter().filter_map(|(key, _)| {
-            let failures = self.failures.get(&key)?;
+            let failures = self.failures.get(key)?;
             Some(failures.until.saturating_duration_since(now))
         });
         waits.max().filter(|wait| !wait.is_zero())
@@ -49,8 +56,8 @@ impl Throttle {
     /// Records a right password, which removes the failures of this name and this attempt.
     pub(crate) fn proved(&mut self, from: Source<'_>, name: &str, now: Instant) {
         let [(pair, _), (address, free)] = self.keys(from, name);
-        self.failures.remove(&pair);
-        if let Some(failures) = self.failures.get_mut(&address) {
+        self.failures.remove(pair);
+        if let Some(failures) = self.failures.get_mut(address) {
             failures.count = failures.count.saturating_sub(1);
             if failures.count < free {
                 failures.until = now;
@@ -61,11 +68,11 @@ impl Throttle {
     /// Counts an attempt as failed until it is [`proved`](Self::proved), so that parallel attempts gain nothing.
     pub(crate) fn failed(&mut self, from: Source<'_>, name: &str, now: Instant) {
         for (key, free) in self.keys(from, name) {
-            self.make_room_for(key);
-            let entry = self.failures.entry(key).or_insert(Failures {
+            let none = Failures {
                 count: 0,
                 until: now,
-            });
+            };
+            let entry = self.failures.entry(key, none);
             if entry.until + FORGOTTEN < now {
                 entry.count = 0;
             }
@@ -77,20 +84,8 @@ impl Throttle {
     /// Records a wrong password. The wait begins now.
     pub(crate) fn refused(&mut self, from: Source<'_>, name: &str, now: Instant) {
         for (key, free) in self.keys(from, name) {
-            if let Some(failures) = self.failures.get_mut(&key) {
+            if let Some(failures) = self.failures.get_mut(key) {
                 failures.until = now + wait(failures.count, free);
-            }
-        }
-    }
-
-    fn make_room_for(&mut self, key: u64) {
-        if self.failures.len() >= ENTRIES && !self.failures.contains_key(&key) {
-            let least = self
-                .failures
-                .iter()
-                .min_by_key(|(_, failures)| failures.until);
-            if let Some(least) = least.map(|(key, _)| *key) {
-                self.failures.remove(&least);
             }
         }
     }
@@ -114,10 +109,7 @@ impl Throttle {
 }
 
 fn wait(failures: u32, free: u32) -> Duration {
-    let doublings = failures.checked_sub(free);
-    doublings.map_or(Duration::ZERO, |n| {
-        FIRST.saturating_mul(1 << n.min(6)).min(LONGEST)
-    })
+    delay(failures, free, FIRST, LONGEST).unwrap_or_default()
 }
 
 /// More than the addresses of all administrators.
@@ -204,6 +196,6 @@ mod tests {
         for name in 0..2 * ENTRIES {
             throttle.failed(HERE, &name.to_string(), now);
         }
-        assert_eq!(throttle.failures.len(), ENTRIES);
+        assert_eq!(throttle.failures.count(), ENTRIES);
     }
 }
