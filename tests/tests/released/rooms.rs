@@ -76,15 +76,16 @@ fn story(site: &Site, nodes: &mut [Node; 3], old: &Path, new: &Path) -> Result<(
         room.goes_on()?;
     }
     let newest = Level::NEWEST.0.into();
-    for level in RELEASED_LEVEL + 1..=newest {
-        soon(|| {
-            if nodes[0].ask("status")?["level"]["current"] != level {
-                nodes[0].ask("cluster level raise --yes")?;
-            }
-            Ok(())
-        })?;
-        room.goes_on()?;
-    }
+    soon(|| {
+        let builds = &nodes[0].ask("status")?["peers"];
+        let mut peers = builds.as_array().into_iter().flatten();
+        ensure!(
+            peers.all(|peer| peer["build"]["supported"] == newest),
+            "{builds}"
+        );
+        nodes[0].ask("cluster level raise --yes")
+    })?;
+    room.goes_on()?;
     room.agrees(site, nodes, newest)?;
     let tallies = room.tallies()?;
     ensure!(

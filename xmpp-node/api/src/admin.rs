@@ -83,10 +83,10 @@ pub enum Request {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         to: Option<Member>,
     },
-    /// Raises the level of the cluster by one step, after which no member can go back to a release that does not support
-    /// it. Answers [`Response::Done`], also if the cluster has this level already.
+    /// Raises the level of the cluster, after which no member can go back to a release that does not support it.
+    /// Answers [`Response::Done`], also if the cluster has this level already.
     RaiseLevel {
-        /// The new level.
+        /// The new level: any that all members support.
         to: u16,
     },
     /// Asks whether a member may be stopped now without losing the quorum. Answers [`Response::Decision`].

@@ -13,7 +13,7 @@ use super::{Answer, Failure, Output, done, prompt};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum LevelCommand {
-    /// Raise the level by one step. No member can go back to an older release then.
+    /// Raise the level to the newest that all members support. No member can go back to an older release then.
     Raise {
         /// Do not ask for confirmation.
         #[arg(long)]
@@ -63,6 +63,14 @@ impl<'a> Levels<'a> {
         Ok(Self { level, members })
     }
 
+    /// The newest level that all members support, if the cluster can rise; else the next one, if this release has one.
+    fn target(&self) -> Option<u16> {
+        let next = self.level.next()?;
+        let supported = |member: &Member<'_>| member.build.as_ref().map(|build| build.supported);
+        let common = self.members.iter().map(supported).min().flatten();
+        Some(common.unwrap_or(next).max(next))
+    }
+
     fn text(&self) -> String {
         let mut text = format!("Level : {}\n", self.level.current);
         // Writing to a string cannot fail.
@@ -78,7 +86,7 @@ impl<'a> Levels<'a> {
                 }
             };
         }
-        let _ = match (self.level.next(), self.level.blocked_by.as_slice()) {
+        let _ = match (self.target(), self.level.blocked_by.as_slice()) {
             (None, _) => writeln!(text, "Next  : none, this release knows no higher level"),
             (Some(next), []) => writeln!(
                 text,
@@ -108,8 +116,9 @@ pub(super) async fn raise(
     output: Output,
 ) -> Result<Answer, Failure> {
     let status = client.status().await?;
-    let Levels { level, .. } = Levels::of(&status)?;
-    let Some(to) = level.next() else {
+    let levels = Levels::of(&status)?;
+    let level = levels.level;
+    let Some(to) = levels.target() else {
         return Answer::of(output, level, || {
             format!(
                 "Success: the cluster has level {}, and {} knows no higher one\n",
@@ -132,6 +141,10 @@ pub(super) async fn raise(
         );
         prompt::confirmed(&warning, "raise", "--yes")?;
     }
+    // A leader of 0.2.0 takes only the next level.
+    for to in level.current + 1..to {
+        client.call(&Request::RaiseLevel { to }).await?;
+    }
     let text = format!("the cluster has level {to}");
     done(client, output, &Request::RaiseLevel { to }, &text).await
 }
@@ -141,6 +154,29 @@ mod tests {
     use xmpp_node_api::testing::sample;
 
     use super::*;
+
+    #[test]
+    fn the_target_is_the_newest_level_that_all_members_support() {
+        for (others, target) in [
+            ([Some(6), Some(7)], 6),
+            ([Some(4), Some(6)], 4),
+            ([None, Some(6)], 1),
+        ] {
+            let mut status = sample(1);
+            status.level = Some(LevelStatus {
+                supported: 6,
+                ..LevelStatus::default()
+            });
+            for (peer, supported) in status.peers.iter_mut().zip(others) {
+                peer.build = supported.map(|supported| BuildStatus {
+                    version: None,
+                    supported,
+                });
+            }
+            let levels = Levels::of(&status).expect("it has levels");
+            assert_eq!(levels.target(), Some(target), "{others:?}");
+        }
+    }
 
     #[test]
     fn the_text_names_every_release_and_what_blocks() {

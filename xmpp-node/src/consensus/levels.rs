@@ -2,8 +2,9 @@
 //!
 //! `xmpp_core::router::Level` says what a level is. Each node asks the other members which build they run. Once all of
 //! them, learners too, have supported a higher level for `timing.raise_level_after`, or when an administrator says so, the
-//! leader proposes to raise the level by one step. From then on no member can go back to a build that does not support
-//! it. So a member that cannot be asked blocks the step, and nobody joins meanwhile.
+//! leader raises the cluster to the newest level that all support, with one command for each level in between. From then on
+//! no member can go back to a build that does not support it. So a member that cannot be asked blocks the rise, and nobody
+//! joins meanwhile.
 //!
 //! Builds before 0.2.0 give an empty answer to questions that they do not know. They support level 0 alone.
 
@@ -119,12 +120,27 @@ impl Builds {
     }
 }
 
+/// The level to which the cluster can rise, and since when. Another level, or a new leader, starts the wait again: each
+/// release gets the whole time in which a member can go back.
+#[derive(Debug, Default)]
+struct Wait(Option<(Level, Instant)>);
+
+impl Wait {
+    /// Returns `target` once it has been the same for `after`.
+    fn due(&mut self, target: Option<Level>, after: Duration, now: Instant) -> Option<Level> {
+        if self.0.map(|(level, _)| level) != target {
+            self.0 = target.map(|level| (level, now));
+        }
+        let (level, since) = self.0?;
+        (now - since >= after).then_some(level)
+    }
+}
+
 /// Asks for the builds of the members, and raises the level when its time has come, for ever.
 pub(super) async fn run(consensus: Arc<Consensus>) {
     let after = consensus.timing.raise_level_after;
     let mut tick = ticks::every(PERIOD);
-    // Since when all members have supported the next level. A new leader begins anew.
-    let mut since = None;
+    let mut wait = Wait::default();
     let mut links = consensus.peers.events();
     loop {
         tick.tick().await;
@@ -133,17 +149,15 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
             links = links.resubscribe();
             consensus.ask_builds().await;
         }
-        let status = consensus.level_status();
-        let next = status.next().filter(|_| status.blocked_by.is_empty());
-        let (Some(next), true) = (next, consensus.raft.is_leader() && !after.is_zero()) else {
-            since = None;
-            continue;
-        };
-        if since.get_or_insert_with(Instant::now).elapsed() >= after {
-            since = None;
-            if let Err(error) = consensus.raise_level(Level(next)).await {
-                warn!(level = next, %error, "the level of the cluster has not risen yet");
-            }
+        let raises = consensus.raft.is_leader() && !after.is_zero();
+        let current = consensus.applied.router().level();
+        let target = consensus
+            .common_level()
+            .filter(|to| raises && *to > current);
+        if let Some(to) = wait.due(target, after, Instant::now())
+            && let Err(error) = consensus.raise_level(to).await
+        {
+            warn!(level = to.0, %error, "the level of the cluster has not risen yet");
         }
     }
 }
@@ -192,28 +206,41 @@ impl Consensus {
     #[must_use]
     pub fn level_status(&self) -> LevelStatus {
         let level = self.applied.router().level();
-        let mut status = LevelStatus {
+        LevelStatus {
             current: level.0,
             supported: newest().0,
-            blocked_by: Vec::new(),
-        };
-        if status.next().is_some() {
-            let members = self.members().into_iter();
-            let others = members.filter(|(id, _)| *id != self.local.id);
-            let blocked =
-                others.filter_map(|(id, member)| self.obstacle(id, &member, level.next()));
-            status.blocked_by = blocked.collect();
+            blocked_by: if level < newest() {
+                self.obstacles(level.next())
+            } else {
+                Vec::new()
+            },
         }
-        status
     }
 
-    /// Why this member keeps the level from rising to `next`, if it does.
-    fn obstacle(&self, id: u64, member: &Member, next: Level) -> Option<String> {
+    /// The newest level that all members support; none if a member could not be asked.
+    fn common_level(&self) -> Option<Level> {
+        let members = self.members().into_iter();
+        let mut others = members.filter(|(id, _)| *id != self.local.id);
+        others.try_fold(newest(), |level, (id, _)| {
+            Some(level.min(self.builds.of(id)?.newest))
+        })
+    }
+
+    /// Why the other members keep the level from rising to `to`.
+    fn obstacles(&self, to: Level) -> Vec<String> {
+        let members = self.members().into_iter();
+        let others = members.filter(|(id, _)| *id != self.local.id);
+        let obstacles = others.filter_map(|(id, member)| self.obstacle(id, &member, to));
+        obstacles.collect()
+    }
+
+    /// Why this member keeps the level from rising to `to`, if it does.
+    fn obstacle(&self, id: u64, member: &Member, to: Level) -> Option<String> {
         let name = &member.name;
         let Some(build) = self.builds.of(id) else {
             return Some(format!("{name} does not answer which release it runs"));
         };
-        (build.newest < next).then(|| {
+        (build.newest < to).then(|| {
             format!(
                 "{name} runs {build}, which supports no higher level than {}",
                 build.newest
@@ -221,7 +248,7 @@ impl Consensus {
         })
     }
 
-    /// Raises the level of the cluster by one step, to `to`. Does nothing if the cluster has that level already.
+    /// Raises the level of the cluster to `to`. Does nothing if the cluster has that level already.
     ///
     /// # Errors
     /// [`ConsensusError::NotLeader`], [`ConsensusError::Level`] if a member does not support it, or an error of
@@ -231,26 +258,26 @@ impl Consensus {
         let _one = self.changing.lock().await;
         self.require_leader()?;
         let term = self.term();
-        let level = self.applied.router().level();
+        let mut level = self.applied.router().level();
         if level >= to {
             return Ok(());
         }
-        self.ask_builds().await;
-        let status = self.level_status();
-        let fault = match status.next() {
-            None => Some(format!("{VERSION} supports no higher level than {level}")),
-            Some(next) if Level(next) != to => Some(format!(
-                "the cluster has level {level}, and rises by one step at a time"
-            )),
-            Some(_) => Some(status.blocked_by.join("; ")).filter(|blocked| !blocked.is_empty()),
-        };
-        if let Some(fault) = fault {
+        if to > newest() {
+            let fault = format!("{VERSION} supports no higher level than {}", newest());
             return Err(ConsensusError::Level(fault));
         }
-        // A member may go back to an older build while the command waits for a later leader.
-        self.configure_in_term(&Command::Raise { to }, Some(term))
-            .await?;
-        info!(level = to.0, "the level of the cluster has risen");
+        self.ask_builds().await;
+        let obstacles = self.obstacles(to);
+        if !obstacles.is_empty() {
+            return Err(ConsensusError::Level(obstacles.join("; ")));
+        }
+        while level < to {
+            level = level.next();
+            // A member may go back to an older build while the command waits for a later leader.
+            self.configure_in_term(&Command::Raise { to: level }, Some(term))
+                .await?;
+            info!(level = level.0, "the level of the cluster has risen");
+        }
         Ok(())
     }
 
@@ -298,6 +325,25 @@ mod tests {
             newest: Level::OLDEST,
         };
         rpc::frozen(&build, &[1, b'v', 0, 0]);
+    }
+
+    #[test]
+    fn one_wait_covers_all_steps_and_starts_again_with_another_target() {
+        let (mut wait, start) = (Wait::default(), Instant::now());
+        for (second, target, due) in [
+            (0, Some(4), None),
+            (9, Some(6), None),
+            (18, Some(6), None),
+            (19, Some(6), Some(6)),
+            // The rise has failed halfway.
+            (20, Some(6), Some(6)),
+            (21, None, None),
+            (22, Some(6), None),
+        ] {
+            let now = start + Duration::from_secs(second);
+            let found = wait.due(target.map(Level), Duration::from_secs(10), now);
+            assert_eq!(found, due.map(Level), "{second}");
+        }
     }
 
     #[test]

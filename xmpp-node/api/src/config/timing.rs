@@ -55,9 +55,9 @@ pub struct Timing {
     /// How long a planned stop may take from the signal to the exit of the process. Default 10s; 1s to 10m.
     #[serde(with = "duration_text")]
     pub stop_timeout: Duration,
-    /// How long all members must have supported a higher level before the leader raises that of the cluster by one step;
-    /// then none can go back to an older release. With `"0ms"` only `xmpp cluster level raise` does it. Default 12h;
-    /// 0ms to 720h.
+    /// How long all members must have supported a higher level before the leader raises the cluster to the newest
+    /// level that all support; then none can go back to an older release. With `"0ms"` only `xmpp cluster level raise`
+    /// does it. Default 12h; 0ms to 720h.
     // Releases before 0.2.0 refuse the key, so the operator must not write it without need.
     #[serde(with = "duration_text", skip_serializing_if = "is_usual_raise")]
     pub raise_level_after: Duration,
