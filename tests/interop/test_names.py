@@ -14,6 +14,11 @@ async def newcomer(cluster, node, bridge):
     return stream
 
 
+def evictions(cluster):
+    """How often a leader has taken a name from a holder that did not answer its probe."""
+    return sum(log.read_text().count("its name goes to the newcomer") for log in cluster.directory.glob("xmpp*.log"))
+
+
 async def test_a_second_stream_of_a_living_name_is_refused_on_every_node(cluster):
     bridge = cluster.bridge()
     holder = await Stream.component(cluster, cluster.nodes[0], bridge)
@@ -31,8 +36,10 @@ async def test_a_name_whose_holder_is_deaf_goes_to_the_newcomer(cluster):
     for number in range(10):
         sender.send(f"<message from='{other.jid}' to='{bridge.jid}'><body>{number}</body></message>")
     await sender.fence(other.jid, cluster.domain)
+    before = evictions(cluster)
     second = await newcomer(cluster, cluster.nodes[2], bridge)
     assert (await second.next()).tag == f"{{{ACCEPT}}}handshake"
+    await eventually(lambda: evictions(cluster) > before, "the holder is evicted")
     # What the first never confirmed comes again, in order.
     assert [body(await second.next()) for _ in range(10)] == [str(number) for number in range(10)]
     holder.listen()
@@ -127,18 +134,20 @@ async def test_a_name_that_moves_ten_times_under_messages_loses_none(cluster):
 
 
 async def test_an_orderly_end_frees_the_name_at_once(cluster):
-    bridge = cluster.bridge()
+    bridge, before = cluster.bridge(), evictions(cluster)
     for turn in range(12):
         stream = await Stream.component(cluster, cluster.nodes[turn % 3], bridge)
         stream.send("</stream:stream>")
         assert await stream.rest() == []
+    assert evictions(cluster) == before, "no newcomer had to wait for a probe to time out"
 
 
 async def test_a_lost_connection_frees_the_name_at_once(cluster):
-    bridge = cluster.bridge()
+    bridge, before = cluster.bridge(), evictions(cluster)
     for turn in range(12):
         stream = await Stream.component(cluster, cluster.nodes[turn % 3], bridge)
         stream.abort()
+    assert evictions(cluster) == before, "no newcomer had to wait for a probe to time out"
 
 
 async def test_both_secrets_open_the_name_during_a_rotation(cluster):

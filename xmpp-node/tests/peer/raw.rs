@@ -80,18 +80,20 @@ impl Raw {
             .expect("a frame")
     }
 
-    /// Reads until the other side closes.
-    pub(crate) async fn read_to_end(&mut self) {
-        let mut sink = [0; 4096];
-        let closed = async { while self.0.read(&mut sink).await.is_ok_and(|count| count > 0) {} };
-        timeout(PATIENCE, closed).await.expect("closed in time");
+    /// Reads until the other side closes, and returns what came.
+    pub(crate) async fn read_to_end(&mut self) -> Vec<u8> {
+        let mut rest = Vec::new();
+        // A reset is a close too.
+        let closed = timeout(PATIENCE, self.0.read_to_end(&mut rest));
+        let _ = closed.await.expect("closed in time");
+        rest
     }
 }
 
 /// A hello of version 1: cluster id, node id, name, run, and the id wanted at the other
 /// end. Numbers below 128.
 pub(crate) fn hello(cluster_id: Option<&str>, id: u8, name: &str, run: u8) -> Vec<u8> {
-    let text = |text: &str| [&[u8::try_from(text.len()).expect("short")], text.as_bytes()].concat();
+    let text = |text: &str| postcard::to_extend(text, Vec::new()).expect("a vector grows");
     let cluster_id = cluster_id.map_or_else(|| vec![0], |id| [vec![1], text(id)].concat());
     [vec![0, 1], cluster_id, vec![id], text(name), vec![run, 0]].concat()
 }

@@ -7,7 +7,8 @@ use bytes::Bytes;
 use tokio::net::TcpListener;
 use tokio::time::timeout;
 use xmpp_node::peer::{
-    DownReason, FRAME_COST_BYTES, LinkError, MAX_FRAME_BYTES, Settings, WRITE_BYTES,
+    DialError, DownReason, FRAME_COST_BYTES, FrameError, LinkError, MAX_FRAME_BYTES,
+    MAX_HELLO_BYTES, Settings, WRITE_BYTES,
 };
 
 use crate::node::{ECHO, Node, PATIENCE, Plan, next, next_down};
@@ -70,8 +71,32 @@ async fn an_oversize_frame_closes_its_connection_and_nothing_else() {
 async fn an_oversize_hello_is_not_read() {
     let authority = Authority::new();
     let node = Plan::new(&authority, 1, "xmpp-0").start().await;
-    let mut raw = Raw::dial(node.address, &authority.node("xmpp-1"), &[0; 2000]).await;
-    raw.read_to_end().await;
+    let tls = authority.node("xmpp-1");
+    // The hellos are valid, and differ only in the length of the cluster's id.
+    let padded = |bytes| raw::hello(Some(&"c".repeat(bytes)), 2, "xmpp-1", 1);
+    let oversize = padded(MAX_HELLO_BYTES);
+    let mut raw = Raw::dial(node.address, &tls, &oversize).await;
+    assert_eq!(
+        raw.read_to_end().await,
+        b"",
+        "neither a hello nor a refusal"
+    );
+
+    // The side that dials tells the reason.
+    let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
+    let address = listener.local_addr().expect("bound").to_string();
+    let (dialled, _raw) = tokio::join!(
+        node.peers.dial_once(&address),
+        Raw::accept(&listener, &tls, &oversize)
+    );
+    let error = dialled.map(drop).expect_err("it is too long");
+    assert!(
+        matches!(error, DialError::Frame(FrameError::TooLong { .. })),
+        "{error}"
+    );
+
+    let mut raw = Raw::dial(node.address, &tls, &padded(MAX_HELLO_BYTES - 100)).await;
+    assert_eq!(raw.read().await.0, HELLO);
 }
 
 /// A node with a small queue, linked to a peer that is played by hand.
