@@ -20,6 +20,7 @@ import pytest
 sys.path.insert(0, str(Path(__file__).parent))
 
 from cluster import Cluster, eventually  # noqa: E402
+from harness import Harness  # noqa: E402
 from judges import Table  # noqa: E402
 from reference import Comparison, Prosody  # noqa: E402
 from stream import Stream  # noqa: E402
@@ -65,6 +66,12 @@ def few_files():
 def free_ports():
     """The first of a hundred ports on loopback that nobody uses."""
     return 5000 + free_offset(PORT_OFFSET - 10_000)
+
+
+@pytest.fixture
+def harness(tmp_path, free_ports):
+    """Starts servers that belong to this test alone."""
+    return Harness(tmp_path, binaries(), free_ports)
 
 
 @pytest.fixture(scope="session")
@@ -149,7 +156,6 @@ def pytest_pyfunc_call(pyfuncitem):
         return None
     names = pyfuncitem._fixtureinfo.argnames
     arguments = {name: pyfuncitem.funcargs[name] for name in names}
-    directory = arguments["cluster"].directory
     longer = pyfuncitem.get_closest_marker("ceiling")
     ceiling = longer.args[0] if longer else TEST_CEILING
 
@@ -161,6 +167,10 @@ def pytest_pyfunc_call(pyfuncitem):
                 stream.abort()
             Stream.opened.clear()
 
+    if "cluster" not in arguments:
+        asyncio.run(run())
+        return True
+    directory = arguments["cluster"].directory
     before = downs(directory)
     try:
         asyncio.run(run())

@@ -1,11 +1,9 @@
 """`xmpp room create`, `set` and `show` beside real occupants."""
 
-import subprocess
-
 import pytest
 from slixmpp.exceptions import PresenceError
 
-from cluster import CEILING, Cluster, eventually
+from harness import Cluster, eventually, printed
 from test_rooms import PASSWORD, Occupant, end, occupants
 
 pytestmark = pytest.mark.judge("slixmpp")
@@ -31,7 +29,6 @@ async def test_no_text_of_an_occupant_steers_the_terminal(cluster: Cluster, room
     text = "a\nforged\x9b7m\u202e"
     (ann,) = await occupants(cluster, f"hall@{rooms}", ["ann"], roomname=text, roomdesc=text)
     for words in (["list"], ["show", "hall"]):
-        command = [cluster.binaries / "xmpp", "--socket", cluster.nodes[0].socket, "room", *words]
-        shown = subprocess.run(command, capture_output=True, text=True, check=True, timeout=CEILING).stdout
+        shown = printed(cluster, cluster.nodes[0], "room", *words)
         assert "forged" in shown and not any(part in shown for part in ("\nforged", "\x9b", "\u202e")), shown
     await end(ann)

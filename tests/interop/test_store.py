@@ -23,11 +23,7 @@ from urllib.parse import parse_qs, quote, unquote, urlsplit
 
 import pytest
 
-import foreign
-from cluster import CEILING, Bridge, Cluster
-from hosts import eventually
-from lone import Authority, lone
-from stream import Stream
+from harness import CEILING, Authority, Cluster, Harness, add_bridge, component_stream, need, wait_until
 
 KEY, SECRET, BUCKET = "xmpp", "correct-horse", "backups"
 
@@ -132,7 +128,7 @@ def versitygw(folder: Path) -> Iterator[str]:
         return True
 
     try:
-        eventually(answers, "the store answers")
+        wait_until(answers, "the store answers")
         yield f"http://{address}"
     finally:
         process.terminate()
@@ -169,7 +165,7 @@ def test_the_newest_backups_are_kept_and_the_last_one_is_found(cluster: Cluster,
         code, said = xmpp(cluster, f"backup --recipient {seal} --keep 2 {place}", store)
         assert code == 0, said
         # Their names differ by the second.
-        eventually(lambda at=said["made"]: xmpp(cluster, "status", store)[1]["now"][:19] > at[:19], "a second passes")
+        wait_until(lambda at=said["made"]: xmpp(cluster, "status", store)[1]["now"][:19] > at[:19], "a second passes")
         made.append(said)
     assert [one.get("removed") for one in made] == [None, None, [made[0]["place"].rsplit("/", 1)[1]]]
     for name in (place, made[2]["place"]):
@@ -229,11 +225,11 @@ def test_a_web_identity_is_exchanged_for_keys(cluster: Cluster, seal: str, tmp_p
     assert signed and all("Credential=lent/" in headers["Authorization"] for *_, headers in signed)
 
 
-async def test_a_large_backup_goes_in_parts_and_age_opens_it(cluster: Cluster, seal: str, tmp_path: Path, free_ports: int) -> None:
-    foreign.need("age")
-    async with lone(tmp_path, cluster.binaries, free_ports) as node:
+async def test_a_large_backup_goes_in_parts_and_age_opens_it(harness: Harness, seal: str, tmp_path: Path) -> None:
+    need("age")
+    async with harness.node() as node:
         node.socket = tmp_path / "data/admin.sock"
-        sender = await Stream.component(node, node, Bridge("cb", f"cb.{node.domain}", node.bridge("cb")))
+        sender = await component_stream(node, add_bridge(node, "cb"))
         for name in ("ann", "bob", "cat"):
             to = node.user(name, "correct horse")
             for _ in range(120):

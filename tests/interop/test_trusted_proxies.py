@@ -15,11 +15,10 @@ from websockets.asyncio.client import connect
 from websockets.exceptions import InvalidStatus
 
 import diagnosis
-import foreign
-from cluster import CEILING, Bridge, Cluster, eventually
-from hand import SASL, Hand, encoded, header
-from lone import Lone, lone
-from stream import Ended, Stream, trusting
+from harness import (
+    CEILING, SASL, Ended, Harness, SingleNode, add_bridge, client_header, client_stream, component_stream, dial_client, encoded,
+    eventually, need, trusting,
+)
 
 PAGE = Path(__file__).resolve().parents[2] / "docs/proxies.md"
 #: Addresses on loopback: of the proxy, of a tab with an old password, and of its user's phone.
@@ -34,7 +33,7 @@ def settings(port: int, more: str = "") -> str:
 
 @asynccontextmanager
 async def running(command: list[str | Path], port: int) -> AsyncIterator[None]:
-    foreign.need(command[0])
+    need(command[0])
     with subprocess.Popen(command) as process:
         try:
             await eventually(lambda: socket.create_connection((PROXY, port)).close() is None, "the proxy listens")
@@ -43,7 +42,7 @@ async def running(command: list[str | Path], port: int) -> AsyncIterator[None]:
             process.terminate()
 
 
-def nginx(node: Lone, port: int, scheme: str) -> list[str | Path]:
+def nginx(node: SingleNode, port: int, scheme: str) -> list[str | Path]:
     """With the settings of the page, at `port + 9`."""
     (text,) = re.findall("```nginx\n(.*?)```", PAGE.read_text(), re.DOTALL)
     text = re.sub(r"xmpp.\.example\.test:5443", f"127.0.0.1:{port + (5 if scheme == 'https' else 6)}", text)
@@ -55,7 +54,7 @@ def nginx(node: Lone, port: int, scheme: str) -> list[str | Path]:
     return ["nginx", "-p", node.directory, "-c", "nginx.conf", "-e", "stderr"]
 
 
-async def browse(node: Lone, at: tuple[str, int], source: str, password: str, claims: str = "", tls: bool = True) -> str:
+async def browse(node: SingleNode, at: tuple[str, int], source: str, password: str, claims: str = "", tls: bool = True) -> str:
     """What a browser at `source` is told when it logs in as ann. It `claims` to come from another address."""
     options = {"ssl": trusting(node.ca), "server_hostname": node.domain} if tls else {}
     url = "%s://%s:%d/xmpp-websocket" % ("wss" if tls else "ws", *at)
@@ -69,83 +68,85 @@ async def browse(node: Lone, at: tuple[str, int], source: str, password: str, cl
         return await tab.recv()
 
 
-def refused(node: Lone) -> dict[str, dict]:
+def refused(node: SingleNode) -> dict[str, dict]:
     return {one["cause"]: one for one in node.xmpp("status").get("client_refusals", [])}
 
 
 @pytest.mark.judge("nginx")
 @pytest.mark.parametrize("scheme", ["https", "http"])
-async def test_behind_nginx_a_stale_tab_delays_only_its_own_address(cluster: Cluster, tmp_path: Path, free_ports: int, scheme: str) -> None:
-    async with lone(tmp_path, cluster.binaries, free_ports, clients=settings(free_ports)) as node:
+async def test_behind_nginx_a_stale_tab_delays_only_its_own_address(harness: Harness, scheme: str) -> None:
+    async with harness.node(clients=settings(harness.port)) as node:
         node.user("ann", PASSWORD)
-        front = (PROXY, free_ports + 9)
-        async with running(nginx(node, free_ports, scheme), front[1]):
+        front = (PROXY, harness.port + 9)
+        async with running(nginx(node, harness.port, scheme), front[1]):
             while "too_many_failures" not in refused(node):
                 assert "<success" not in await browse(node, front, STALE, "old", claims=PHONE)
             assert "<success" in await browse(node, front, PHONE, PASSWORD)
         assert refused(node)["too_many_failures"]["from"] == STALE
-        log = (tmp_path / "node.log").read_text()
+        log = (harness.directory / "node.log").read_text()
         assert STALE in log and PROXY not in log
 
 
-async def test_nobody_else_is_believed_or_served_without_tls(cluster: Cluster, tmp_path: Path, free_ports: int) -> None:
-    async with lone(tmp_path, cluster.binaries, free_ports, clients=settings(free_ports, 'proxy_protocol = ["direct_listen"]')) as node:
+async def test_nobody_else_is_believed_or_served_without_tls(harness: Harness) -> None:
+    async with harness.node(clients=settings(harness.port, 'proxy_protocol = ["direct_listen"]')) as node:
         node.user("ann", PASSWORD)
         while "too_many_failures" not in refused(node):
-            await browse(node, ("127.0.0.1", free_ports + 5), STALE, "old", claims=PHONE)
+            await browse(node, ("127.0.0.1", harness.port + 5), STALE, "old", claims=PHONE)
         with pytest.raises(InvalidStatus, match="403"):
-            await browse(node, ("127.0.0.1", free_ports + 6), STALE, PASSWORD, claims=PROXY, tls=False)
+            await browse(node, ("127.0.0.1", harness.port + 6), STALE, PASSWORD, claims=PROXY, tls=False)
         with socket.create_connection(node.client_direct, CEILING, (STALE, 0)) as peer:
             peer.sendall(f"PROXY TCP4 {PHONE} 127.0.0.1 4711 5221\r\n".encode())
             await eventually(lambda: "proxy_protocol" in refused(node), "the header is refused")
         assert {cause: one["from"] for cause, one in refused(node).items()} == dict.fromkeys(
             ["proxy_protocol", "untrusted_proxy", "too_many_failures"], STALE
         )
-        check = http.client.HTTPConnection("127.0.0.1", free_ports + 6, timeout=CEILING)
+        check = http.client.HTTPConnection("127.0.0.1", harness.port + 6, timeout=CEILING)
         check.request("GET", "/")
         assert check.getresponse().status == 200
 
 
 @pytest.mark.judge("HAProxy")
 @pytest.mark.parametrize("version", ["send-proxy", "send-proxy-v2"])
-async def test_behind_haproxy_each_port_limits_the_real_address(cluster: Cluster, tmp_path: Path, free_ports: int, version: str) -> None:
-    clients = settings(free_ports, 'proxy_protocol = ["listen", "direct_listen", "websocket_listen"]\n[limits]\nconnections_per_address = 1')
-    async with lone(tmp_path, cluster.binaries, free_ports, component=f'trusted_proxies = ["{PROXY}"]', clients=clients) as node:
-        binds = "".join(f"  bind {PROXY}:{free_ports + at}\n" for at in (0, 1, 2, 5))
+async def test_behind_haproxy_each_port_limits_the_real_address(harness: Harness, version: str) -> None:
+    more = 'proxy_protocol = ["listen", "direct_listen", "websocket_listen"]\n[limits]\nconnections_per_address = 1'
+    clients = settings(harness.port, more)
+    async with harness.node(component=f'trusted_proxies = ["{PROXY}"]', clients=clients) as node:
+        binds = "".join(f"  bind {PROXY}:{harness.port + at}\n" for at in (0, 1, 2, 5))
         times = "".join(f"  timeout {kind} 30s\n" for kind in ("connect", "client", "server"))
-        (tmp_path / "haproxy.cfg").write_text(f"listen xmpp\n  mode tcp\n{binds}{times}  server one 127.0.0.1 source {PROXY} {version}\n")
+        configuration = harness.directory / "haproxy.cfg"
+        configuration.write_text(f"listen xmpp\n  mode tcp\n{binds}{times}  server one 127.0.0.1 source {PROXY} {version}\n")
         front = copy.copy(node)
-        front.component, front.client, front.client_direct = ((PROXY, free_ports + at) for at in range(3))
-        jid, bridge = node.user("ann", PASSWORD), Bridge("cb", f"cb.{node.domain}", node.bridge("cb"))
-        async with running(["haproxy", "-db", "-f", tmp_path / "haproxy.cfg"], free_ports):
+        front.component, front.client, front.client_direct = ((PROXY, harness.port + at) for at in range(3))
+        jid, bridge = node.user("ann", PASSWORD), add_bridge(node, "cb")
+        async with running(["haproxy", "-db", "-f", configuration], harness.port):
             # All are open at once, and would exceed the limit if any two had the address of the proxy.
-            await Stream.component(node, front, bridge, source="127.0.9.10")
-            await Hand.user(node, front, jid, PASSWORD, source="127.0.9.11")
+            await component_stream(node, bridge, at=front, source="127.0.9.10")
+            await client_stream(node, jid, PASSWORD, at=front, source="127.0.9.11")
             reader, writer = await asyncio.open_connection(*front.client, local_addr=("127.0.9.12", 0))
-            writer.write(header(node.domain).encode())
+            writer.write(client_header(node.domain).encode())
             await reader.readuntil(b"<starttls")
-            assert "<success" in await browse(node, (PROXY, free_ports + 5), "127.0.9.13", PASSWORD)
+            assert "<success" in await browse(node, (PROXY, harness.port + 5), "127.0.9.13", PASSWORD)
             for source in ("127.0.9.11", "127.0.9.12"):
                 with pytest.raises(OSError):
-                    await Hand.dial(node, front, source=source)
+                    await dial_client(node, at=front, source=source)
                 assert refused(node)["limit"]["from"] == source
             writer.close()
 
 
-async def test_the_log_and_the_doctor_say_why_clients_stay_out(cluster: Cluster, tmp_path: Path, free_ports: int) -> None:
-    async with lone(tmp_path, cluster.binaries, free_ports, clients=settings(free_ports)) as node:
+async def test_the_log_and_the_doctor_say_why_clients_stay_out(harness: Harness) -> None:
+    async with harness.node(clients=settings(harness.port)) as node:
         for _ in range(20):
-            stream = await Hand.dial(node, node)
+            stream = await dial_client(node)
             stream.domain = "other.test"
             with pytest.raises(Ended):
                 await stream.begin()
                 await stream.next()
-        with socket.create_connection(("127.0.0.1", free_ports + 5), CEILING) as peer:
+        with socket.create_connection(("127.0.0.1", harness.port + 5), CEILING) as peer:
             peer.sendall(b"GET /xmpp-websocket HTTP/1.1\r\nHost: example.test\r\n\r\n")
             await eventually(lambda: "missing_tls" in refused(node), "plain HTTP is noticed")
         assert refused(node)["unknown_domain"]["count"] == 20
-        lines = [line for line in (tmp_path / "node.log").read_text().splitlines() if "a connection is refused" in line]
+        lines = [line for line in (harness.directory / "node.log").read_text().splitlines() if "a connection is refused" in line]
         assert 0 < sum("other.test" in line for line in lines) < 20 and any("missing_tls" in line for line in lines), lines
-        report = diagnosis.run(cluster.binaries, "--socket", tmp_path / "data/admin.sock", "doctor")
+        report = diagnosis.run(harness.binaries, "--socket", harness.directory / "data/admin.sock", "doctor")
         found = {one["object"]: (one["severity"], "other.test" in one["what"]) for one in report.refusals}
         assert found == {"cause unknown_domain": ("warning", True), "cause missing_tls": ("notice", False)}
