@@ -138,7 +138,7 @@ impl Access {
     }
 
     /// Brings an object into the wanted state by server-side apply, and returns whether that has changed it: the API server answers with
-    /// an unchanged object if others see to it that nothing changes. `found` is the object as this pass has read it.
+    /// an unchanged object if others see to it that nothing changes. `found` is the object as this reconciliation has read it.
     ///
     /// # Errors
     /// [`ApiError`].
@@ -150,7 +150,7 @@ impl Access {
         let mut wanted = wanted.clone();
         let hash = hash(&wanted);
         if found.is_none() && self.find(kind, namespace, name).await?.is_some() {
-            // The object is not one of the cluster's, or was created only now. The next pass finds out.
+            // The object is not one of the cluster's, or was created only now. The next reconciliation finds out.
             return Err(ApiError::Taken {
                 kind: kind.to_owned(),
                 name: name.to_owned(),

@@ -1,11 +1,11 @@
-//! Backups of a cluster, and its way back when volumes are lost. Pure, but for [`observe`].
+//! Backups of a cluster, and its way back when volumes are lost. Pure, but for [`observe`] and [`recovery::ask`].
 //!
 //! | Module | Contains |
 //! |---|---|
 //! | [`objects`] | *pure*: the CronJob that makes backups, the Job that restores one, and the claim for them |
 //! | `history` | *pure*: what became of these Jobs, as conditions and status |
 //! | [`restoring`] | *pure*: how a new cluster begins with a backup |
-//! | [`recovery`] | *pure*: how a cluster goes on that has lost a majority for good |
+//! | [`recovery`] | how a cluster goes on that has lost a majority for good |
 //!
 //! The Jobs run `xmpp backup` and `xmpp restore` of the members' image. They ask the members with a certificate of the role `backup`,
 //! which otherwise may only read. **No backup replaces a state**: a Job restores only if no member was ever initialised, and a node with

@@ -25,7 +25,7 @@ pub struct Settings {
     pub operator: String,
 }
 
-/// One `XmppCluster`, as the steps of a pass use it.
+/// One `XmppCluster`, as the steps of a reconciliation use it.
 #[derive(Clone, Debug)]
 pub struct Cluster {
     /// Names of its objects.

@@ -1,7 +1,7 @@
-//! Decides when a pass over a cluster is due: after a change of its resource or objects, after a change that its members report, and
-//! at the latest after some time. All times between passes are here.
+//! Decides when a reconciliation of a cluster is due: after a change of its resource or objects, after a change that its members report, and
+//! at the latest after some time. All times between reconciliations are here.
 //!
-//! **Between passes the operator asks the members, not the API server.** A cluster at rest therefore costs the API server no requests
+//! **Between reconciliations the operator asks the members, not the API server.** A cluster at rest therefore costs the API server no requests
 //! at all; the only regular one is the renewal of the operator's Lease.
 
 use std::collections::HashMap;
@@ -30,23 +30,23 @@ use crate::members::Members;
 use crate::names::MANAGER;
 use crate::reconcile::{ReconcileError, Reconciler, Requeue, fingerprint};
 
-/// Time between passes over a cluster at rest. Every change causes a pass at once.
+/// Time between reconciliations of a cluster at rest. Every change causes a reconciliation at once.
 const AT_REST: Duration = Duration::from_secs(300);
-/// Time between passes over a cluster that is changing.
+/// Time between reconciliations of a cluster that is changing.
 const CHANGING: Duration = Duration::from_secs(1);
-/// Time between passes over a cluster that waits for something.
+/// Time between reconciliations of a cluster that waits for something.
 const WAITING: Duration = Duration::from_secs(15);
-/// Time between passes over a cluster that waits for a correction outside Kubernetes.
+/// Time between reconciliations of a cluster that waits for a correction outside Kubernetes.
 const SLOWLY: Duration = Duration::from_secs(60);
-/// Time in which further changes are gathered before a pass.
+/// Time in which further changes are gathered before a reconciliation.
 const DEBOUNCE: Duration = Duration::from_millis(200);
-/// Most passes at the same time. There is never more than one over the same cluster.
+/// Most reconciliations at the same time. There is never more than one of the same cluster.
 const AT_ONCE: u16 = 16;
-/// Time between two questions to the members of a cluster between passes.
+/// Time between two questions to the members of a cluster between reconciliations.
 const ASK_EVERY: Duration = Duration::from_secs(5);
-/// Least time between a pass and the next one that is caused by the members' answers.
+/// Least time between a reconciliation and the next one that is caused by the members' answers.
 const LEAST_BETWEEN: Duration = Duration::from_secs(10);
-/// Longest time between passes that fail: a corrected quota or policy causes no pass by itself.
+/// Longest time between reconciliations that fail: a corrected quota or policy causes no reconciliation by itself.
 const LONGEST: Duration = Duration::from_secs(60);
 
 /// The state that all reconciliations share.
@@ -56,18 +56,18 @@ struct Context {
     watched: Mutex<HashMap<ObjectRef<XmppCluster>, Watched>>,
 }
 
-/// A cluster between two passes.
+/// A cluster between two reconciliations.
 struct Watched {
     members: Option<Members>,
-    /// The fingerprint of the members' answers in the last pass.
+    /// The fingerprint of the members' answers in the last reconciliation.
     fingerprint: u64,
-    /// The end of the last pass.
+    /// The end of the last reconciliation.
     at: Instant,
-    /// Number of failed passes since the last successful one.
+    /// Number of failed reconciliations since the last successful one.
     failures: u32,
 }
 
-/// Serves the clusters of one namespace, or of all, until `stop`, and then waits for the passes that are under way.
+/// Serves the clusters of one namespace, or of all, until `stop`, and then waits for the reconciliations that are under way.
 pub async fn run(
     client: Client,
     namespace: Option<&str>,
@@ -93,7 +93,7 @@ pub async fn run(
     let controller = Controller::new(clusters, watcher::Config::default()).with_config(config);
     let store = controller.store();
     let (known, maps) = (store.clone(), store.clone());
-    // Only metadata is watched. The content is read in each pass, so memory does not grow with it.
+    // Only metadata is watched. The content is read in each reconciliation, so memory does not grow with it.
     let controller = controller
         .watches(
             owned::<StatefulSet>(&client, namespace),
@@ -220,7 +220,7 @@ impl Context {
     }
 }
 
-/// Asks the members of all clusters for their status, and triggers a pass over each cluster whose answers have changed.
+/// Asks the members of all clusters for their status, and triggers a reconciliation of each cluster whose answers have changed.
 async fn ask_members(
     context: &Context,
     namespace: Option<&str>,
@@ -233,7 +233,7 @@ async fn ask_members(
         context.reconciler.keep_only(namespace, &uids);
         let due: Vec<_> = {
             let mut watched = context.watched();
-            // No pass follows the deletion of a resource, so its cluster is forgotten here.
+            // No reconciliation follows the deletion of a resource, so its cluster is forgotten here.
             watched.retain(|key, _| known.get(key).is_some());
             let due = watched
                 .iter()
@@ -303,7 +303,7 @@ where
     own.into_iter().chain(naming).collect()
 }
 
-/// The time with up to a tenth more or less, so that passes over many clusters do not coincide.
+/// The time with up to a tenth more or less, so that reconciliations of many clusters do not coincide.
 fn spread(wait: Duration) -> Duration {
     let mut byte = [128_u8];
     // If the system gives no random number, the time stays as it is, which does no harm.

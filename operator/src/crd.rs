@@ -2,7 +2,7 @@
 //!
 //! `crdgen` generates the CRD from these types, and their doc comments become its descriptions, which `kubectl explain` shows. The API
 //! server checks as much as it can: each string, list and number has bounds, and CEL rules say what may not change. Everything that
-//! depends on other objects is checked in a pass ([`crate::reconcile`]).
+//! depends on other objects is checked in a reconciliation ([`crate::reconcile`]).
 
 mod backups;
 mod bounds;

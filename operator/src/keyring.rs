@@ -42,10 +42,10 @@ pub type Data = BTreeMap<String, Vec<u8>>;
 const CA_DAYS: i64 = 3650;
 /// Validity of all other certificates. The operator renews them after two thirds, so members can do without it for a month.
 const LEAF_DAYS: i64 = 90;
-/// Validity of the operator's own certificate, which is made anew in each pass.
+/// Validity of the operator's own certificate, which is made anew in each reconciliation.
 const CALLER_DAYS: i64 = 1;
 
-/// The Secrets and ConfigMaps that a pass has read.
+/// The Secrets and ConfigMaps that a reconciliation has read.
 #[derive(Clone, Default)]
 pub struct Secrets {
     /// The Secrets that the operator made, by name.
@@ -174,7 +174,7 @@ impl Keyring {
         })
     }
 
-    /// The operator's identity towards members, for one pass.
+    /// The operator's identity towards members, for one reconciliation.
     ///
     /// # Errors
     /// [`KeyError::Issue`], [`KeyError::Tls`].

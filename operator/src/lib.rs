@@ -11,8 +11,8 @@
 //! | [`view`], [`plan`], [`build`], [`keyring`], [`bridges`], [`users`] | *pure*: the state of the members, the next step, and everything that there should be |
 //! | [`backup`] | backups on a schedule, a cluster that begins with one, and the recovery from the last member that is left |
 //! | [`pod_diagnosis`], [`refusals`], [`dns`], [`report`] | *pure*, but for the look-up of SRV records: everything that is wrong, and the status that reports it |
-//! | [`reconcile`] | one pass, and all of its steps that write |
-//! | [`controller`], [`lease`] | when a pass is due, and which replica of the operator makes it |
+//! | [`reconcile`] | one reconciliation, and all of its steps that write |
+//! | [`controller`], [`lease`] | when a reconciliation is due, and which replica of the operator makes it |
 //! | [`api`], [`metrics`] | the only client of the API server; the operator's own metrics and health |
 //! | [`plugin`] | a program of its own for administrators: `kubectl xmpp` |
 //!

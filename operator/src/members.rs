@@ -1,4 +1,4 @@
-//! The step *ask* of a pass: asks the members for their status. Later steps send them requests.
+//! The step *ask*: asks the members for their status. Later steps send them requests.
 //!
 //! Connections use mutual TLS, and each member proves its name by its certificate.
 

@@ -84,7 +84,7 @@ impl Metrics {
         self.writes.inc();
     }
 
-    /// Counts a pass by its result.
+    /// Counts a reconciliation by its result.
     pub fn passed(&self, result: &str) {
         self.passes.get_or_create(&kind(result)).inc();
     }

@@ -48,14 +48,14 @@ pub struct Conflict {
     pub operator: Option<String>,
 }
 
-/// How far the restoration is.
+/// The progress of a restore from a backup.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Restoring {
     /// The Job is to be created.
     Due,
     /// The Job runs, or has just ended.
     Running(String),
-    /// It cannot succeed before something is corrected.
+    /// The restore cannot succeed before something is corrected.
     Failed(String),
 }
 
@@ -76,7 +76,7 @@ impl Restoring {
     }
 }
 
-/// What is left of a cluster that cannot get its majority back.
+/// The surviving members of a cluster that cannot get its majority back.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SurvivingMembers {
     /// What the member with the most up-to-date log has.
@@ -90,7 +90,7 @@ pub struct SurvivingMembers {
 }
 
 impl SurvivingMembers {
-    /// The next step of a cluster of which this is left.
+    /// The next step of a cluster with these survivors.
     #[must_use]
     pub fn next(&self) -> (Step, String) {
         let Survivors { name, .. } = &self.survivors;

@@ -1,4 +1,4 @@
-//! The step *observe* of a pass: reads everything that belongs to a cluster from the API server.
+//! The step *observe*: reads everything that belongs to a cluster from the API server.
 //!
 //! All of it comes from the API server's quorum and not from a cache, since a step may follow that cannot be undone.
 
@@ -21,7 +21,7 @@ use crate::names::CONTAINER;
 /// Age up to which an event counts. Kubernetes repeats an event more often than that while its cause lasts.
 const RECENT: Duration = Duration::from_secs(900);
 
-/// Everything that a pass has read from the API server.
+/// Everything that a reconciliation has read from the API server.
 #[derive(Clone, Debug, Default)]
 pub struct Observed {
     /// Objects that have the cluster's labels.

@@ -61,7 +61,7 @@ pub fn plan(names: &Names, view: &View) -> Plan {
 }
 
 impl Plan {
-    /// The same plan in a pass that has just changed objects. The cluster cannot be at rest before Kubernetes' controllers have observed
+    /// The same plan in a reconciliation that has just changed objects. The cluster cannot be at rest before Kubernetes' controllers have observed
     /// the changes.
     #[must_use]
     pub fn after_changes(self) -> Self {

@@ -1,7 +1,7 @@
 //! Explains from a pod's status why the pod does not run or is not ready: a reason in one word, and a message that names the
 //! object to correct. Pure.
 //!
-//! The text stays the same as long as the trouble lasts. The kubelet's own messages alternate or contain counters; they are brought
+//! The text stays the same as long as the cause lasts. The kubelet's own messages alternate or contain counters; they are brought
 //! into one form here, since every difference would be another write of the status.
 
 use jiff::{SignedDuration, Timestamp};
@@ -22,7 +22,7 @@ const OVERDUE: SignedDuration = SignedDuration::from_secs(60);
 /// A crash counts for this long. The kubelet waits at most five minutes between restarts; this is twice that.
 const CRASH_LASTS: SignedDuration = SignedDuration::from_secs(600);
 
-/// The trouble of a pod, if it has one. `claim` is the claim of its volume, `events` are the events about that claim, and `answers` tells
+/// The diagnosis of a pod, if it has a problem. `claim` is its PVC, `events` are the events about that PVC, and `answers` tells
 /// whether its node answers.
 #[must_use]
 pub fn of_pod(
@@ -34,7 +34,7 @@ pub fn of_pod(
 ) -> Option<Diagnosis> {
     let status = pod.status.as_ref()?;
     if pod.metadata.deletion_timestamp.is_some() {
-        // Its containers end because they were told to, if their machine is there to tell them.
+        // Its containers end because they were told to, if their Node is there to tell them.
         let lost = !answers && machine_is_silent(status);
         return overdue(pod, now).or_else(|| silent(pod, now).filter(|_| lost));
     }
@@ -68,7 +68,7 @@ fn machine(pod: &KubePod) -> &str {
         .unwrap_or("its machine")
 }
 
-/// Kubernetes takes `Ready` from the pods of a machine that does not report, and leaves the rest of their status. A kubelet would
+/// Kubernetes takes `Ready` from the pods of a Node that does not report, and leaves the rest of their status. A kubelet would
 /// give a reason.
 fn machine_is_silent(status: &PodStatus) -> bool {
     let mut conditions = status.conditions.iter().flatten();
@@ -105,7 +105,7 @@ fn unscheduled(
     Some(diagnosis(reason, short(message)))
 }
 
-/// Why a claim has no volume.
+/// Why a PVC has no volume.
 fn unbound(claim: &Object, events: &[SeenEvent]) -> Option<Diagnosis> {
     let phase = claim.0["status"]["phase"].as_str();
     let name = claim.name();
@@ -135,7 +135,7 @@ fn unbound(claim: &Object, events: &[SeenEvent]) -> Option<Diagnosis> {
     Some(diagnosis("VolumePending", message))
 }
 
-/// The trouble of a container that `spec.podTemplate` or another program has added.
+/// The diagnosis of a container that `spec.podTemplate` or another program has added.
 fn other_container(status: &PodStatus, now: Timestamp) -> Option<Diagnosis> {
     let first = status.init_container_statuses.iter().flatten();
     let mut all = first.chain(status.container_statuses.iter().flatten());

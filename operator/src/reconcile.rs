@@ -1,30 +1,30 @@
-//! One pass over one `XmppCluster`: from the manifest to running members, one safe step at a time.
+//! One reconciliation of one `XmppCluster`: from the manifest to running members, one safe step at a time.
 //!
-//! [`Reconciler::run`] makes a pass. These are its steps, in their order; each takes the results of those before it:
+//! [`Reconciler::run`] runs a reconciliation. These are its steps, in their order; each takes the results of those before it:
 //!
 //! | # | Step | Module | Does | In | Out |
 //! |---|---|---|---|---|---|
 //! | 1 | observe | [`crate::observe`] | *reads* the cluster's objects and Secrets | [`Cluster`] | [`Observed`] |
-//! | 2 | create | `create` | *writes* the cluster's id, CAs and bridges' secrets, if they are missing; the pass then ends | `Observed` | |
-//! | 3 | ask | [`crate::members`] | *reads* the status of each member | `Observed` | `Answers` |
+//! | 2 | create | `create` | *writes* the cluster's id, CAs and bridges' secrets, if they are missing; the reconciliation then ends | `Observed` | |
+//! | 3 | ask | [`crate::members`], [`crate::backup`] | *reads* the status of each member, the Jobs of backups, and what survivors have | `Observed` | `Answers` |
 //! | 4 | judge | [`crate::view`] | *pure*: the state of each member and its pod | `Observed`, `Answers` | [`View`] |
 //! | 5 | plan | [`crate::plan`] | *pure*: the one next step | `View` | [`Plan`] |
 //! | 6 | build | `build` | *pure*: all objects that there should be | `Observed`, `Plan` | objects |
-//! | 7 | keep | `retention` | *writes* owners of objects that must last, and records the cluster's id, domain, image and level | `Observed` | |
+//! | 7 | retain | `retention` | *writes* owners of objects that must last, and records the cluster's id, domain, image and level | `Observed` | |
 //! | 8 | apply | `apply`, `trust` | *writes* these objects, **the StatefulSet included** | objects | [`Done`] |
-//! | 9 | grow | `volumes` | *writes* the size of claims | `Observed` | `Done` |
-//! | 10 | settle | `bridges`, `users`, `rooms`, `backups`, `integrations` | *writes* bridges, users and rooms, to the leader; the schedule of backups; and objects for other controllers | `Observed`, `View` | `Done` |
+//! | 9 | grow | `volumes` | *writes* the size of PVCs | `Observed` | `Done` |
+//! | 10 | reconcile | `bridges`, `users`, `rooms`, `backups`, `integrations` | *writes* bridges, users and rooms, to the leader; the schedule of backups; and objects for other controllers | `Observed`, `View` | `Done` |
 //! | 11 | take | `step` | *writes* one change of the membership, the leadership or a pod | `Plan` | `Plan`, `Done` |
 //! | 12 | look up | [`crate::dns`] | *reads* the SRV records, if nothing else is to be done | `Cluster` | `DnsFinding` |
 //! | 13 | conclude | `conclude` | *pure*: everything that is wrong | all of the above | [`Findings`] |
 //! | 14 | report | `report` | *writes* status and events | `Findings` | |
 //!
-//! Only *apply* writes a StatefulSet, except that *keep* corrects its owners.
+//! Only *apply* writes a StatefulSet, except that *retain* corrects its owners.
 //! While `spec.paused` is true, only certificates are renewed and the status is written.
 //!
-//! A pass may end after any write, and the next one goes on from what it then finds. At most one step that cannot be undone is
-//! taken, and none in a pass that has just changed an object on which the plan stands. What the API server refuses, or what cannot be
-//! built from the spec, holds back only what depends on it: the pass goes on, and reports it.
+//! A reconciliation may end after any write, and the next one goes on from what it then finds. At most one step that cannot be undone is
+//! taken, and none in a reconciliation that has just changed an object on which the plan stands. What the API server refuses, or what cannot be
+//! built from the spec, holds back only what depends on it: the reconciliation goes on, and reports it.
 
 use std::collections::BTreeSet;
 
@@ -84,7 +84,7 @@ pub use self::turns::Turns;
 use self::users::UsersResult;
 use self::volumes::VolumeFault;
 
-/// Makes passes over the clusters of a namespace.
+/// Reconciles the clusters of a namespace.
 pub struct Reconciler {
     /// The client of the API server.
     pub access: Access,
@@ -95,7 +95,7 @@ pub struct Reconciler {
     turns: Turns,
 }
 
-/// Everything that one pass has read, for all its later steps. No step changes it.
+/// Everything that one reconciliation has read, for all its later steps. No step changes it.
 struct ReconcileContext<'a> {
     /// The resource as the API server has it, with its last status.
     resource: &'a XmppCluster,
@@ -108,7 +108,7 @@ struct ReconcileContext<'a> {
     now: Timestamp,
 }
 
-/// The results of the writing steps of one pass.
+/// The results of the writing steps of one reconciliation.
 #[derive(Default)]
 struct Done {
     applied: Applied,
@@ -128,27 +128,27 @@ struct Done {
     update: Option<Option<Update>>,
 }
 
-/// The result of a pass, for the controller.
+/// The result of a reconciliation, for the controller.
 #[derive(Debug)]
 pub struct Outcome {
-    /// When the next pass is due.
+    /// When the next reconciliation is due.
     pub requeue: Requeue,
     /// Something that the resource asks for was refused.
     pub refused: bool,
-    /// The members, so that the controller can ask them between passes.
+    /// The members, so that the controller can ask them between reconciliations.
     pub members: Option<Members>,
     /// The [`fingerprint()`] of the members' answers.
     pub fingerprint: u64,
 }
 
-/// When the next pass is due, if nothing happens before.
+/// When the next reconciliation is due, if nothing happens before.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Requeue {
     /// A step was taken, or a member is about to answer: the next step is due soon.
     Soon,
-    /// The cluster waits for something that causes a pass by itself when it happens.
+    /// The cluster waits for something that causes a reconciliation by itself when it happens.
     Later,
-    /// Something outside the cluster is wrong, and causes no pass when it is corrected.
+    /// Something outside the cluster is wrong, and causes no reconciliation when it is corrected.
     Slowly,
     /// The cluster is as desired.
     Rest,
@@ -173,7 +173,7 @@ impl Reconciler {
         self.memory.keep_only(uids);
     }
 
-    /// Makes one pass. If it fails, the resource's status says so.
+    /// Runs one reconciliation. If it fails, the resource's status says so.
     ///
     /// # Errors
     /// [`ReconcileError`]. A race is an error too, but is not reported.
@@ -318,7 +318,7 @@ impl ReconcileContext<'_> {
 }
 
 impl Done {
-    /// Notes it if the API server has refused a request, and then returns `None`. Any other error ends the pass.
+    /// Notes it if the API server has refused a request, and then returns `None`. Any other error ends the reconciliation.
     #[expect(
         clippy::result_large_err,
         reason = "it passes on what the steps return"
@@ -344,7 +344,7 @@ impl Done {
 }
 
 impl Outcome {
-    /// The result of a pass that ended after it had created missing objects.
+    /// The result of a reconciliation that ended after it had created missing objects.
     const fn incomplete() -> Self {
         Self {
             requeue: Requeue::Soon,
@@ -355,7 +355,7 @@ impl Outcome {
     }
 }
 
-/// *Pure.* Decides when the next pass is due. `complete` tells whether everything was reported.
+/// *Pure.* Decides when the next reconciliation is due. `complete` tells whether everything was reported.
 fn requeue(found: &Findings<'_>, changed: bool, complete: bool) -> Requeue {
     let pods = || found.view.pods.iter();
     let starting = pods().any(|pod| pod.running && pod.node.is_none());

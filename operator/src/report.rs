@@ -1,4 +1,4 @@
-//! Turns the findings of a pass into the status of the resource, and into events. Pure.
+//! Turns the findings of a reconciliation into the status of the resource, and into events. Pure.
 //!
 //! Nothing in the status changes by itself, so a cluster at rest causes no writes.
 
@@ -20,7 +20,7 @@ use crate::refusals::Refused;
 use crate::update::{Update, Waits};
 use crate::view::{Group, Pod, View};
 
-/// The findings of a pass. A fault is a pair of a reason in one word and a message.
+/// The findings of a reconciliation. A fault is a pair of a reason in one word and a message.
 #[derive(Clone, Debug)]
 pub struct Findings<'a> {
     /// The cluster.
@@ -55,7 +55,7 @@ pub struct Findings<'a> {
     pub backup_findings: BackupFindings,
     /// The addresses at which bridges outside the Kubernetes network reach the members.
     pub outside: Vec<ExternalAddress>,
-    /// The time of the pass, for conditions that change.
+    /// The time of the reconciliation, for conditions that change.
     pub now: Timestamp,
 }
 
@@ -95,7 +95,7 @@ pub enum UsersState {
     Paused,
     /// The cluster has no leader, so the users were not compared.
     NoQuorum,
-    /// Some users were changed, and others are left for later passes.
+    /// Some users were changed, and others are left for later reconciliations.
     Changing {
         /// Number of users that are left.
         left: usize,
@@ -158,7 +158,7 @@ pub fn status(found: &Findings<'_>, before: Option<&XmppClusterStatus>) -> XmppC
     }
 }
 
-/// *Pure.* The status after a failed pass: the last one, with conditions that name the failure.
+/// *Pure.* The status after a failed reconciliation: the last one, with conditions that name the failure.
 #[must_use]
 pub fn failed(
     cluster: &Cluster,

@@ -64,7 +64,7 @@ pub struct Running<'a> {
     pub set: &'a Object,
     /// The ConfigMap with their configuration files.
     pub config: Option<&'a Object>,
-    /// An operator has already made a pass over the present spec.
+    /// An operator has already reconciled the present spec.
     pub spec_was_seen: bool,
     /// The level of the cluster, if it is known.
     pub level: Option<i32>,

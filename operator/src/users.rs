@@ -4,7 +4,7 @@
 //! the Secret but is never removed. The operator therefore notes that it creates a user before it does so. It compares passwords by
 //! keyed hashes, so an unchanged password causes no request.
 //!
-//! Bound: at most [`AT_ONCE`] users are changed in a pass.
+//! Bound: at most [`AT_ONCE`] users are changed in a reconciliation.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +12,7 @@ use ring::hmac;
 use serde::{Deserialize, Serialize};
 use xmpp_node_api::admin::{Request, Secret};
 
-/// Most users that one pass changes. Each costs a member some milliseconds, and other clusters wait for the end of the pass.
+/// Most users that one reconciliation changes. Each costs a member some milliseconds, and other clusters wait for the end of the reconciliation.
 pub const AT_ONCE: usize = 50;
 
 /// The operator's record of users.
@@ -54,9 +54,9 @@ pub struct Changes {
     pub before: BTreeMap<String, Entry>,
     /// Users whose entries are deleted from the record: they left the Secret, and are either gone already or not the operator's.
     pub stale: Vec<String>,
-    /// The changes of this pass, in order. Each request may be repeated safely.
+    /// The changes of this reconciliation, in order. Each request may be repeated safely.
     pub now: Vec<Change>,
-    /// Number of changes that are left for later passes.
+    /// Number of changes that are left for later reconciliations.
     pub left: usize,
 }
 
@@ -115,7 +115,7 @@ pub fn changes(
     changes.now.truncate(AT_ONCE);
     for change in &changes.now {
         let Some(after) = &change.after else { continue };
-        // If the pass ends before the user's hash is recorded, the next one still knows that the operator created the user.
+        // If the reconciliation ends before the user's hash is recorded, the next one still knows that the operator created the user.
         let before = Entry {
             keyed_hash: None,
             made: after.made,
@@ -164,7 +164,7 @@ mod tests {
         users.iter().map(one).collect()
     }
 
-    /// A cluster and the record of its users over several passes.
+    /// A cluster and the record of its users over several reconciliations.
     struct World {
         record: Record,
         held: BTreeSet<String>,
@@ -178,7 +178,7 @@ mod tests {
             }
         }
 
-        /// The requests of one pass. With `dies` the pass ends before it writes the record for the second time.
+        /// The requests of one reconciliation. With `dies` the reconciliation ends before it writes the record for the second time.
         fn reconcile(&mut self, users: &[(&str, Option<&str>)], dies: bool) -> Vec<String> {
             let changes = changes(&wanted(users), &self.record, &self.held);
             self.record.users.extend(changes.before);

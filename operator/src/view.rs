@@ -1,6 +1,6 @@
-//! What a pass knows about a cluster's members: their pods as the API server has them, and the status that each node reports.
+//! What a reconciliation knows about a cluster's members: their pods as the API server has them, and the status that each node reports.
 //!
-//! These are plain values. Everything here was read in the same pass; if a node did not answer, its status is absent.
+//! These are plain values. Everything here was read in the same reconciliation; if a node did not answer, its status is absent.
 
 use xmpp_node_api::status::{Health, MemberRole, NodeId, NodeRole, NodeStatus};
 
@@ -10,7 +10,7 @@ mod judge;
 
 pub use self::judge::judge;
 
-/// The members of a cluster, as one pass sees them.
+/// The members of a cluster, as one reconciliation sees them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct View {
     /// Number of members in the spec.

@@ -316,7 +316,7 @@ impl Stage {
         gaps.last().copied().unwrap_or_default()
     }
 
-    /// Waits for the open messages, and compares the bridges' books with the nodes' ledgers.
+    /// Waits for the open messages, and compares the bridges' delivery log with the nodes' ledgers.
     async fn end(self, samples: Vec<Sample>, plan: &Plan) -> Result<Report> {
         let totals = self.run.drain(PATIENCE).await;
         let mut complaints = totals.complaints();

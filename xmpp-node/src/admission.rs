@@ -264,7 +264,7 @@ impl Table {
     }
 }
 
-/// The permit of a connection, until this is dropped.
+/// The permit for one connection. Dropping it frees the permit.
 #[derive(Debug)]
 pub struct ConnectionPermit {
     admission: Arc<Admission>,

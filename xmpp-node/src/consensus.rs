@@ -17,7 +17,7 @@
 //! - [`lagging`]: what the leader keeps of its log for a slow member.
 //! - [`members`], [`joining`], [`joint`]: changes of membership.
 //! - [`levels`]: the builds of the members, and which rules are in force.
-//! - [`member_reports`], [`membership_check`], [`address_change`]: what members tell each other, so that an old copy of a directory is
+//! - [`member_reports`], [`membership_check`], [`address_change`]: the reports by which an old copy of a directory is
 //!   noticed and a member is found at its new address.
 //! - [`runs`]: what a node keeps of its own starts.
 //! - [`comparison`], [`divergence`], [`rescue`]: members compare their states, one that differs stops, and its stanzas are saved.
@@ -117,7 +117,7 @@ use lagging::Lagging;
 use log::{LogOptions, LogReader, SegmentLog};
 use matched::Matched;
 use member_reports::MemberReports;
-use membership_check::Part;
+use membership_check::Participation;
 use network::Network;
 pub(crate) use progress::Lasting;
 use runs::Runs;
@@ -214,7 +214,7 @@ pub struct Consensus {
     /// A random number of this process.
     process: u64,
     started: Instant,
-    part: watch::Sender<Part>,
+    part: watch::Sender<Participation>,
     runs: Runs,
     witnesses: membership_check::Witnesses,
     comparison: comparison::Comparison,
@@ -292,7 +292,7 @@ impl Consensus {
             Arc::clone(&proposals),
             Arc::clone(&snapshots),
         )?;
-        let part = watch::Sender::new(Part::Nothing);
+        let part = watch::Sender::new(Participation::Nothing);
         let lagging = Lagging::new(
             reader.clone(),
             Arc::clone(&snapshots),

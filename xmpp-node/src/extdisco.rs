@@ -1,8 +1,7 @@
-//! The relays of the configuration (STUN and TURN), and passwords for them.
+//! External Service Discovery (XEP-0215): the configured STUN and TURN servers (*relays*), and credentials for them.
 //!
-//! A TURN server shares a secret with the node. The name for the TURN server consists of the time
-//! of expiry and the user, and the password is the HMAC-SHA-1 of this name (`use-auth-secret` of
-//! coturn). So the TURN server needs no list of users.
+//! A TURN server shares a secret with the node. The TURN username consists of the time of expiry and the user, and the
+//! password is the HMAC-SHA-1 of that username (`use-auth-secret` of coturn). So the TURN server needs no list of users.
 
 use std::path::Path;
 use std::time::{Duration, SystemTime};
@@ -77,7 +76,7 @@ impl Relays {
     }
 }
 
-/// Reads a secret. The end of its line does not belong to it.
+/// Reads a secret. A trailing line break is ignored.
 fn secret(content: &[u8]) -> Result<hmac::Key, String> {
     let secret = text::value(content).map_err(|fault| fault.to_string())?;
     match secret.as_bytes().trim_ascii_end() {
@@ -86,11 +85,11 @@ fn secret(content: &[u8]) -> Result<hmac::Key, String> {
     }
 }
 
-/// A password that ends at a time.
+/// Credentials that expire at `ends`.
 fn login(secret: &hmac::Key, user: &str, ends: SystemTime) -> RelayLogin {
     let since = ends.duration_since(SystemTime::UNIX_EPOCH);
     let seconds = since.unwrap_or(Duration::ZERO).as_secs();
-    // coturn refuses a name with a backslash, which XEP-0106 puts into addresses.
+    // coturn refuses a name with a backslash, which XEP-0106 puts into JIDs.
     let username = format!("{seconds}:{}", user.replace('\\', "%"));
     let password = BASE64_STANDARD.encode(hmac::sign(secret, username.as_bytes()));
     let seconds = i64::try_from(seconds).unwrap_or(i64::MAX);

@@ -1,13 +1,13 @@
-//! Tokens of clients that have no password: JSON Web Tokens (RFC 7519), as Jitsi Meet has them.
+//! Verifies the JSON Web Tokens (RFC 7519) of clients without a password, as Jitsi Meet issues them.
 //!
 //! | Claim | |
 //! |---|---|
 //! | `exp`, `nbf` | the time in which the token is valid, with [`LEEWAY`] for clocks that differ |
 //! | `aud`, `iss` | must be as the configuration says, if it says anything |
-//! | `room` | the only room that the client may enter, also as Jitsi Meet spells it, or `*` |
+//! | `room` | the only room that the client may join, also as Jitsi Meet spells it, or `*` |
 //! | `context.user`, `context.group` | who the client is, as others in the room see it; ignored if it is no object |
 //!
-//! `sub`, which names a tenant at Jitsi, is not looked at: a cluster has one domain for rooms.
+//! `sub`, which names a tenant at Jitsi, is ignored: a cluster has one domain for rooms.
 //!
 //! Bounds: a token has at most [`MAX_BYTES`], and what it says of the user takes [`IDENTITY_BYTES`] at most.
 
@@ -125,10 +125,10 @@ impl Tokens {
         self.keys.current().skipped.clone()
     }
 
-    /// What a token allows.
+    /// Verifies a token, and returns what it grants.
     ///
     /// # Errors
-    /// Why it allows nothing.
+    /// Why the token is rejected.
     pub fn check(&self, token: Option<&str>, now: SystemTime) -> Result<Grant, TokenError> {
         let token = token.filter(|token| !token.is_empty());
         let token = token.ok_or(TokenError::Missing)?;

@@ -9,7 +9,7 @@
 //! | [`listener`], [`admission`], [`throttle`] | accept connections, bound their number, delay attempts after failures |
 //! | `workers` | the threads for TLS handshakes, passwords and tokens |
 //! | [`connection`] | one task for each stream |
-//! | [`jwt`], [`extdisco`], `key_file` | what web apps need: tokens of clients without a password, passwords for relays, and the files with their keys |
+//! | [`jwt`], [`extdisco`], `key_file` | what web apps need: JWTs of clients without a password, TURN credentials, and the files with their keys |
 //! | [`proposals`], [`consensus`], [`applied_state`] | the way of a command into the replicated log, and its effect |
 //! | [`leader_contact`] | whether this node may write to streams |
 //! | [`peer`] | the links between nodes |

@@ -1,4 +1,4 @@
-//! Checks whether an object is still as the operator applied it. An unchanged object must cause no write, and a change by somebody else
+//! Detects drift: whether an object differs from what the operator applied. An unchanged object must cause no write, and drift
 //! must be undone.
 
 use ring::digest::{SHA256, digest};
@@ -47,7 +47,7 @@ pub fn difference(wanted: &Value, found: &Value) -> Option<Path> {
     path.find(wanted, found).then_some(path)
 }
 
-/// The way to a field of an object.
+/// The path to a field of an object.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Path(Vec<Part>);
 

@@ -28,7 +28,7 @@ pub enum ApiError {
 }
 
 impl ApiError {
-    /// The object was changed, created or deleted in the meantime, so the next pass will see another state.
+    /// The object was changed, created or deleted in the meantime, so the next reconciliation will see another state.
     #[must_use]
     pub fn is_race(&self) -> bool {
         let Self::Kube { error, .. } = self else {

@@ -27,7 +27,7 @@ pub async fn ask(cluster: &Cluster, members: &Members, view: &View) -> Option<Su
     let answers = left.map(async |pod| {
         match members.call(&pod.name, &Request::Survivors {}).await {
             Ok(Response::Survivors(survivors)) => Some(survivors),
-            // The next pass asks again.
+            // The next reconciliation asks again.
             _ => None,
         }
     });

@@ -1,7 +1,7 @@
-//! Builds the objects for other controllers: an Ingress or a route of the Gateway API for browsers, a certificate of cert-manager,
+//! Builds the objects for third-party controllers: an Ingress or a route of the Gateway API for browsers, a certificate of cert-manager,
 //! and the records of ExternalDNS. Pure.
 //!
-//! Their kinds may be missing in a Kubernetes cluster, so `crate::reconcile` applies them one by one, and reports what is refused.
+//! Their CRDs may be missing, so `crate::reconcile` applies them one by one, and reports what is refused.
 
 use std::collections::BTreeMap;
 
@@ -18,19 +18,19 @@ const PATHS: [&str; 3] = [
     "/.well-known/host-meta",
     "/.well-known/host-meta.json",
 ];
-/// Annotations by which ingress-nginx speaks TLS to members and does not end a quiet stream. Members ask for a sign of life more often.
+/// Annotations by which ingress-nginx speaks TLS to members and does not end a quiet stream. Members ping more often.
 const OF_NGINX: [(&str, &str); 3] = [
     ("nginx.ingress.kubernetes.io/backend-protocol", "HTTPS"),
     ("nginx.ingress.kubernetes.io/proxy-read-timeout", "3600"),
     ("nginx.ingress.kubernetes.io/proxy-send-timeout", "3600"),
 ];
 
-/// An object that another program fulfils.
+/// An object for a third-party controller.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Integration {
-    /// Its kind.
+    /// The object's kind.
     pub kind: &'static str,
-    /// Its name.
+    /// The object's name.
     pub name: String,
     /// The field that asks for it, if one does.
     pub field: Option<&'static str>,
@@ -38,7 +38,7 @@ pub struct Integration {
     pub object: Option<Value>,
 }
 
-/// *Pure.* All objects for other controllers, also those that the spec does not ask for. `trusted` tells whether there is a
+/// *Pure.* All objects for third-party controllers, also those that the spec does not ask for. `trusted` tells whether there is a
 /// ConfigMap with the CA of the members' certificate.
 #[must_use]
 pub fn integrations(

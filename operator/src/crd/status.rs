@@ -1,4 +1,4 @@
-//! The status of an `XmppCluster`. Each pass determines it anew, and no decision depends on the last one, except that
+//! The status of an `XmppCluster`. Each reconciliation determines it anew, and no decision depends on the last one, except that
 //! `bridges[].rotatingSince` tells when an old secret of a bridge ends.
 //!
 //! It contains no counters, which are metrics instead, so a cluster at rest causes no writes.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use xmpp_node_api::status::NodeId;
 
-/// The decision of one pass.
+/// The decision of one reconciliation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Plan {
     /// Number of pods that the StatefulSet should have now.
@@ -15,7 +15,7 @@ pub struct Plan {
     pub why: String,
 }
 
-/// One step. At most one is taken in a pass.
+/// One step. At most one is taken in a reconciliation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Step {
     /// The cluster is as desired.

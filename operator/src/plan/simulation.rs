@@ -261,7 +261,7 @@ impl Model {
         }
     }
 
-    /// One pass of the operator, and what must hold of it.
+    /// One reconciliation of the operator, and what must hold of it.
     fn reconcile(&mut self) -> Step {
         let view = self.view();
         let plan = plan(&names(), &view);

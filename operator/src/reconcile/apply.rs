@@ -1,5 +1,5 @@
-//! The step *apply* of a pass: brings the cluster's objects into the state that was built, the StatefulSet included. No other step writes a
-//! StatefulSet, except that *keep* corrects its owners.
+//! The step *apply*: brings the cluster's objects into the state that was built, the StatefulSet included. No other step writes a
+//! StatefulSet, except that *retain* corrects its owners.
 //!
 //! An object that the API server refuses, or that another program keeps changing, holds back only what depends on it.
 

@@ -1,6 +1,6 @@
-//! The step *settle* of a pass, for backups: the CronJob that makes them, the claim for them, and Jobs that are no longer needed.
+//! The step *reconcile*, for backups: the CronJob that makes them, the claim for them, and Jobs that are no longer needed.
 //!
-//! A schedule or storage class that the API server refuses concerns backups alone, so it does not end the pass.
+//! A schedule or storage class that the API server refuses concerns backups alone, so it does not end the reconciliation.
 
 use super::{ReconcileContext, ReconcileError, Reconciler};
 use crate::api::ApiError;
@@ -43,7 +43,7 @@ impl Reconciler {
     }
 }
 
-/// The refusal in the answer to a write. Any other error ends the pass.
+/// The refusal in the answer to a write. Any other error ends the reconciliation.
 fn refusal(answer: Result<(), ApiError>) -> Result<Option<Refusal>, ApiError> {
     match answer {
         Ok(()) => Ok(None),

@@ -1,4 +1,4 @@
-//! The step *settle* of a pass, for bridges: brings the cluster's bridges in line with the spec.
+//! The step *reconcile*, for bridges: brings the cluster's bridges in line with the spec.
 
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
@@ -95,7 +95,7 @@ fn wanted(ctx: &ReconcileContext<'_>) -> (BTreeMap<String, Wanted>, BTreeMap<Str
     (wanted, faults)
 }
 
-/// A hash of the bridges in the spec and of those in the cluster, by which a pass notices that neither has changed.
+/// A hash of the bridges in the spec and of those in the cluster, by which a reconciliation notices that neither has changed.
 fn hash(wanted: &BTreeMap<String, Wanted>, leader: &NodeStatus) -> u64 {
     let mut hasher = DefaultHasher::new();
     wanted.hash(&mut hasher);

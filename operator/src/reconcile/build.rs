@@ -1,4 +1,4 @@
-//! The step *build* of a pass: builds all objects that the cluster should have.
+//! The step *build*: builds all objects that the cluster should have.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;

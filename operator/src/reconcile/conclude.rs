@@ -1,4 +1,4 @@
-//! The step *conclude* of a pass: concludes what is wrong with the cluster, from everything that the steps before have found.
+//! The step *conclude*: concludes what is wrong with the cluster, from everything that the steps before have found.
 
 use std::collections::BTreeMap;
 

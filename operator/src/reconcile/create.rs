@@ -1,4 +1,4 @@
-//! The step *create* of a pass: creates the objects that are written only once.
+//! The step *create*: creates the objects that are written only once.
 
 use jiff::Timestamp;
 use serde_json::{Value, json};
@@ -13,7 +13,7 @@ use crate::observe::Observed;
 
 impl Reconciler {
     /// *Writes.* Creates what is missing of the cluster's record, its CAs and the bridges' secrets. Returns whether something was
-    /// created; the pass then ends, so that the next one reads the new objects. The cluster can do without the secret of a bridge, so
+    /// created; the reconciliation then ends, so that the next one reads the new objects. The cluster can do without the secret of a bridge, so
     /// a refusal of that is only noted.
     pub(super) async fn create_missing(
         &self,
@@ -39,7 +39,7 @@ impl Reconciler {
         for object in &missing {
             let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
             let result = match self.access.create(object).await {
-                // The object belongs to somebody else, so the next pass would fail in the same way.
+                // The object belongs to somebody else, so the next reconciliation would fail in the same way.
                 Err(error) if error.reason() == "Conflict" => Err(ApiError::Taken {
                     kind: text(&object["kind"]),
                     name: text(&object["metadata"]["name"]),

@@ -1,4 +1,4 @@
-//! Why a pass failed, and which failures are mere races.
+//! Why a reconciliation failed, and which failures are mere races.
 
 use xmpp_node_api::admin::ErrorCode;
 use xmpp_node_client::admin::ClientError;
@@ -6,7 +6,7 @@ use xmpp_node_client::admin::ClientError;
 use crate::api::ApiError;
 use crate::keyring::KeyError;
 
-/// Why a pass failed.
+/// Why a reconciliation failed.
 #[derive(Debug, thiserror::Error)]
 pub enum ReconcileError {
     /// A request to the API server failed.
@@ -46,7 +46,7 @@ impl ReconcileError {
         }
     }
 
-    /// The state of the cluster changed during the pass. The next pass will see the new state, so nobody needs to be told.
+    /// The state of the cluster changed during the reconciliation. The next reconciliation will see the new state, so nobody needs to be told.
     #[must_use]
     pub fn is_race(&self) -> bool {
         match self {

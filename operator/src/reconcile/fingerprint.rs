@@ -1,4 +1,4 @@
-//! A fingerprint of the members' answers, by which the controller notices between passes that something has changed.
+//! A fingerprint of the members' answers, by which the controller notices between reconciliations that something has changed.
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
@@ -6,7 +6,7 @@ use xmpp_node_api::status::NodeRole;
 
 use crate::members::Answers;
 
-/// *Pure.* A hash of everything in the answers that calls for a new pass: roles, readiness, versions and certificates of the members,
+/// *Pure.* A hash of everything in the answers that calls for a new reconciliation: roles, readiness, versions and certificates of the members,
 /// where bridges are connected, and which ones are refused.
 #[must_use]
 pub fn fingerprint(answers: &Answers) -> u64 {

@@ -1,7 +1,7 @@
-//! The step *settle* of a pass, for objects for other controllers: an Ingress or a route for browsers, a certificate of
-//! cert-manager, and the records of ExternalDNS.
+//! The step *reconcile*, for third-party controllers: an Ingress or HTTPRoute for browsers, a Certificate of cert-manager, and the
+//! records of ExternalDNS.
 //!
-//! Their kinds may be missing in a Kubernetes cluster, and an object that is refused concerns nothing else, so neither ends the pass.
+//! Their CRDs may be missing, and a rejected object affects nothing else, so neither ends the reconciliation.
 
 use tokio::time::Instant;
 
@@ -13,7 +13,7 @@ use crate::cluster::Cluster;
 use crate::keyring;
 use crate::names::MANAGER;
 
-/// The objects of other programs after this step.
+/// The third-party objects after this step.
 #[derive(Default)]
 pub(super) struct IntegrationsResult {
     /// Why an object is refused: a reason in one word, and a message with field and remedy.
@@ -25,7 +25,7 @@ pub(super) struct IntegrationsResult {
 }
 
 impl Reconciler {
-    /// *Writes.* Brings the objects for other controllers in line with the spec.
+    /// *Writes.* Brings the third-party objects in line with the spec.
     pub(super) async fn reconcile_integrations(
         &self,
         ctx: &ReconcileContext<'_>,
@@ -121,7 +121,7 @@ fn is_ours(cluster: &Cluster, object: &Object) -> bool {
         && labels["app.kubernetes.io/instance"] == *cluster.names.cluster()
 }
 
-/// The refusal in an error. Any other error ends the pass.
+/// The refusal in an error. Any other error ends the reconciliation.
 fn refusal(one: &Integration, error: ApiError) -> Result<(String, String), ApiError> {
     if error.is_missing() {
         let of = match one.kind {

@@ -1,4 +1,4 @@
-//! What the operator remembers of each cluster from one pass to the next.
+//! What the operator remembers of each cluster from one reconciliation to the next.
 //!
 //! All of it only saves requests and repeated events. A new process begins without it, and nothing depends on it.
 

@@ -1,4 +1,4 @@
-//! The steps *look up* and *report* of a pass: looks up the SRV records, and reports the findings as status and events.
+//! The steps *look up* and *report*: looks up the SRV records, and reports the findings as status and events.
 
 use std::time::Duration;
 
@@ -30,7 +30,7 @@ impl Reconciler {
     }
 
     /// *Writes.* Updates the status if it has changed, and writes an event for everything that got worse. Returns `false` if a change
-    /// of bridges has to wait for a later pass.
+    /// of bridges has to wait for a later reconciliation.
     pub(super) async fn report(
         &self,
         ctx: &ReconcileContext<'_>,
@@ -54,7 +54,7 @@ impl Reconciler {
         Ok(complete)
     }
 
-    /// *Writes.* Reports that a pass failed.
+    /// *Writes.* Reports that a reconciliation failed.
     pub(super) async fn report_failure(
         &self,
         resource: &XmppCluster,

@@ -1,9 +1,9 @@
-//! The step *keep* of a pass: sees to it that no garbage collector and no other tool deletes what the cluster cannot do without.
+//! The step *retain*: keeps the garbage collector and other tools from deleting what the cluster cannot do without.
 //!
-//! These are the claims of its volumes, its record, its CAs, the secrets of its bridges and the record of its users. They belong to the
-//! `XmppCluster` if `storage.whenDeleted` is `Delete`, and otherwise to nobody; never to a StatefulSet or a pod, which anybody may delete.
-//! Their owners are corrected in each pass: the field may have changed, and objects that come from a backup name owners that no longer
-//! exist, for which Kubernetes deletes them.
+//! These objects are the cluster's PVCs, its record, its CAs, the secrets of its bridges and the record of its users. Their owner is the
+//! `XmppCluster` if `storage.whenDeleted` is `Delete`, and otherwise nobody; never a StatefulSet or a pod, which anybody may delete.
+//! Each reconciliation corrects the owner references: the field may have changed, and objects that come from a backup name owners that no
+//! longer exist, for which Kubernetes deletes them.
 
 use serde_json::{Map, Value, json};
 

@@ -1,4 +1,4 @@
-//! The step *settle* of a pass, for chat rooms: offers them as `spec.rooms` says, by the same requests as `xmpp room serve`.
+//! The step *reconcile*, for chat rooms: offers them as `spec.rooms` says, by the same requests as `xmpp room serve`.
 
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};

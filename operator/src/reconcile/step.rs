@@ -1,4 +1,4 @@
-//! The step *take* of a pass: takes the one step of the plan, by the members' admin API or at the API server.
+//! The step *take*: takes the one step of the plan, by the members' admin API or at the API server.
 
 use jiff::Timestamp;
 use tracing::info;
@@ -23,7 +23,7 @@ enum Taken {
 }
 
 impl Reconciler {
-    /// *Writes.* Takes the plan's step. Returns the plan with what has become of it, and whether the next pass should follow soon.
+    /// *Writes.* Takes the plan's step. Returns the plan with what has become of it, and whether the next reconciliation should follow soon.
     pub(super) async fn take_step(
         &self,
         ctx: &ReconcileContext<'_>,
@@ -49,7 +49,7 @@ impl Reconciler {
                 self.access.publish(ctx.resource, event).await;
                 Ok((plan, true))
             }
-            // The next pass tries again. Meanwhile the status names the obstacle.
+            // The next reconciliation tries again. Meanwhile the status names the obstacle.
             Err(error @ ReconcileError::Member { .. }) if error.is_race() => {
                 info!(cluster, step, %error, "not done yet");
                 let why = format!("{} (last try: {error})", plan.why);

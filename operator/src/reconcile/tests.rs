@@ -1,4 +1,4 @@
-//! Follows one manifest through its passes, from the first one to a cluster at rest, with everything that each pass writes.
+//! Follows one manifest through its reconciliations, from the first one to a cluster at rest, with everything that each reconciliation writes.
 //!
 //! The API server is [`server`], a map in memory. The one member is [`member`], a TLS server on loopback.
 
@@ -63,7 +63,7 @@ impl World {
         }
     }
 
-    /// Makes one pass. Returns everything that it wrote, in order, and when the next one is due.
+    /// Runs one reconciliation. Returns everything that it wrote, in order, and when the next one is due.
     async fn reconcile(&mut self) -> (Vec<String>, Requeue) {
         let outcome = self.try_reconcile().await.expect("the pass succeeds");
         (self.server.written(), outcome.requeue)

@@ -1,4 +1,4 @@
-//! The step *settle* of a pass, for users: brings the cluster's users in line with the Secret that `clients.usersFrom` names.
+//! The step *reconcile*, for users: brings the cluster's users in line with the Secret that `clients.usersFrom` names.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
@@ -122,7 +122,7 @@ const fn unchanged(state: UsersState) -> UsersResult {
     }
 }
 
-/// The progress of one pass with the cluster's users.
+/// The progress of one reconciliation with the cluster's users.
 struct Progress {
     /// The operator's record of users, with each change that the leader has made.
     record: Record,
@@ -219,7 +219,7 @@ fn secret_of(cluster: &Cluster) -> &str {
     cluster.spec.users_secret().unwrap_or_default()
 }
 
-/// A hash of the wanted users, the record, and the leader's configuration, by which a pass notices that none has changed.
+/// A hash of the wanted users, the record, and the leader's configuration, by which a reconciliation notices that none has changed.
 fn hash(wanted: &WantedUsers, record: &Record, configuration: &str) -> u64 {
     let mut hasher = DefaultHasher::new();
     for (name, password) in &wanted.users {

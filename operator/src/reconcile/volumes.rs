@@ -1,4 +1,4 @@
-//! The step *grow* of a pass: lets volumes grow, and finds those that are missing or too small.
+//! The step *grow*: lets volumes grow, and finds those that are missing or too small.
 
 use super::{ReconcileContext, ReconcileError, Reconciler};
 use crate::api::{ApiError, Object, quantity};

@@ -12,7 +12,7 @@ use crate::view::Group;
 mod spread;
 mod updates;
 
-/// The types that stay as they are after a failed pass.
+/// The types that stay as they are after a failed reconciliation.
 const KEPT: [&str; 9] = [
     "Conflict",
     "Degraded",
@@ -101,7 +101,7 @@ pub(super) fn all(
     conditions.made
 }
 
-/// The conditions after a failed pass. The cluster is not as its resource says, whatever state its members are in.
+/// The conditions after a failed reconciliation. The cluster is not as its resource says, whatever state its members are in.
 pub(super) fn of_failure(
     generation: i64,
     now: Timestamp,

@@ -34,7 +34,7 @@ fn otherwise(cluster: &Cluster) -> Result<Vec<Value>> {
 }
 
 impl World {
-    /// Applies a pass's objects, with a default that the API server adds to the template.
+    /// Applies a reconciliation's objects, with a default that the API server adds to the template.
     fn new(mut objects: Vec<Value>, cluster: &Cluster) -> Self {
         let set = stateful_set(&mut objects).expect("built");
         set["spec"]["template"]["spec"]["schedulerName"] = "default-scheduler".into();
@@ -61,7 +61,7 @@ impl World {
         world
     }
 
-    /// Makes a pass: applies what it builds, and returns the update that waits, and whether the pods are replaced.
+    /// Runs a reconciliation: applies what it builds, and returns the update that waits, and whether the pods are replaced.
     fn reconcile(
         &mut self,
         cluster: &Cluster,

@@ -11,7 +11,7 @@ use crate::names::{CLUSTER_ID, DRAINING_SINCE, MOST_MEMBERS, REPLACE, SERVING, S
 use crate::observe::{Observed, is_past, is_ready, is_running};
 use crate::pod_diagnosis;
 
-/// *Pure.* Puts together what a pass has read about the members.
+/// *Pure.* Puts together what a reconciliation has read about the members.
 #[must_use]
 pub fn judge(cluster: &Cluster, observed: &Observed, answers: &Answers, now: Timestamp) -> View {
     let set = observed.stateful_set(cluster);

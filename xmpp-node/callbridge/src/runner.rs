@@ -23,7 +23,7 @@ const RETRY: Duration = Duration::from_secs(5);
 pub(crate) struct Running {
     /// The bridge and its configuration; none while the configuration is incomplete.
     pub(crate) bridge: Option<(Bridge, Told)>,
-    /// Why there is no bridge, and since when.
+    /// Why no bridge runs, and since when.
     pub(crate) fault: Option<(String, SystemTime)>,
 }
 

@@ -1,4 +1,4 @@
-//! Compares the bridges' books with the ledgers of the nodes, once everything sent is received or answered.
+//! Compares the bridges' delivery log with the ledgers of the nodes, once everything sent is received or answered.
 //!
 //! The queues are empty then, and the ledger of every node that answers must have these values:
 //!
@@ -23,7 +23,7 @@ use super::cluster::Cluster;
 use super::delivery_log::Totals;
 use super::traffic::Run;
 
-/// Compares until books and ledgers agree, for some seconds at most, and returns a description of each difference.
+/// Compares until delivery log and ledgers agree, for some seconds at most, and returns a description of each difference.
 /// `totals` must come from drained traffic whose bridges still run. `shared` tells whether anyone else used the
 /// cluster.
 pub async fn audit(
@@ -51,7 +51,7 @@ pub async fn audit(
     }
 }
 
-/// The values that the bridges' books expect in each ledger.
+/// The values that the bridges' delivery log expects in each ledger.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Expected {
     /// Stanzas that bridges saw accepted.
@@ -64,7 +64,7 @@ pub struct Expected {
     pub shared: bool,
 }
 
-/// Describes each difference between books and ledgers. `statuses` are those of the nodes that answer.
+/// Describes each difference between delivery log and ledgers. `statuses` are those of the nodes that answer.
 #[must_use]
 pub fn disagreements(expected: &Expected, statuses: &[NodeStatus]) -> Vec<String> {
     let mut found = Vec::new();

@@ -1,4 +1,4 @@
-//! The books of the bridges: every message that was submitted, received or answered with an error, and the totals.
+//! The delivery log of the bridges: every message that was submitted, received or answered with an error, and the totals.
 //!
 //! Messages of each ordered pair (sender, recipient) are numbered from 1. A number is *open* from its submission until
 //! its message is delivered or answered by an error. So every pair has `sent = delivered + errors + open` at all times.
@@ -21,7 +21,7 @@ use hdrhistogram::Histogram;
 
 use super::gaps::Gaps;
 
-/// The books of all pairs.
+/// The delivery log of all pairs.
 #[derive(Clone, Debug)]
 pub struct DeliveryLog {
     bridges: usize,
@@ -98,7 +98,7 @@ impl Totals {
 }
 
 impl DeliveryLog {
-    /// Empty books of that many bridges.
+    /// An empty delivery log for that many bridges.
     #[must_use]
     pub fn new(bridges: usize) -> Self {
         Self {
@@ -180,7 +180,7 @@ impl DeliveryLog {
         idle.for_each(|pair| pair.end_gap(now));
     }
 
-    /// Ends the books. Open messages stay open.
+    /// Ends the delivery log. Open messages stay open.
     pub fn finish(&mut self, now: Duration) {
         self.offering = false;
         self.pairs.iter_mut().for_each(|pair| pair.end_gap(now));

@@ -1,8 +1,8 @@
 //! `xmpp demo`: a whole deployment on one machine, with real processes, real certificates, real DNS and real bridges.
 //!
 //! Each of the three nodes has its own loopback address, as on three machines. Three bridges in this process send
-//! numbered messages to each other and record each one in their books. Options make the demo kill nodes. At the end no
-//! message may be missing from the books, and the ledger of every node must agree with them.
+//! numbered messages to each other and record each one in their delivery log. Options make the demo kill nodes. At the end no
+//! message may be missing from the delivery log, and the ledger of every node must agree with it.
 //!
 //! In reading order:
 //!
@@ -14,9 +14,9 @@
 //! | [`site`], [`files`], [`pki`], [`dns`], [`process`], [`manifest`] | addresses, files, certificates, DNS records, child processes, `demo.json` |
 //! | [`settled`] | whether a cluster is whole |
 //! | [`traffic`], [`message`] | bridges that send messages to each other, also for tests and benchmarks |
-//! | [`delivery_log`], [`gaps`] | the books of the bridges, without I/O |
+//! | [`delivery_log`], [`gaps`] | the delivery log of the bridges, without I/O |
 //! | [`faults`] | which node is killed when, without I/O |
-//! | [`report`], [`audit`] | the figures, and the comparison of the books with the nodes' ledgers |
+//! | [`report`], [`audit`] | the figures, and the comparison of the delivery log with the nodes' ledgers |
 //! | [`view`] | the display |
 //!
 //! It needs Linux, where all addresses of 127.0.0.0/8 work without configuration.

@@ -1,4 +1,4 @@
-//! Runs one demo: starts cluster and traffic, causes faults, and checks the books at the end.
+//! Runs one demo: starts cluster and traffic, causes faults, and checks the delivery log at the end.
 //!
 //! Length: a demo is read from start to end.
 

@@ -175,7 +175,7 @@ impl Run {
         self.inner.deliveries().gaps(direction).by_fault()
     }
 
-    /// The present totals of the books.
+    /// The present totals of the delivery log.
     #[must_use]
     pub fn totals(&self) -> Totals {
         self.inner.deliveries().totals()
@@ -239,7 +239,7 @@ impl Run {
     }
 
     /// Stops sending, waits at most `patience` until every message is received or answered, then a little longer for
-    /// duplicates, and closes the books.
+    /// duplicates, and closes the delivery log.
     pub async fn drain(&self, patience: Duration) -> Totals {
         let inner = &self.inner;
         inner.stop.cancel();

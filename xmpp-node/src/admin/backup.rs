@@ -1,5 +1,5 @@
 //! The routes for backups, whose bodies are not JSON: a backup is as large as the state of the
-//! cluster, so it is written and read piece by piece.
+//! cluster, so it is streamed in pieces.
 //!
 //! Bounds: a few pieces of [`PIECE_BYTES`] in memory, and [`PATIENCE`] for each. A caller that takes longer gets nothing
 //! more.
@@ -69,10 +69,10 @@ pub(super) async fn backup(
     (kind, Body::from_stream(pieces)).into_response()
 }
 
-/// What a caller may wish of a restored cluster.
+/// The options of a restore request.
 #[derive(Debug, Deserialize)]
 pub(super) struct RestoreOptions {
-    /// Its id; without one the node chooses it.
+    /// The id of the new cluster; without one the node chooses it.
     id: Option<String>,
 }
 

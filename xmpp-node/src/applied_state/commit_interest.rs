@@ -1,4 +1,4 @@
-//! Which other nodes wait for an entry that this node has applied.
+//! Tracks which other nodes wait for the commit of an entry that this node has applied.
 //!
 //! An entry *concerns* a node if it has commands of that node, or something for one of its streams. The leader tells
 //! such a node at once that the entry is committed, and the others a little later (`consensus::pacing`). Whatever is not
@@ -31,7 +31,7 @@ impl CommitInterest {
         lock(&self.0).entry(node).or_default().index.subscribe()
     }
 
-    /// A node, or each one, waits for the entries up to `index`.
+    /// Records that a node, or every node, waits for the entries up to `index`.
     pub(crate) fn raise(&self, node: Option<u64>, index: u64) {
         for (id, watched) in lock(&self.0).iter() {
             if node.is_none_or(|node| node == *id) {
@@ -40,7 +40,7 @@ impl CommitInterest {
         }
     }
 
-    /// The entries up to `index` are applied, and brought these news.
+    /// Records that the entries up to `index` are applied, with these events.
     pub(super) fn applied(&self, index: u64, news: &[News], router: &Router) {
         let only_for = |news: &News| match news {
             News::Session(session) => Some(router.session(*session)?.attached?.node),

@@ -1,6 +1,6 @@
-//! Members that come back at another address.
+//! Follows members that come back at another address.
 //!
-//! A member tells the others its address whenever it talks to them ([`super::membership_check`]), and they dial the new one at
+//! A member reports its address with each membership check ([`super::membership_check`]), and they dial the new one at
 //! once. The leader writes it into the membership, for nodes that join later. So one member can move by itself: it
 //! still finds the others.
 //!
@@ -21,7 +21,7 @@ use super::types::Member;
 use super::{Consensus, ConsensusError};
 use crate::ticks;
 
-/// How often the leader compares addresses, and how often reports are kept.
+/// How often the leader compares addresses, and how often reports are saved.
 const PERIOD: Duration = Duration::from_secs(1);
 
 /// Keeps reports and addresses up to date, for ever.
@@ -54,7 +54,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
 }
 
 impl Consensus {
-    /// Writes the addresses that members have said into the membership.
+    /// Writes the addresses that members have reported into the membership.
     async fn settle_addresses(&self, members: &[(u64, Member)]) -> Result<(), ConsensusError> {
         let moved = members.iter().filter_map(|(id, member)| {
             let peer = self.address(*id, member);
@@ -81,7 +81,7 @@ impl Consensus {
             .await
     }
 
-    /// Where a member is reached: at the address that it said last, if it said one.
+    /// Where a member is reached: at the address of its last report, if there is one.
     pub(super) fn address(&self, id: u64, member: &Member) -> String {
         if id == self.local.id {
             return self.local.advertise.clone();
@@ -90,7 +90,7 @@ impl Consensus {
         said.map_or_else(|| member.peer.clone(), |said| said.address)
     }
 
-    /// Where members may be that are not reached where this node dials them: what they said and what the membership says
+    /// Where members may be that are not reached where this node dials them: their reports and the membership
     /// may be out of date.
     #[must_use]
     pub fn other_addresses(&self) -> Vec<String> {

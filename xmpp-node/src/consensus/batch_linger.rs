@@ -1,12 +1,12 @@
-//! Decides when the leader waits for more chunks instead of proposing a small entry. This module has no clock.
+//! Decides when the leader lingers: it waits for more chunks instead of proposing a small entry. This module has no clock.
 //!
-//! With a fast disk, an entry is applied before much has gathered behind it, and the nodes spend most of their time on
+//! With a fast disk, an entry is applied before many chunks have queued behind it, and the nodes spend most of their time on
 //! entries of one or two stanzas. So while traffic is *dense*, a chunk waits for others, for about [`WAIT`]. Lighter traffic
-//! and short bursts never wait, nor does a chunk that has waited so long for the entry before it.
+//! and short bursts never wait, nor does a chunk that has already waited that long for the entry before it.
 //!
-//! Waiting gains nothing once all senders wait for answers. So it ends as soon as so much has gathered as was under way
-//! when the last entry was applied. A single sender that awaits each answer does not wait, and several of them come
-//! to share one entry.
+//! Lingering gains nothing once all senders wait for answers. So it ends as soon as the batch is as large as all that was in
+//! flight when the last entry was applied. A single sender that awaits each answer does not wait, and several such senders
+//! come to share one entry.
 
 use std::ops::Add;
 use std::time::Duration;
@@ -17,11 +17,11 @@ use tokio::time::Instant;
 const WAIT: Duration = Duration::from_micros(450);
 /// Traffic is dense if chunks follow each other more closely.
 const SPACING: Duration = Duration::from_micros(900);
-/// So many bytes of a chunk count like a further one.
+/// The number of bytes that count like one further chunk.
 const LIKE_A_CHUNK_BYTES: usize = 4096;
 /// How far chunks may run ahead of their spacing before traffic counts as dense.
 const BURST: Duration = SPACING.saturating_mul(32);
-/// No more of their lead is remembered, so light traffic soon ceases to wait.
+/// The largest lead that is remembered, so light traffic soon ceases to wait.
 const MOST_AHEAD: Duration = SPACING.saturating_mul(40);
 
 /// An amount of chunks.
@@ -47,7 +47,7 @@ impl Add for Amount {
 pub(super) struct Linger {
     /// When the next chunk would be due if all had kept their spacing.
     due: Instant,
-    /// What was under way when the last entry was applied.
+    /// The amount in flight when the last entry was applied.
     expected: Amount,
 }
 
@@ -67,14 +67,14 @@ impl Linger {
         (self.due > now + BURST && !complete && now < until).then_some(until)
     }
 
-    /// An entry was made of so much.
+    /// Records that an entry of this amount was proposed.
     pub(super) fn proposed(&mut self, entry: Amount, now: Instant) {
         let chunks = entry.chunks + entry.bytes / LIKE_A_CHUNK_BYTES;
         let taken = SPACING.saturating_mul(chunks.try_into().unwrap_or(u32::MAX));
         self.due = (self.due.max(now) + taken).min(now + MOST_AHEAD);
     }
 
-    /// An entry was applied. So much was under way: that entry, later ones, and what has gathered.
+    /// Records that an entry was applied. In flight were that entry, later ones, and the waiting chunks.
     pub(super) fn applied(&mut self, under_way: Amount) {
         self.expected = under_way;
     }

@@ -1,9 +1,7 @@
-//! What the members have last said of themselves: in which run they are, what their logs hold, and where they are
-//! reached.
+//! The last report of each member: its run, the end of its log, and its address.
 //!
-//! Members hold each other to these reports. A member that holds less than it once said has an old copy of its
-//! directory; see [`super::membership_check`]. A member that says another address than the cluster knows has moved; see
-//! [`super::address_change`].
+//! A member whose log is behind its earlier report has an old copy of its directory; see [`super::membership_check`]. A
+//! member that reports another address than the cluster knows has moved; see [`super::address_change`].
 //!
 //! The reports are in `members.json`, since all members may stop and start together. The file is
 //! written once a second, when the node stops, and when an address changes. It is not synced, so
@@ -26,7 +24,7 @@ use super::types::LogId;
 use super::underway::Underway;
 use crate::identity::MEMBERS;
 
-/// A place in the log.
+/// The position of an entry in the log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) struct LogPosition {
     /// The term in which the entry was written.
@@ -44,12 +42,12 @@ impl From<LogId> for LogPosition {
     }
 }
 
-/// What a member says of itself.
+/// A member's report about itself.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct MemberReport {
     /// The number of its run.
     pub(super) run: u64,
-    /// A random number of its process, since two copies of a directory may count the same run; 0 if it said none.
+    /// A random number of its process, since two copies of a directory may count the same run; 0 if it reported none.
     pub(super) process: u64,
     /// The last committed entry that is on its disk.
     pub(super) holds: LogPosition,
@@ -58,7 +56,7 @@ pub(super) struct MemberReport {
 }
 
 impl MemberReport {
-    /// Whether the address is one.
+    /// Whether the address is well-formed.
     pub(super) fn is_sound(&self) -> bool {
         self.address.parse::<HostPort>().is_ok()
     }
@@ -68,7 +66,7 @@ impl MemberReport {
         self.process == 0 || self.process == process
     }
 
-    /// Takes a further report of the same member into account. What its log was said to hold is never taken back.
+    /// Merges a further report of the same member. The log position never goes back.
     fn follow(&mut self, said: Self) {
         let holds = self.holds.max(said.holds);
         if said.run > self.run || (said.run == self.run && self.is_process(said.process)) {
@@ -95,7 +93,7 @@ struct Known {
 }
 
 impl MemberReports {
-    /// Those that are kept in `dir`. A file that cannot be read is as good as none.
+    /// Loads the reports in `dir`. An unreadable file counts as empty.
     pub(super) fn open(dir: &Path) -> Self {
         let file = dir.join(MEMBERS);
         let read = || -> io::Result<BTreeMap<u64, MemberReport>> {
@@ -130,7 +128,7 @@ impl MemberReports {
         others.map(|(id, said)| (*id, said.clone())).collect()
     }
 
-    /// Takes a member's report into account.
+    /// Records a member's report.
     pub(super) fn take(&self, id: u64, said: MemberReport) {
         let mut known = self.lock();
         let before = known.members.get(&id).cloned();
@@ -161,7 +159,7 @@ impl MemberReports {
         known.unsaved |= known.members.len() < before;
     }
 
-    /// Changes each time a member says another address.
+    /// Changes each time a member reports another address.
     pub(super) fn moved(&self) -> watch::Receiver<()> {
         self.moved.subscribe()
     }

@@ -1,34 +1,30 @@
-//! How a node finds out whether it is still a member, and whether it remembers everything that it
-//! once confirmed.
+//! Checks whether this node is still a member, and whether its persistent state has everything that it once acknowledged.
 //!
-//! Raft relies on the memory of its members. A member whose directory was put back from an older copy has forgotten
-//! votes and entries. It could elect a leader that lacks accepted stanzas, and they would be lost. So each member tells
-//! the others every half second in which run it is and what its log holds ([`super::member_reports`]), and they answer what
-//! they knew of it before. The memory of a member is *outdated* if
+//! Raft relies on the persistent state of its members. A member whose directory was restored from an older copy has lost
+//! votes and entries. That member could elect a leader that lacks accepted stanzas, and they would be lost. So each member
+//! reports its run and the end of its log to the others every half second ([`super::member_reports`]), and they answer with
+//! its earlier report. The state of a member is *outdated* if
 //! - a later run of it is known, from a report or from the log: the copy was made before that run;
 //! - one of its runs is known with another process than it had ([`super::runs`]): the copy was started several times;
-//! - its log ends before an entry that it once held: the copy was made while that run went on, or a virtual machine was
-//!   set back;
+//! - its log ends before an entry that it once held: the copy was made during that run, or a virtual machine was reverted;
 //! - the cluster was recovered without this member ([`super::recovery`]);
 //! - another process answers as this member: both have the same directory.
 //!
-//! A member whose memory is outdated neither votes nor takes or sends entries, and serves nobody. As soon as the others
-//! have a leader without it, it becomes a new member. Until then it keeps everything, since it may have the best copy
-//! that is left. An honest restart is never taken for an old copy: a member states only what is committed and synced.
+//! An outdated member does not vote, append or replicate, and serves no streams. As soon as the others have a leader without
+//! it, it rejoins as a new member. Until then it keeps its data, which may be the best copy that is left. An ordinary restart
+//! is never taken for an old copy: a member reports only entries that are committed and synced.
 //!
-//! A member that was away for long may not know who votes by now. So it accepts entries as soon as
-//! the members that it reaches have no objection, and votes once a quorum has confirmed it.
+//! A member that was offline for long may not know the present voters. So it appends entries as soon as the members that it
+//! reaches have no objection, and votes once a quorum has confirmed it.
 //!
-//! With each question the member also compares its state with the others' ([`super::comparison`]). What a member with another
-//! state knows is of no account: it concerns a history that does not go on.
+//! With each request the member also compares its state with the others' ([`super::comparison`]). Answers of a member whose
+//! state has diverged are ignored: they concern an abandoned history.
 //!
-//! An answer covers only what happened before the question was asked, and the member compares it
-//! with its own state when the answer arrives. So commands and entries that are under way cannot
-//! make a member look outdated.
+//! An answer covers only what happened before the request, and the member compares the answer with its own state on arrival.
+//! So commands and entries in flight cannot make a member look outdated.
 //!
-//! An old copy goes unnoticed in two cases: all members that know of the newer state are away; or
-//! the copy was made from a running member that only confirmed entries after that, and only in the
-//! last half second before it stopped.
+//! An old copy goes unnoticed in two cases: all members that know of the newer state are offline; or the copy was made from
+//! a running member that afterwards only acknowledged entries, and only in the last half second before it stopped.
 
 mod memory;
 mod witnesses;
@@ -51,32 +47,32 @@ use crate::peer::{Hello, Link};
 pub(super) const PATIENCE: Duration = Duration::from_millis(500);
 /// How long a process may take to answer that seems to be the same member.
 const TWIN: Duration = Duration::from_millis(150);
-/// A member that starts waits so long for others that do not answer, since they may know more than those that do.
+/// How long a starting member waits for silent members, which may know more than those that answer.
 const GRACE: Duration = Duration::from_secs(1);
-/// A member that knows no others waits so long for [`Witnesses`]: they dial it twice a second, and ask as often.
+/// How long a member that knows no others waits for [`Witnesses`]: they dial it twice a second, and ask as often.
 const ALONE: Duration = Duration::from_millis(1250);
 
 /// How far this node takes part.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Part {
-    /// It has not asked the others yet, has an old copy of its directory, or its state differs.
+pub(super) enum Participation {
+    /// The node has not asked the others yet, has an old copy of its directory, or its state has diverged.
     Nothing,
-    /// It takes entries. It may have to, before it knows who votes by now.
+    /// The node appends entries, which it may need to learn the present voters.
     Follows,
-    /// It also votes, leads and proposes.
+    /// The node also votes, leads and proposes.
     Votes,
 }
 
 /// This node's membership according to the others.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum MembershipState {
-    /// A quorum says that it is a member.
+    /// A quorum confirms that the node is a member.
     Member,
-    /// A quorum says that it is no member any more: it was removed while it was away.
+    /// A quorum says that the node was removed while it was offline.
     Removed,
-    /// Its memory is outdated.
+    /// The node's persistent state is outdated.
     Outdated {
-        /// How that shows.
+        /// The evidence.
         why: String,
         /// The address of a member that has a leader and a quorum.
         through: Option<String>,
@@ -87,28 +83,28 @@ pub enum MembershipState {
 
 enum Reply {
     Full(Answer),
-    /// Of a node that knows only the older question.
+    /// From a node that knows only the older request.
     Member(bool),
 }
 
 impl Consensus {
     /// A quorum has confirmed that this node's id is a member, and nobody knows more of it than itself. So it takes part.
     pub fn confirm_member(&self) {
-        self.take_part(Part::Votes);
+        self.take_part(Participation::Votes);
     }
 
     /// This node is empty and has nothing to forget, so it takes entries from the cluster that makes it a member.
     pub fn follow_anyone(&self) {
-        self.take_part(Part::Follows);
+        self.take_part(Participation::Follows);
     }
 
     /// This node takes no part until it is confirmed again.
     pub fn suspend(&self) {
-        self.part.send_replace(Part::Nothing);
+        self.part.send_replace(Participation::Nothing);
     }
 
-    /// Takes part at least so far.
-    fn take_part(&self, part: Part) {
+    /// Raises the participation to at least this.
+    fn take_part(&self, part: Participation) {
         self.part.send_if_modified(|now| {
             let before = *now;
             if !self.comparison.holds_back() {
@@ -121,15 +117,15 @@ impl Consensus {
     /// Whether this node votes, leads and proposes.
     #[must_use]
     pub fn is_confirmed_member(&self) -> bool {
-        *self.part.borrow() == Part::Votes
+        *self.part.borrow() == Participation::Votes
     }
 
     /// Whether this node takes entries.
     pub(super) fn follows(&self) -> bool {
-        *self.part.borrow() >= Part::Follows
+        *self.part.borrow() >= Participation::Follows
     }
 
-    /// What this node says of itself.
+    /// This node's own report.
     pub(super) fn own_report(&self) -> MemberReport {
         let flushed = self.raft.watch_log_progress().get();
         let flushed = flushed.and_then(|flushed| flushed.last_log_id);
@@ -160,7 +156,7 @@ impl Consensus {
         }
     }
 
-    /// Asks the other members whether this node still is one, and whether its memory is outdated.
+    /// Asks the other members whether this node still is one, and whether its state is outdated.
     pub async fn check_membership(&self) -> MembershipState {
         let members = self.members();
         let others = members.iter().filter(|(id, _)| *id != self.local.id);
@@ -201,7 +197,7 @@ impl Consensus {
         }
         let needed = voters.len() / 2 + 1;
         let complete = match members.len() {
-            // Whoever has dialled may be far away, and needs further round trips to ask.
+            // A node that has dialled may be far away, and needs further round trips to ask.
             1 if self.peers.was_dialled() => {
                 self.started.elapsed() >= ALONE + 4 * self.longest_round_trip()
             }
@@ -212,12 +208,12 @@ impl Consensus {
         };
         let why = self.runs.outdated();
         if why.is_none() && complete {
-            self.take_part(Part::Follows);
+            self.take_part(Participation::Follows);
         }
         if no >= needed {
             MembershipState::Removed
         } else if self.comparison.holds_back() && !left_behind {
-            // It gives up its data only if an administrator has decided so.
+            // The node gives up its data only if an administrator has decided so.
             MembershipState::Unknown
         } else if let Some(why) = why {
             MembershipState::Outdated { why, through }
@@ -249,7 +245,7 @@ impl Consensus {
         join_all(reached).await.into_iter().flatten().collect()
     }
 
-    /// Hears the [`Witnesses`]. Returns the address of one that has a leader.
+    /// Asks the [`Witnesses`]. Returns the address of one that has a leader.
     async fn ask_witnesses(&self, question: &Bytes) -> Option<String> {
         let reached = self.reach_witnesses().await.into_iter();
         let asked = reached.map(async |(hello, link, address)| {
@@ -320,7 +316,7 @@ impl Consensus {
         }
     }
 
-    /// What is known of a member: what it said, and what it confirmed to this node as its leader.
+    /// What is known of a member: its report, and what it acknowledged to this node as its leader.
     fn known(&self, id: u64) -> Option<MemberReport> {
         let mut known = self.member_reports.of(id)?;
         let metrics = self.raft.data_metrics();

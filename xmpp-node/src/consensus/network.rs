@@ -29,7 +29,7 @@ use xmpp_node_api::status::NodeId;
 use super::lagging::Lagging;
 use super::log::LogReader;
 use super::matched::Matched;
-use super::membership_check::Part;
+use super::membership_check::Participation;
 use super::pacing::{Pacing, Urgency};
 use super::rpc::{self, Unreadable};
 use super::snapshot::SnapshotData;
@@ -50,7 +50,7 @@ const BACKOFF: Duration = Duration::from_millis(20);
 #[derive(Clone)]
 pub(super) struct Network {
     pub(super) peers: Peers,
-    pub(super) part: watch::Receiver<Part>,
+    pub(super) part: watch::Receiver<Participation>,
     pub(super) log: LogReader,
     pub(super) lagging: Lagging,
     pub(super) matched: Arc<Matched>,
@@ -139,7 +139,7 @@ impl Client {
         sent: &Sent,
         append: AppendEntriesRequest<TypeConfig>,
     ) -> Option<()> {
-        if *self.network.part.borrow() != Part::Votes {
+        if *self.network.part.borrow() != Participation::Votes {
             return None;
         }
         let term = append.vote.leader_id().term;
@@ -189,7 +189,7 @@ impl Client {
 
     fn link(&self) -> Result<Link, RPCError<TypeConfig>> {
         let link = self.network.peers.link(self.target);
-        link.filter(|_| *self.network.part.borrow() == Part::Votes)
+        link.filter(|_| *self.network.part.borrow() == Participation::Votes)
             .ok_or_else(|| unreachable(LinkError::Down))
     }
 

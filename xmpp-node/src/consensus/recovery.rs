@@ -1,10 +1,10 @@
-//! Begins a cluster anew from one copy of the state: a backup, or what a single survivor has.
+//! Disaster recovery: starts a cluster from one copy of the state, either a backup or the data of a single survivor.
 //!
-//! In both cases the node writes one file: a snapshot with this node as the only member. At the
-//! next start it replaces the log, so a crash leaves either the former state or the new one.
+//! In both cases the node writes one file, a snapshot with this node as the only member. At the next start the snapshot
+//! replaces the log, so a crash leaves either the former state or the new one.
 //!
-//! The first index of the new cluster is far above all that the former cluster can have reached. So
-//! entries, versions of contact lists and digests of the two clusters cannot be confused.
+//! The first index of the new cluster is far above all that the former cluster can have reached. So log entries, roster
+//! versions and digests of the two clusters cannot be confused.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -24,8 +24,8 @@ use super::snapshot::SnapshotStore;
 use super::state_machine::run_blocking;
 use super::types::{LogId, Member, Membership, Payload, SnapshotMeta, TypeConfig};
 
-/// Entries between the last known one of the former cluster and the first one of the new life: more than a cluster writes
-/// in years. Numbers in JSON are exact for two million such leaps.
+/// The gap between the last known index of the former cluster and the first of the new one: more than a cluster writes
+/// in years. Numbers in JSON are exact for two million such gaps.
 const LEAP: u64 = 1 << 32;
 /// Entries that are read from the log at a time.
 const READ: u64 = 1024;
@@ -48,8 +48,8 @@ pub(crate) async fn restore(
     write(dir, local, last, router).await
 }
 
-/// Makes this node the only member of its cluster. It keeps all that its log has, also entries that it did not know to be
-/// committed: the others may have accepted them. `led` says whether it was the last leader, and
+/// Makes this node the only member of its cluster. The node keeps its whole log, also entries that it did not know to be
+/// committed: the others may have accepted them. `led` says whether this node was the last leader, and
 /// `witnesses` are further members that its log does not know.
 ///
 /// # Errors

@@ -15,7 +15,7 @@ use tracing::warn;
 use xmpp_core::router::check_chunk;
 use xmpp_node_api::status::NodeId;
 
-use super::membership_check::Part;
+use super::membership_check::Participation;
 use super::types::TypeConfig;
 use super::{Consensus, rpc};
 use crate::peer::{Hello, STREAM_WINDOW, Service, StreamEnds};
@@ -85,7 +85,7 @@ async fn append(
             let answers = answers.upgrade()?;
             tokio::select! {
                 // The sender lives as long as this does.
-                _ = part.wait_for(|part| *part >= Part::Follows) => {}
+                _ = part.wait_for(|part| *part >= Participation::Follows) => {}
                 // The leader has given up, and sends it again.
                 () = answers.closed() => return None,
             }

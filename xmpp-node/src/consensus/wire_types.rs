@@ -1,7 +1,7 @@
-//! The values of Raft as they are written: in the log, in snapshots and in messages between nodes.
+//! The serialised types of Raft: in the log, in snapshots and in messages between nodes.
 //!
 //! openraft may serialise its types differently in each release. So its feature `serde` is off, and each type that we
-//! write has a form here. postcard writes neither names of fields nor of variants, so their order is the format: it must
+//! write has a wire type here. postcard writes no names of fields or variants, so their order is the format: it must
 //! stay as it is, and the tests have the bytes.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,14 +24,14 @@ pub(super) trait Wire: Sized {
     /// What is written.
     type WireType: Serialize + DeserializeOwned;
 
-    /// The form of this value.
+    /// Converts this value to its wire type.
     fn form(&self) -> Self::WireType;
 
-    /// The value of a form; `None` if there is no such value.
+    /// Converts from the wire type; `None` if the value is invalid.
     fn of(form: Self::WireType) -> Option<Self>;
 }
 
-/// The form of `T`.
+/// The wire type of `T`.
 pub(super) type WireType<T> = <T as Wire>::WireType;
 
 impl<T: Wire> Wire for Option<T> {
@@ -134,7 +134,7 @@ impl Wire for StoredMembershipOf<TypeConfig> {
 }
 
 impl Wire for SnapshotMeta {
-    /// The last one was an id, and is always empty.
+    /// The last field was an id, and is always empty.
     type WireType = (
         WireType<Option<LogId>>,
         WireType<StoredMembershipOf<TypeConfig>>,

@@ -63,7 +63,7 @@ impl Identity {
     }
 }
 
-/// Directory within a node's for what may be taken back.
+/// Holds the old data during a join, so that a failed join can restore it.
 pub(super) const ASIDE: &str = "aside";
 
 /// Everything that a node keeps in its directory, except the lock; `identity.json` first.

@@ -1,10 +1,10 @@
-//! Backups, and what follows when all disks or a majority of them are lost: a node begins its cluster anew.
+//! Backups, and disaster recovery when all disks or a majority of them are lost.
 //!
 //! While a node runs, its disk belongs to consensus. So [`super::run`] ends the node, lets [`Recovery::write`] change the
 //! directory, and starts the node again, all in the same process.
 //!
 //! Bounds: one backup and one restoration at a time. A backup is written from a clone of the state, which shares queues and
-//! stanzas with it. It keeps the lock of the state only for the time of the clone, and may keep as much memory as the
+//! stanzas with it. A backup locks the state only while it is cloned, and may hold as much memory as the
 //! state has until it is read.
 
 use std::io::{self, BufRead, Read as _, Write};
@@ -32,19 +32,19 @@ use crate::settings::Settings;
 /// How long a node waits for a leader before a backup.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// How the cluster of this node begins anew.
+/// The source from which the cluster of this node is recovered.
 #[derive(Clone, PartialEq, Eq)]
 pub(super) enum Recovery {
-    /// With the content of a backup, as a new cluster.
+    /// The content of a backup, as a new cluster.
     Restored {
         contents: Box<Contents>,
         router: Box<Router>,
         /// The id of the new cluster, if the caller chose it.
         id: Option<String>,
     },
-    /// With what this member has, and no other member.
+    /// The data of this member, which becomes the only one.
     Recovered {
-        /// It was the last leader, as far as is known.
+        /// This member was the last leader, as far as is known.
         led: bool,
         /// Members that its log does not know.
         witnesses: Vec<u64>,
@@ -205,7 +205,7 @@ impl Node {
         self.stop.cancelled().await;
     }
 
-    /// Whether this node's configuration, and the `id` that was chosen for the new cluster, go with a backup.
+    /// Whether this node's configuration, and the `id` that was chosen for the new cluster, fit a backup.
     fn fits(&self, contents: &Contents, id: Option<&str>) -> Result<(), AdminError> {
         let settings = &self.settings;
         let conflict =

@@ -1,4 +1,4 @@
-//! A member as far as passes need one: the admin API over TLS, which notes its requests at the API server.
+//! A member as far as reconciliations need one: the admin API over TLS, which notes its requests at the API server.
 
 use std::collections::BTreeMap;
 use std::io;

@@ -1,4 +1,4 @@
-//! Passes over a cluster whose objects are deleted or refused, or whose spec is not valid.
+//! Reconciliations of a cluster whose objects are deleted or refused, or whose spec is not valid.
 
 use super::*;
 
@@ -25,7 +25,7 @@ impl World {
         crate::update::image(&set["spec"]["template"]).to_owned()
     }
 
-    /// Spoils a certificate, and asserts that the next pass renews it and reports the refusal of something else. Returns its writes.
+    /// Spoils a certificate, and asserts that the next reconciliation renews it and reports the refusal of something else. Returns its writes.
     async fn goes_on_despite(&mut self, reason: &str) -> Vec<String> {
         let name = "xmpp-node-certificates";
         let mut secret = self.server.get("secrets", name);

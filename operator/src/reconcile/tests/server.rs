@@ -1,4 +1,4 @@
-//! An API server as far as passes need one: the objects of one namespace in memory, and a list of everything that was written.
+//! An API server as far as reconciliations need one: the objects of one namespace in memory, and a list of everything that was written.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

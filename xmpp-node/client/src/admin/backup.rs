@@ -1,4 +1,4 @@
-//! Backups over the admin API: bodies of any size, which are passed on piece by piece.
+//! Backups over the admin API: bodies of any size, which are streamed in pieces.
 
 use std::convert::Infallible;
 use std::pin::{Pin, pin};

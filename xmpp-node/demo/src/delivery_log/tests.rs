@@ -1,4 +1,4 @@
-//! The books, event by event.
+//! The delivery log, event by event.
 
 use super::*;
 

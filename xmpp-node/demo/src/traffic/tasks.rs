@@ -1,4 +1,4 @@
-//! The two tasks of each bridge: one submits messages, the other one records received stanzas in the books.
+//! The two tasks of each bridge: one submits messages, the other one records received stanzas in the delivery log.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,7 +12,7 @@ use crate::message::{self, Arrival};
 
 impl Inner {
     /// Submits the next message of a pair and waits for room if need be. Returns `false` if the bridge is stopped.
-    /// Cancel safe: the books contain a message if and only if the bridge accepted it.
+    /// Cancel safe: the delivery log contains a message if and only if the bridge accepted it.
     async fn submit(&self, direction: Direction) -> bool {
         let (from, to) = (&self.jids[direction.from], &self.jids[direction.to]);
         let bridge = &self.bridges[direction.from];

@@ -1,4 +1,4 @@
-//! What members ask and answer about each other, and when an answer shows that a memory is outdated. Pure.
+//! The messages of the membership check, and when an answer shows that a node's persistent state is outdated. Pure.
 
 use serde::{Deserialize, Serialize};
 
@@ -10,29 +10,29 @@ pub(super) const LEFT_BEHIND: (u64, u64) = (u64::MAX, u64::MAX);
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Question {
     pub(super) said: MemberReport,
-    /// It has just started, so another process may be the same member.
+    /// The asking node has just started, so another process may be the same member.
     pub(super) starts: bool,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Answer {
-    /// What the answering node says of itself.
+    /// The report of the answering node.
     pub(super) said: MemberReport,
     /// Whether the asking node is a member.
     pub(super) member: bool,
-    /// What was known of it before.
+    /// The earlier report of the asking node.
     pub(super) known: Option<MemberReport>,
-    /// Its last run in the log, and the last request of that run.
+    /// The last run of the asking node in the log, and the last request of that run.
     pub(super) logged: Option<(u64, u64)>,
     /// Another process answers as the same member.
     pub(super) twin: bool,
     /// Whether the answering node has a leader with a quorum.
     pub(super) settled: bool,
-    /// What it knows of the other members.
+    /// The reports of the other members.
     pub(super) others: Vec<(u64, MemberReport)>,
 }
 
-/// What this node remembers at the time of an answer.
+/// This node's state at the time of an answer.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Memory {
     pub(super) run: u64,

@@ -16,12 +16,12 @@ use crate::consensus::members::MAX_MEMBERS;
 /// Members ask twice a second.
 const KEPT: Duration = Duration::from_secs(2);
 
-/// The address of each, and when it asked last.
+/// The address of each witness, and the time of its last request.
 #[derive(Debug, Default)]
 pub(in crate::consensus) struct Witnesses(Mutex<BTreeMap<u64, (String, Instant)>>);
 
 impl Witnesses {
-    /// A node has asked this one.
+    /// Records a request of a witness.
     pub(super) fn note(&self, id: u64, address: &str) {
         let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if known.len() < MAX_MEMBERS || known.contains_key(&id) {
@@ -29,7 +29,7 @@ impl Witnesses {
         }
     }
 
-    /// The ids and addresses of those that have asked lately.
+    /// The ids and addresses of the recent witnesses.
     pub(super) fn recent(&self) -> Vec<(u64, String)> {
         let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         known.retain(|_, (_, asked)| asked.elapsed() < KEPT);
