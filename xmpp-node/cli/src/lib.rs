@@ -81,7 +81,7 @@ use xmpp_node_client::arguments;
 #[derive(Debug, Parser)]
 #[command(name = "xmpp", version = xmpp_node_api::version::VERSION, disable_help_subcommand = true)]
 #[command(
-    after_help = "Exit codes: 0 well; 1 something was found, or refused; 2 the command line cannot be used; 3 no node was reached."
+    after_help = "Exit codes: 0 success; 1 something was found, or refused; 2 the command line cannot be used; 3 no node was reached."
 )]
 pub struct Cli {
     #[command(flatten)]

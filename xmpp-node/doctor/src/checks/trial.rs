@@ -104,7 +104,7 @@ fn judge(
         Outcome::NotOpened(..) => (
             Code::StreamRefused,
             "stream",
-            "the server takes no stream of a bridge".to_owned(),
+            "the server rejected the component stream".to_owned(),
             "see that xmpp-node listens there, and its log".to_owned(),
         ),
         Outcome::Refused(StreamCondition::PolicyViolation) => (
