@@ -3,20 +3,12 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use xmpp_files::watched;
 use xmpp_node_api::config::{Config, Fault};
-
-/// A configuration is some hundred lines; more is another kind of file.
-const MAX_FILE_BYTES: u64 = 1 << 20;
 
 pub(super) fn read_text(path: &Path) -> Result<String, Fault> {
     let fault = |reason: String| Fault::new("(file)", reason);
-    let size = std::fs::metadata(path)
-        .map_err(|e| fault(format!("cannot be read: {e}")))?
-        .len();
-    if size > MAX_FILE_BYTES {
-        return Err(fault(format!("is larger than {MAX_FILE_BYTES} bytes")));
-    }
-    let bytes = std::fs::read(path).map_err(|e| fault(format!("cannot be read: {e}")))?;
+    let bytes = watched::read(path, watched::MAX_BYTES).map_err(fault)?;
     let text = xmpp_files::text::decode(&bytes).map_err(|e| fault(e.to_string()))?;
     Ok(text.to_string())
 }

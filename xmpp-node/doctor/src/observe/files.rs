@@ -8,6 +8,7 @@ use rustls::pki_types::CertificateDer;
 use rustls::sign::CertifiedKey;
 use rustls::{Error, InconsistentKeys, RootCertStore};
 use xmpp_files::pem::{self, Reading, Wanted};
+use xmpp_files::watched::{self, MAX_BYTES};
 use xmpp_node_client::tls::{misplaced, misplaced_text, provider};
 
 use crate::facts::{Certificate, KeyFiles};
@@ -88,7 +89,7 @@ fn warnings(files: &Files) -> Vec<(String, String)> {
     let bundles = bundles.map(|path| (path, Wanted::Certificate));
     let mut found = Vec::new();
     for (path, wanted) in bundles.chain([(&files.key, Wanted::Key)]) {
-        for fault in pem::warnings(&content(path).unwrap_or_default(), wanted) {
+        for fault in pem::warnings(&watched::read(path, MAX_BYTES).unwrap_or_default(), wanted) {
             found.push((path.display().to_string(), fault.to_string()));
         }
     }
@@ -110,7 +111,7 @@ fn chain(reading: Reading, files: &Files) -> Result<Vec<Certificate>, String> {
 
 fn certificates(reading: Reading, path: &Path) -> Result<Vec<Certificate>, String> {
     let at = |reason: String| format!("{}: {reason}", path.display());
-    let content = content(path).map_err(at)?;
+    let content = watched::read(path, MAX_BYTES).map_err(at)?;
     let found = reading
         .certificates(&content)
         .map_err(|fault| at(fault.to_string()))?;
@@ -122,7 +123,7 @@ fn certificates(reading: Reading, path: &Path) -> Result<Vec<Certificate>, Strin
 
 fn key(reading: Reading, path: &Path, chain: &[Certificate]) -> Result<bool, String> {
     let at = |reason: String| format!("{}: {reason}", path.display());
-    let content = content(path).map_err(at)?;
+    let content = watched::read(path, MAX_BYTES).map_err(at)?;
     let key = reading
         .key(&content)
         .map_err(|fault| at(fault.to_string()))?;
@@ -147,15 +148,3 @@ fn key(reading: Reading, path: &Path, chain: &[Certificate]) -> Result<bool, Str
         Err(_) => Err(at(pem::UNUSABLE_KEY.to_owned())),
     }
 }
-
-fn content(path: &Path) -> Result<Vec<u8>, String> {
-    let readable = |error: std::io::Error| format!("cannot be read: {error}");
-    let size = std::fs::metadata(path).map_err(readable)?.len();
-    if size > MAX_FILE_BYTES {
-        return Err(format!("is larger than {MAX_FILE_BYTES} bytes"));
-    }
-    std::fs::read(path).map_err(readable)
-}
-
-/// The largest file, enough for some hundred certificates.
-const MAX_FILE_BYTES: u64 = 1 << 20;
