@@ -84,6 +84,9 @@ pub use self::turns::Turns;
 use self::users::UsersResult;
 use self::volumes::VolumeFault;
 
+/// The result of a step.
+type Result<T, E = ReconcileError> = std::result::Result<T, E>;
+
 /// Reconciles the clusters of a namespace.
 pub struct Reconciler {
     /// The client of the API server.
@@ -177,11 +180,7 @@ impl Reconciler {
     ///
     /// # Errors
     /// [`ReconcileError`]. A race is an error too, but is not reported.
-    pub async fn run(
-        &self,
-        resource: &XmppCluster,
-        cluster: &Cluster,
-    ) -> Result<Outcome, ReconcileError> {
+    pub async fn run(&self, resource: &XmppCluster, cluster: &Cluster) -> Result<Outcome> {
         let outcome = self.try_run(resource, cluster).await;
         if let Err(error) = &outcome
             && !error.is_race()
@@ -191,11 +190,7 @@ impl Reconciler {
         outcome
     }
 
-    async fn try_run(
-        &self,
-        resource: &XmppCluster,
-        cluster: &Cluster,
-    ) -> Result<Outcome, ReconcileError> {
+    async fn try_run(&self, resource: &XmppCluster, cluster: &Cluster) -> Result<Outcome> {
         let now = Timestamp::now();
         let observed = observe(&self.access, cluster).await?;
         if let Some(misfit) = observed.misfit(cluster) {
@@ -248,12 +243,7 @@ impl Reconciler {
     }
 
     /// The steps from *build* to *take*. Returns the plan with what has become of it.
-    async fn write(
-        &self,
-        ctx: &ReconcileContext<'_>,
-        plan: Plan,
-        done: &mut Done,
-    ) -> Result<Plan, ReconcileError> {
+    async fn write(&self, ctx: &ReconcileContext<'_>, plan: Plan, done: &mut Done) -> Result<Plan> {
         let cluster = ctx.cluster;
         let secrets = &ctx.observed.secrets;
         let secrets = ctx.keyring.renewed(cluster, secrets, ctx.now)?;
@@ -307,7 +297,7 @@ impl ReconcileContext<'_> {
     }
 
     /// Sends a request to the node in a pod.
-    async fn ask(&self, pod: &str, request: &Request) -> Result<Response, ReconcileError> {
+    async fn ask(&self, pod: &str, request: &Request) -> Result<Response> {
         let answer = self.members.call(pod, request).await;
         answer.map_err(|error| ReconcileError::Member {
             request: request.name(),
@@ -323,7 +313,7 @@ impl Done {
         clippy::result_large_err,
         reason = "it passes on what the steps return"
     )]
-    fn note<T>(&mut self, result: Result<T, ReconcileError>) -> Result<Option<T>, ReconcileError> {
+    fn note<T>(&mut self, result: Result<T>) -> Result<Option<T>> {
         match result {
             Err(ReconcileError::Api(error)) if error.is_refusal() => {
                 let refused = (error.reason().to_owned(), error.to_string());

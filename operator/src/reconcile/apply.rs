@@ -8,7 +8,7 @@ use tokio::time::Instant;
 
 use super::conflicts::stands_back;
 use super::retention::bridge_of;
-use super::{ReconcileContext, ReconcileError, Reconciler};
+use super::{ReconcileContext, Reconciler, Result};
 use crate::api::{Object, is_applied};
 use crate::cluster::Cluster;
 use crate::model::Conflict;
@@ -30,7 +30,7 @@ impl Reconciler {
         &self,
         ctx: &ReconcileContext<'_>,
         objects: &[Value],
-    ) -> Result<Applied, ReconcileError> {
+    ) -> Result<Applied> {
         let mut applied = Applied::default();
         let conflicts = || {
             self.memory.of(ctx.cluster, |memory| {
@@ -76,7 +76,7 @@ impl Reconciler {
         &self,
         ctx: &ReconcileContext<'_>,
         renewed: &[Value],
-    ) -> Result<(), ReconcileError> {
+    ) -> Result<()> {
         let names = &ctx.cluster.names;
         for name in [
             names.node_certificates(),
@@ -97,7 +97,7 @@ impl Reconciler {
         &self,
         ctx: &ReconcileContext<'_>,
         wanted: &[Value],
-    ) -> Result<(), ReconcileError> {
+    ) -> Result<()> {
         let namespace = &ctx.cluster.names.namespace;
         for ((kind, name), object) in &ctx.observed.objects {
             let is_wanted = || {

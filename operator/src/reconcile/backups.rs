@@ -2,7 +2,7 @@
 //!
 //! A schedule or storage class that the API server refuses concerns backups alone, so it does not end the reconciliation.
 
-use super::{ReconcileContext, ReconcileError, Reconciler};
+use super::{ReconcileContext, Reconciler, Result};
 use crate::api::ApiError;
 use crate::backup::{conclude, objects, restoring};
 use crate::crd::status::BackupStatus;
@@ -17,7 +17,7 @@ impl Reconciler {
     pub(super) async fn reconcile_backups(
         &self,
         ctx: &ReconcileContext<'_>,
-    ) -> Result<Option<Refusal>, ReconcileError> {
+    ) -> Result<Option<Refusal>> {
         let (cluster, found) = (ctx.cluster, &ctx.backup_jobs);
         let namespace = &cluster.names.namespace;
         for job in restoring::outdated(cluster, found, &ctx.view.record) {

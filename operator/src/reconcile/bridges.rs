@@ -9,7 +9,7 @@ use xmpp_node_api::status::NodeStatus;
 use xmpp_node_client::admin::ClientError;
 
 use super::memory::Remembered;
-use super::{ReconcileContext, ReconcileError, Reconciler};
+use super::{ReconcileContext, ReconcileError, Reconciler, Result};
 use crate::api::NewEvent;
 use crate::bridges::{Wanted, changes};
 use crate::crd::XmppCluster;
@@ -31,7 +31,7 @@ impl Reconciler {
     pub(super) async fn reconcile_bridges(
         &self,
         ctx: &ReconcileContext<'_>,
-    ) -> Result<BridgesResult, ReconcileError> {
+    ) -> Result<BridgesResult> {
         let (wanted, faults) = wanted(ctx);
         let mut result = BridgesResult {
             faults,

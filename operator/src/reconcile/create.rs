@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
-use super::{Done, ReconcileError, Reconciler};
+use super::{Done, ReconcileError, Reconciler, Result};
 use crate::api::ApiError;
 use crate::backup::restoring::RESTORED;
 use crate::cluster::Cluster;
@@ -21,7 +21,7 @@ impl Reconciler {
         observed: &Observed,
         now: Timestamp,
         done: &mut Done,
-    ) -> Result<bool, ReconcileError> {
+    ) -> Result<bool> {
         if cluster.spec.paused {
             return Ok(false);
         }

@@ -5,7 +5,7 @@
 
 use tokio::time::Instant;
 
-use super::{ReconcileContext, ReconcileError, Reconciler, route};
+use super::{ReconcileContext, Reconciler, Result, route};
 use crate::api::{ApiError, Object};
 use crate::backup::Told;
 use crate::build::{Integration, integrations};
@@ -29,7 +29,7 @@ impl Reconciler {
     pub(super) async fn reconcile_integrations(
         &self,
         ctx: &ReconcileContext<'_>,
-    ) -> Result<IntegrationsResult, ReconcileError> {
+    ) -> Result<IntegrationsResult> {
         let cluster = ctx.cluster;
         let trusted = keyring::trust(cluster, &ctx.observed.secrets).is_some();
         let mut result = IntegrationsResult::default();

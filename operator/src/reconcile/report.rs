@@ -7,7 +7,7 @@ use tokio::time::Instant;
 use tracing::warn;
 
 use super::conflicts::stands_back;
-use super::{ReconcileContext, ReconcileError, Reconciler};
+use super::{ReconcileContext, ReconcileError, Reconciler, Result};
 use crate::api::NewEvent;
 use crate::cluster::Cluster;
 use crate::crd::{XmppCluster, XmppClusterStatus};
@@ -35,7 +35,7 @@ impl Reconciler {
         &self,
         ctx: &ReconcileContext<'_>,
         found: &Findings<'_>,
-    ) -> Result<bool, ReconcileError> {
+    ) -> Result<bool> {
         let (resource, cluster) = (ctx.resource, ctx.cluster);
         if stands_back(cluster, &found.conflicts) {
             return Ok(true);
@@ -82,7 +82,7 @@ impl Reconciler {
         resource: &XmppCluster,
         cluster: &Cluster,
         status: &XmppClusterStatus,
-    ) -> Result<bool, ReconcileError> {
+    ) -> Result<bool> {
         if resource.status.as_ref() == Some(status) {
             return Ok(false);
         }

@@ -7,7 +7,7 @@
 
 use serde_json::{Map, Value, json};
 
-use super::{Done, ReconcileContext, ReconcileError, Reconciler};
+use super::{Done, ReconcileContext, ReconcileError, Reconciler, Result};
 use crate::api::Object;
 use crate::cluster::Cluster;
 use crate::crd::Retention;
@@ -27,7 +27,7 @@ impl Reconciler {
         &self,
         ctx: &ReconcileContext<'_>,
         done: &mut Done,
-    ) -> Result<(), ReconcileError> {
+    ) -> Result<()> {
         let ReconcileContext {
             cluster, observed, ..
         } = ctx;
@@ -45,7 +45,7 @@ impl Reconciler {
         Ok(())
     }
 
-    async fn keep_record(&self, ctx: &ReconcileContext<'_>) -> Result<(), ReconcileError> {
+    async fn keep_record(&self, ctx: &ReconcileContext<'_>) -> Result<()> {
         let (cluster, observed) = (ctx.cluster, &ctx.observed);
         let namespace = cluster.names.namespace.as_str();
         let Record::Started(id) = &ctx.view.record else {

@@ -7,7 +7,7 @@ use xmpp_node_api::admin::{Request, Response, Rooms};
 use xmpp_node_client::admin::ClientError;
 
 use super::memory::Remembered;
-use super::{ReconcileContext, ReconcileError, Reconciler};
+use super::{ReconcileContext, ReconcileError, Reconciler, Result};
 use crate::api::NewEvent;
 use crate::backup::Told;
 use crate::crd::{RoomsSpec, XmppClusterSpec};
@@ -35,10 +35,7 @@ pub(super) struct RoomsResult {
 
 impl Reconciler {
     /// *Writes.* Asks the leader to offer chat rooms as the spec says.
-    pub(super) async fn reconcile_rooms(
-        &self,
-        ctx: &ReconcileContext<'_>,
-    ) -> Result<RoomsResult, ReconcileError> {
+    pub(super) async fn reconcile_rooms(&self, ctx: &ReconcileContext<'_>) -> Result<RoomsResult> {
         let spec = &ctx.cluster.spec;
         let Some(asked) = &spec.rooms else {
             return Ok(RoomsResult::default());
@@ -110,7 +107,7 @@ impl Reconciler {
 }
 
 /// Where the rooms are in the cluster, and who may do what in them.
-async fn service(ctx: &ReconcileContext<'_>, leader: &str) -> Result<Rooms, ReconcileError> {
+async fn service(ctx: &ReconcileContext<'_>, leader: &str) -> Result<Rooms> {
     match ctx.ask(leader, &Request::ListRooms {}).await? {
         Response::Rooms(held) => Ok(Rooms {
             rooms: Vec::new(),

@@ -7,7 +7,7 @@ use xmpp_node_client::admin::ClientError;
 
 use super::backups::is_restored;
 use super::create::record;
-use super::{ReconcileContext, ReconcileError, Reconciler};
+use super::{ReconcileContext, ReconcileError, Reconciler, Result};
 use crate::api::NewEvent;
 use crate::backup::objects;
 use crate::keyring;
@@ -28,7 +28,7 @@ impl Reconciler {
         &self,
         ctx: &ReconcileContext<'_>,
         plan: Plan,
-    ) -> Result<(Plan, bool), ReconcileError> {
+    ) -> Result<(Plan, bool)> {
         let (cluster, step) = (&ctx.cluster.names.cluster, plan.step.name());
         match self.perform(ctx, &plan.step).await {
             Ok(Taken::No) => Ok((plan, false)),
@@ -59,11 +59,7 @@ impl Reconciler {
         }
     }
 
-    async fn perform(
-        &self,
-        ctx: &ReconcileContext<'_>,
-        step: &Step,
-    ) -> Result<Taken, ReconcileError> {
+    async fn perform(&self, ctx: &ReconcileContext<'_>, step: &Step) -> Result<Taken> {
         let names = &ctx.cluster.names;
         let namespace = names.namespace.as_str();
         let leader = ctx.view.group().map(|group| group.leader);
@@ -171,7 +167,7 @@ impl Reconciler {
         ctx: &ReconcileContext<'_>,
         id: &str,
         started: bool,
-    ) -> Result<(), ReconcileError> {
+    ) -> Result<()> {
         // If the spec names a backup, nobody initialises a member, so the state comes from there.
         let restored = started && (is_restored(ctx) || ctx.view.restoring.is_some());
         let record = record(ctx.cluster, id, started, restored);
@@ -183,7 +179,7 @@ impl Reconciler {
 }
 
 /// Whether the member has fulfilled the request before. The operator stopped then before it got the answer.
-fn is_repeated(done: &Result<Response, ReconcileError>) -> bool {
+fn is_repeated(done: &Result<Response>) -> bool {
     matches!(
         done,
         Err(ReconcileError::Member { error: ClientError::Refused(error), .. }) if error.code == ErrorCode::AlreadyInitialized

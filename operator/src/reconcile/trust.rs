@@ -6,15 +6,12 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 
 use super::retention::bridge_of;
-use super::{ReconcileContext, ReconcileError, Reconciler};
+use super::{ReconcileContext, Reconciler, Result};
 use crate::keyring;
 
 impl Reconciler {
     /// *Writes.* Replaces or removes each `ca.crt` with which a bridge would refuse the members.
-    pub(super) async fn correct_trust(
-        &self,
-        ctx: &ReconcileContext<'_>,
-    ) -> Result<(), ReconcileError> {
+    pub(super) async fn correct_trust(&self, ctx: &ReconcileContext<'_>) -> Result<()> {
         let (cluster, secrets) = (ctx.cluster, &ctx.observed.secrets);
         let known = keyring::trust(cluster, secrets);
         let known = known.as_deref();

@@ -7,7 +7,7 @@ use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response};
 use xmpp_node_client::admin::ClientError;
 
 use super::memory::Remembered;
-use super::{ReconcileContext, ReconcileError, Reconciler};
+use super::{ReconcileContext, ReconcileError, Reconciler, Result};
 use crate::api::{ApiError, NewEvent};
 use crate::cluster::Cluster;
 use crate::keyring::{self, WantedUsers};
@@ -33,10 +33,7 @@ impl UsersResult {
 impl Reconciler {
     /// *Writes.* Asks the leader to create, change or remove users until they are those of the Secret, with their passwords. The
     /// operator's record of users is written before and after the requests.
-    pub(super) async fn reconcile_users(
-        &self,
-        ctx: &ReconcileContext<'_>,
-    ) -> Result<UsersResult, ReconcileError> {
+    pub(super) async fn reconcile_users(&self, ctx: &ReconcileContext<'_>) -> Result<UsersResult> {
         let (cluster, secrets) = (ctx.cluster, &ctx.observed.secrets);
         let wanted = match keyring::wanted_users(cluster, secrets) {
             Ok(Some(wanted)) => wanted,
@@ -102,11 +99,7 @@ impl Reconciler {
     }
 
     /// Writes the operator's record of users.
-    async fn write_users(
-        &self,
-        ctx: &ReconcileContext<'_>,
-        record: &Record,
-    ) -> Result<(), ReconcileError> {
+    async fn write_users(&self, ctx: &ReconcileContext<'_>, record: &Record) -> Result<()> {
         let secret = keyring::record_secret(ctx.cluster, record);
         let name = ctx.cluster.names.user_record();
         let found = ctx.observed.object("Secret", &name);
@@ -139,7 +132,7 @@ impl Progress {
         ctx: &ReconcileContext<'_>,
         leader: &str,
         changes: Vec<Change>,
-    ) -> Result<(), ReconcileError> {
+    ) -> Result<()> {
         for change in changes {
             match ctx.ask(leader, &change.request).await {
                 Ok(_) => self.note(change),

@@ -1,6 +1,6 @@
 //! The step *grow*: lets volumes grow, and finds those that are missing or too small.
 
-use super::{ReconcileContext, ReconcileError, Reconciler};
+use super::{ReconcileContext, Reconciler, Result};
 use crate::api::{ApiError, Object, quantity};
 use crate::cluster::Cluster;
 use crate::observe::Observed;
@@ -18,7 +18,7 @@ impl Reconciler {
     pub(super) async fn grow_volumes(
         &self,
         ctx: &ReconcileContext<'_>,
-    ) -> Result<Option<VolumeFault>, ReconcileError> {
+    ) -> Result<Option<VolumeFault>> {
         let size = ctx.cluster.spec.volume_size();
         let namespace = &ctx.cluster.names.namespace;
         let mut fault = None;
