@@ -101,6 +101,7 @@ fn server() -> Server {
         plain: true,
         anonymous: Anonymous::Admitted,
         level: Level::NEWEST,
+        capabilities: String::new(),
     }
 }
 

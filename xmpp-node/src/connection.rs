@@ -141,10 +141,15 @@ pub(crate) fn serve_judged<S: AsyncRead + AsyncWrite + Unpin>(
 ) -> impl Future<Output = ()> {
     let connection = sealing::random().ok().map(|entropy| {
         let certified = certificate.as_ref().map(addresses).unwrap_or_default();
+        let (level, capabilities) = {
+            let router = context.applied.router();
+            (router.level(), router.capabilities())
+        };
         let server = Server {
             anonymous,
             idle_seconds: context.client_timing.idle.as_secs(),
-            level: context.applied.router().level(),
+            level,
+            capabilities,
             ..context.server.clone()
         };
         let machine = ClientStream::new(server, entropy, channel, &certified);

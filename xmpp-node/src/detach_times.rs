@@ -91,7 +91,7 @@ pub(crate) fn too_large_to_wait(router: &Router) -> Vec<(SessionId, u32)> {
     }
     let waiting = router.detached().filter_map(|key @ (id, _)| {
         let session = router.session(id)?;
-        (session.options.detach_seconds == AFTER_NODE_FAILURE).then(|| (key, session.queue.cost()))
+        (session.detach_seconds == AFTER_NODE_FAILURE).then(|| (key, session.queue.cost()))
     });
     let waiting: Vec<_> = waiting.collect();
     let held: u64 = waiting.iter().map(|(_, bytes)| bytes).sum();

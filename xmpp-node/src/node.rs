@@ -217,6 +217,7 @@ impl Node {
                     false => Anonymous::Off,
                 },
                 level: Level::default(),
+                capabilities: String::new(),
             },
             limits,
             resources: resources(&settings),

@@ -8,7 +8,7 @@ use std::fmt;
 
 use crate::framer::FrameError;
 use crate::ns;
-use crate::text::escape_into;
+use crate::xml::{Xml, element};
 
 /// Declares an enum of conditions, with variant and wire name side by side.
 macro_rules! conditions {
@@ -284,28 +284,21 @@ impl StreamError {
 
     /// The `<stream:error>` element. The end tag of the stream is not included.
     pub fn to_xml(&self) -> String {
-        let name = self.condition.as_str();
-        let mut xml = format!("<stream:error><{name} xmlns='{}'", ns::STREAM_ERRORS);
-        match &self.value {
-            None => xml.push_str("/>"),
-            Some(value) => {
-                xml.push('>');
-                escape_into(&mut xml, value);
-                xml.push_str("</");
-                xml.push_str(name);
-                xml.push('>');
-            }
-        }
-        if let Some(text) = &self.text {
-            xml.push_str("<text xmlns='");
-            xml.push_str(ns::STREAM_ERRORS);
-            xml.push_str("' xml:lang='en'>");
-            escape_into(&mut xml, text);
-            xml.push_str("</text>");
-        }
-        xml.push_str(self.application.as_deref().unwrap_or_default());
-        xml.push_str("</stream:error>");
-        xml
+        let condition = element(self.condition.as_str()).ns(ns::STREAM_ERRORS);
+        let condition = match &self.value {
+            None => condition.empty(),
+            Some(value) => condition.text(value),
+        };
+        let text = self.text.as_ref().map(|text| {
+            element("text")
+                .ns(ns::STREAM_ERRORS)
+                .attr("xml:lang", "en")
+                .text(text)
+        });
+        let application = self.application.as_deref().map(Xml::checked);
+        element("stream:error")
+            .children([Some(condition), text, application].into_iter().flatten())
+            .into()
     }
 }
 

@@ -3,6 +3,7 @@
 //! A [`Jid`] is normalised once, when it is parsed. Two addresses can then be compared byte by
 //! byte. This module does not know which addresses are served.
 
+mod bare;
 mod parts;
 mod precis;
 mod url;
@@ -13,6 +14,8 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+pub use self::bare::BareJid;
+pub(crate) use self::bare::JidMap;
 pub(crate) use self::url::percent_encoded;
 pub use self::url::url_localpart;
 

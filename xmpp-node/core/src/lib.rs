@@ -15,12 +15,15 @@
 //! | `tag` | reads start tags, attribute by attribute |
 //! | `check` | the strict check of an element, tag by tag |
 //! | [`framer`] | turns received bytes into checked frames, within limits |
+//! | `xml`, `data_form` | write XML, escaped by construction; data forms (XEP-0004) |
 //! | [`stanza`] | reads a stanza's start tag, rewrites it, and writes error replies |
 //! | [`handshake`] | the digest that authenticates a component (XEP-0114) |
 //! | [`scram`] | how a client proves that it knows its password (RFC 5802) |
 //! | [`srv`] | the order in which the targets of a service are tried (RFC 2782) |
 //! | [`stream`] | one state machine for each kind of stream |
-//! | [`router`] | the replicated state machine |
+//! | [`router`] | the kernel of the replicated state machine: sessions, queues, ledger and quotas |
+//! | `module` | what a feature must provide, and what it may react to |
+//! | [`modules`] | the ordered list of features, each in its own folder |
 
 pub mod ns;
 
@@ -33,6 +36,8 @@ pub mod text;
 mod tag;
 
 mod check;
+mod data_form;
+mod xml;
 
 pub mod framer;
 
@@ -47,3 +52,6 @@ pub mod srv;
 pub mod stream;
 
 pub mod router;
+
+mod module;
+pub mod modules;

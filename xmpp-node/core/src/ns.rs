@@ -1,4 +1,4 @@
-//! The names of XML namespaces. They are written nowhere else.
+//! The names of XML namespaces. A module may keep those that only it knows.
 
 /// Content namespace of a component stream (XEP-0114).
 pub const COMPONENT_ACCEPT: &str = "jabber:component:accept";

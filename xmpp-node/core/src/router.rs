@@ -7,26 +7,26 @@
 //! the entry with index i therefore have the same state at i, and [`Router::digest`] lets anybody
 //! check that.
 //!
-//! Each subject is one module, whose parts are in the folder of the same name. In reading order:
+//! This module is the *kernel*. It owns sessions, queues, the ledger and the quotas, and knows no feature: those are in
+//! [`crate::modules`], and cannot see the fields of [`Router`]. In reading order:
 //!
 //! | Module | Contents |
 //! |---|---|
 //! | `entry` | what a log entry holds: batches, commands, packed stanzas |
-//! | `sessions` | sessions and their queues; binding, resuming and detaching them; sessions of clients |
+//! | `sessions` | sessions and their queues; binding, resuming and detaching them |
 //! | `apply` | applies an entry, command by command |
 //! | `routing` | where a stanza goes, and what happens if it cannot go there |
-//! | `space` | how much may wait |
-//! | `services` | requests that the server itself answers |
+//! | `dispatch`, `effects` | how the kernel calls modules, and all that they may ask of it |
+//! | `quota` | how much may wait, and how much modules may store |
 //! | `bridges` | bridges and their secrets; bridges that several connections share |
-//! | `users` | users and their credentials; temporary users; delivery to them; what waits while they are away |
-//! | `contacts` | contact lists, subscriptions, presence and blocked addresses |
-//! | `rooms` | chat rooms |
-//! | `configure` | changes of the configuration, of bridges and of users |
+//! | `users` | users and their credentials; anonymous users; the queue of a user |
+//! | `configure` | changes of the configuration and of bridges |
 //! | `level` | which rules and formats are in force, while members run different builds |
-//! | `anew` | a cluster that begins anew from one copy of the state |
+//! | `recovery` | a cluster that is restored or recovered from one copy of the state |
 //! | `ledger` | counts what became of accepted stanzas |
 //! | `snapshot` | the state as bytes |
 //! | `checksum`, `digest` | how nodes compare their states |
+//! | `legacy` | the snapshots, digests and commands of releases 0.1 and 0.2, which name modules |
 //!
 //! # Invariants
 //! 1. A command takes effect once. The commands of a node carry consecutive request numbers, and
@@ -41,69 +41,67 @@
 //!    bridge this holds for each conversation.
 //! 6. Nothing in the state grows without bound: see [`Limits`].
 
-mod anew;
 mod apply;
 mod bridges;
 mod checksum;
 mod configure;
-mod contacts;
 mod digest;
+mod dispatch;
+mod effects;
 mod entry;
 mod ledger;
+mod legacy;
 mod level;
-mod rooms;
+mod quota;
+mod recovery;
 mod routing;
-mod services;
 mod sessions;
 mod snapshot;
-mod space;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 mod users;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use crate::modules::States;
+pub use crate::modules::muc::{
+    Affiliation, Counted, Counts, Occupant, ROOM_LIMITS, Role, Room, RoomChange, RoomService,
+    RoomSettings,
+};
 use apply::Context;
 pub use apply::{News, Refusal};
 pub use bridges::shared::MAX_CONNECTIONS;
 pub use bridges::{Bridge, BridgeLimits, SealedSecret};
 pub use checksum::{ChecksumHasher, ChecksumInput, Checksummed, ChecksummedMap};
+pub(crate) use checksum::{Shared, checksum, checksum_numbers};
 pub use configure::ConfigureError;
-pub use contacts::blocking::Blocklist;
-pub use contacts::roster::{Contact, Roster};
-pub use contacts::versions::Version;
+pub(crate) use digest::Digest;
+pub use dispatch::ModuleCommand;
+pub(crate) use effects::Effects;
 pub use entry::command::{Command, Malformed, OnConflict, Unreadable, Visitor};
 pub use entry::packing::StanzaPacker;
 pub use entry::{BatchBuilder, ChunkHeader, check_chunk, stamp_of};
 pub use ledger::Ledger;
 pub use level::{Level, Newer};
-pub use rooms::RoomService;
-use rooms::Rooms;
-pub use rooms::administration::RoomChange;
-pub use rooms::cost::ROOM_LIMITS;
-pub use rooms::ranks::{Affiliation, Role};
-pub use rooms::room::{Counted, Counts, Occupant, Room};
-pub use rooms::settings::RoomSettings;
-pub(crate) use services::capabilities;
+pub use quota::{Budget, LimitChange};
 use sessions::copies::Copies;
 pub use sessions::item::Item;
 pub use sessions::queue::Queue;
-pub use sessions::{
-    Availability, ClientOptions, CounterBase, Newcomer, NodeRun, Session, SessionId,
-};
+pub use sessions::{CounterBase, Newcomer, NodeRun, Session, SessionId};
 pub use users::User;
 use users::Users;
+pub use users::anonymous::Temporary;
 pub use users::offline::Offline;
-pub use users::storage::Storage;
-pub use users::temporary::Temporary;
+
+/// The position of a stanza in the log: the index of the entry, and the offset in that entry.
+pub(crate) type Position = (u64, u32);
 
 /// Bounds of the replicated state.
 ///
-/// The limits are part of the state and are set when the cluster is initialised, because every node
-/// must decide alike. A node whose configuration file says something else reports that at its
-/// start.
+/// The limits are part of the state, because every node must decide alike. They come from the first node's configuration, and
+/// [`Command::SetLimits`] changes them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Limits {
     /// Stanzas that may wait for one session, at least 1. If the queue is full, the sender gets
@@ -116,13 +114,6 @@ pub struct Limits {
     pub state_bytes: u64,
     /// Bridges that may be configured.
     pub bridges: u32,
-}
-
-impl Limits {
-    /// Bytes that contacts, presences, chat rooms and the requests of shared bridges may take together.
-    const fn kept_bytes(&self) -> u64 {
-        self.state_bytes / 4
-    }
 }
 
 impl Default for Limits {
@@ -171,9 +162,10 @@ pub struct Router {
     contested: BTreeSet<SessionId>,
     copies: Copies,
     ledger: Ledger,
-    rooms: Rooms,
+    modules: States,
     queued_bytes: u64,
-    kept_bytes: u64,
+    /// The size of the state of all modules, and of the requests that shared bridges remember.
+    persistent_bytes: u64,
 }
 
 impl Router {
@@ -237,7 +229,7 @@ impl Router {
     }
 
     /// Sessions that wait for a stream, with their epochs. The leader expires them after
-    /// `timing.detach_timeout`, or after the time in [`ClientOptions`].
+    /// `timing.detach_timeout`, or after [`Session::detach_seconds`].
     pub fn detached(&self) -> impl Iterator<Item = (SessionId, u32)> {
         self.detached
             .iter()
@@ -274,11 +266,10 @@ impl Router {
         self.queued_bytes
     }
 
-    /// Bytes of contacts, of presences, of chat rooms, and of requests whose answers shared bridges await; at most
-    /// a quarter of [`Limits::state_bytes`].
+    /// Bytes that modules store, and of requests whose answers shared bridges await. See [`Self::budgets`].
     #[must_use]
     pub fn kept_bytes(&self) -> u64 {
-        self.kept_bytes
+        self.persistent_bytes
     }
 
     /// Accepted stanzas without a recorded outcome. Always 0, unless this code has a defect.

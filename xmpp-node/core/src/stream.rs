@@ -26,6 +26,7 @@ use crate::ns;
 use crate::router::{Level, Refusal, SessionId};
 use crate::scram::{Credentials, Password};
 use crate::stanza::Stanza;
+use crate::xml::element;
 
 /// An event that a stream machine handles.
 #[derive(Debug)]
@@ -214,14 +215,19 @@ pub struct Server {
     pub anonymous: Anonymous,
     /// The level of the cluster. Clients are offered what is in force at it.
     pub level: Level,
+    /// The value of [`Router::capabilities`](crate::router::Router::capabilities).
+    pub capabilities: String,
 }
 
 /// The error for a peer that claims to have handled more stanzas than it was sent (XEP-0198, 4).
 #[must_use]
 pub fn handled_too_high(h: u32, sent: u32) -> StreamError {
-    StreamError::new(StreamCondition::UndefinedCondition).with_application(format!(
-        "<handled-count-too-high xmlns='{}' h='{h}' send-count='{sent}'/>",
-        ns::SM
+    StreamError::new(StreamCondition::UndefinedCondition).with_application(String::from(
+        element("handled-count-too-high")
+            .ns(ns::SM)
+            .attr("h", h)
+            .attr("send-count", sent)
+            .empty(),
     ))
 }
 
@@ -232,10 +238,9 @@ fn handled(h: &str) -> Option<u32> {
 }
 
 /// The answer to a request of XEP-0198 that failed.
-fn failed(condition: &str) -> String {
-    format!(
-        "<failed xmlns='{}'><{condition} xmlns='{}'/></failed>",
-        ns::SM,
-        ns::STANZA_ERRORS
-    )
+fn failed(condition: &'static str) -> String {
+    element("failed")
+        .ns(ns::SM)
+        .child(element(condition).ns(ns::STANZA_ERRORS).empty())
+        .into()
 }

@@ -116,7 +116,7 @@ impl Bound {
         let (accepted, base) = (session.accepted, session.counter_base.accepted);
         let rates = rates(context, session);
         let enabled = self.enabling && session.managed;
-        let resume_seconds = match session.options.detach_seconds {
+        let resume_seconds = match session.detach_seconds {
             0 => u32::try_from(context.server.resume_seconds).unwrap_or(u32::MAX),
             seconds => context.detach_times.detached(seconds),
         };
@@ -321,6 +321,12 @@ impl Bound {
                 return;
             }
         }
+        self.confirmation.remind(
+            out.end(),
+            &context.server.domain,
+            &self.address,
+            &mut out.bytes,
+        );
         let before = out.len();
         self.confirmation.ask(
             start.elapsed(),

@@ -543,11 +543,7 @@ fn detach_time_when_resumed(context: &StreamContext, session: SessionId) -> Opti
     let router = context.applied.router();
     let session = router.session(session)?;
     let has_time = session.is_client() && router.level() >= Level::DEVICES;
-    has_time.then(|| {
-        context
-            .detach_times
-            .attached(session.options.detach_seconds)
-    })
+    has_time.then(|| context.detach_times.attached(session.detach_seconds))
 }
 
 /// Proposes how long a session waits to be resumed. The command has an effect only while this stream serves the session.

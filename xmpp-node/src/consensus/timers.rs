@@ -120,7 +120,7 @@ impl Timers {
             let asked = |id| {
                 router
                     .session(id)
-                    .map_or(0, |session| session.options.detach_seconds)
+                    .map_or(0, |session| session.detach_seconds)
             };
             let detached = router.detached().map(|(id, epoch)| (id, epoch, asked(id)));
             // These get a second timer, with the usual time.

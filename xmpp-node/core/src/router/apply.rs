@@ -10,7 +10,7 @@ use super::entry::packing::next_stanza;
 use super::sessions::clients::ResourceRequest;
 use super::{
     ChunkHeader, Command, ConfigureError, CounterBase, Item, Malformed, Newcomer, NodeRecord,
-    NodeRun, Router, Session, SessionId, Unreadable,
+    NodeRun, Router, Session, SessionId, Unreadable, legacy,
 };
 use crate::error::StanzaCondition;
 use crate::stanza::Routed;
@@ -74,18 +74,29 @@ pub enum News {
 }
 
 /// The place of the current stanza in the log, and the news that the entry brings.
-pub(crate) struct Context<'a> {
-    pub(crate) index: u64,
-    pub(crate) offset: u32,
-    pub(crate) stamp: u64,
+pub(crate) struct Context {
+    pub(super) index: u64,
+    pub(super) offset: u32,
+    pub(super) stamp: u64,
     /// Whether the stanzas being routed come from a shared bridge, whose requests are remembered.
-    pub(crate) from_shared: bool,
-    /// The stanzas by which the current command has told rooms of departures.
-    pub(crate) departures_told: usize,
-    pub(crate) news: &'a mut Vec<News>,
+    pub(super) from_shared: bool,
+    /// See [`Effects::add_work`](super::Effects::add_work).
+    pub(super) work: usize,
+    pub(super) news: Vec<News>,
 }
 
-impl Context<'_> {
+impl Context {
+    pub(super) fn new(index: u64, stamp: u64, news: Vec<News>) -> Self {
+        Self {
+            index,
+            offset: 0,
+            stamp,
+            from_shared: false,
+            work: 0,
+            news,
+        }
+    }
+
     /// Tells the stream of a newcomer why it gets no session.
     pub(crate) fn refuse(&mut self, newcomer: Newcomer, refusal: Refusal) {
         let Newcomer {
@@ -120,15 +131,19 @@ impl Router {
         batch: &Bytes,
         news: &mut Vec<News>,
     ) -> Result<(), Unreadable> {
-        let (stamp, mut chunks) = open_batch(batch)?;
-        let mut context = Context {
-            index,
-            offset: 0,
-            stamp,
-            from_shared: false,
-            departures_told: 0,
-            news,
-        };
+        let (stamp, chunks) = open_batch(batch)?;
+        let mut context = Context::new(index, stamp, std::mem::take(news));
+        let applied = self.apply_chunks(batch, chunks, &mut context);
+        *news = context.news;
+        applied
+    }
+
+    fn apply_chunks(
+        &mut self,
+        batch: &Bytes,
+        mut chunks: &[u8],
+        context: &mut Context,
+    ) -> Result<(), Unreadable> {
         while !chunks.is_empty() {
             let (header, mut commands, rest) = ChunkHeader::split(chunks)?;
             chunks = rest;
@@ -136,7 +151,7 @@ impl Router {
                 node: header.node,
                 run: header.run,
             };
-            let Some(seen) = self.last_request_of(at, &mut context) else {
+            let Some(seen) = self.last_request_of(at, context) else {
                 continue;
             };
             // After a change of leader, nodes send commands again that were applied already. A gap
@@ -148,7 +163,7 @@ impl Router {
             for request in header.first..=last {
                 let (command, raw) = next_command(&mut commands)?;
                 if request > seen && self.is_current(at) {
-                    self.command(at, request, &command, batch, raw, &mut context)?;
+                    self.command(at, request, &command, batch, raw, context)?;
                 }
             }
             if !commands.is_empty() {
@@ -165,7 +180,7 @@ impl Router {
 
     /// The number of the last request accepted from a node; `None` for a run that has ended. The first
     /// request of a new run ends the run before, and detaches its sessions.
-    fn last_request_of(&mut self, at: NodeRun, context: &mut Context<'_>) -> Option<u64> {
+    fn last_request_of(&mut self, at: NodeRun, context: &mut Context) -> Option<u64> {
         match self.nodes.get(&at.node) {
             None if self.is_removed(at) => None,
             Some(node) if node.run > at.run => None,
@@ -199,9 +214,16 @@ impl Router {
         command: &Command<'_>,
         batch: &Bytes,
         raw: &[u8],
-        context: &mut Context<'_>,
+        context: &mut Context,
     ) -> Result<(), Malformed> {
-        context.departures_told = 0;
+        context.work = 0;
+        let configured = |result, context: &mut Context| {
+            context.news.push(News::Configured {
+                at,
+                request,
+                result,
+            });
+        };
         match *command {
             Command::Stanzas {
                 session,
@@ -304,7 +326,7 @@ impl Router {
                     if shared {
                         self.forget_confirmed(session);
                     }
-                    self.deliver_offline_of(session, context);
+                    self.emit_deliverable(session, context);
                 }
             }
             Command::Unconfirmed {
@@ -354,7 +376,7 @@ impl Router {
                 seconds,
             } => {
                 if let Some(found) = self.served(session, at, stream) {
-                    found.options.detach_seconds = seconds;
+                    found.detach_seconds = seconds;
                 }
             }
             Command::Condense {
@@ -367,7 +389,7 @@ impl Router {
                     context.news.push(News::Session(session));
                 }
             }
-            Command::TellDepartures => self.tell_departures(context),
+
             Command::NodeUp => {}
             Command::NodeDown { node, run } => self.detach_node(NodeRun { node, run }, context),
             Command::ForgetNode { node } => {
@@ -380,26 +402,67 @@ impl Router {
                     self.detach_node(gone, context);
                 }
             }
-            Command::Configure { .. }
-            | Command::PutBridge { .. }
-            | Command::RotateSecret { .. }
-            | Command::RetireSecret { .. }
-            | Command::LimitBridge { .. }
-            | Command::ShareBridge { .. }
-            | Command::RemoveBridge { .. }
-            | Command::PutUser { .. }
-            | Command::RemoveUser { .. }
-            | Command::Raise { .. }
-            | Command::ServeRooms { .. }
-            | Command::PutRoom { .. }
-            | Command::DestroyRoom { .. } => {
-                let result = self.configure(command, context);
-                context.news.push(News::Configured {
-                    at,
-                    request,
-                    result,
-                });
+            Command::Configure {
+                cluster,
+                domain,
+                limits,
+                expected,
+            } => configured(self.configure(cluster, domain, limits, expected), context),
+            Command::SetLimits(ref change) => configured(self.set_limits(change), context),
+            Command::Raise { to } => configured(self.raise(to), context),
+            Command::PutBridge { domain, sealed } => {
+                configured(self.put_bridge(domain, sealed), context)
             }
+            Command::RotateSecret {
+                domain,
+                expected,
+                sealed,
+            } => configured(self.rotate_secret(domain, expected, sealed), context),
+            Command::RetireSecret { domain, generation } => configured(
+                self.bridge_mut(domain).and_then(|it| it.retire(generation)),
+                context,
+            ),
+            Command::LimitBridge { domain, limits } => {
+                configured(self.limit_bridge(domain, limits, context), context)
+            }
+            Command::ShareBridge { domain, shared } => {
+                configured(self.set_shared(domain, shared, context), context)
+            }
+            Command::RemoveBridge { domain } => {
+                configured(self.remove_bridge(domain, context), context)
+            }
+            Command::PutUser {
+                name,
+                expected,
+                sealed,
+                most,
+            } => configured(
+                self.put_user(name, expected, sealed, most, context),
+                context,
+            ),
+            Command::RemoveUser { name } => {
+                configured(self.remove_user_named(name, context), context)
+            }
+            Command::Module(ref command) => {
+                configured(self.module_command(command, context), context)
+            }
+            Command::ServeRooms {
+                domain,
+                salt,
+                ref creators,
+                ref owners,
+            } => {
+                let cx = &mut self.effects(context);
+                configured(
+                    legacy::serve_rooms(cx, domain, salt, creators, owners),
+                    context,
+                );
+            }
+            Command::DestroyRoom { room } => configured(
+                legacy::destroy_room(&mut self.effects(context), room),
+                context,
+            ),
+            Command::TellDepartures => legacy::tell_departures(&mut self.effects(context)),
         }
         Ok(())
     }
@@ -416,7 +479,7 @@ impl Router {
         count: u32,
         batch: &Bytes,
         mut packed: &[u8],
-        context: &mut Context<'_>,
+        context: &mut Context,
     ) -> Result<(), Malformed> {
         let Some(sender) = self.served(session, at, stream) else {
             // These stanzas get no offsets in the entry either, because offsets count accepted

@@ -11,9 +11,12 @@
 use std::collections::BTreeMap;
 use std::hash::Hasher as _;
 use std::ops::Deref;
+use std::sync::Arc;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use siphasher::sip::SipHasher24;
+
+use crate::stanza::Routed;
 
 /// A type that has a checksum.
 pub trait ChecksumInput {
@@ -27,19 +30,19 @@ pub struct ChecksumHasher(SipHasher24);
 
 impl ChecksumHasher {
     /// Feeds a number.
-    pub(super) fn number(&mut self, number: u64) {
+    pub(crate) fn number(&mut self, number: u64) {
         self.0.write(&number.to_le_bytes());
     }
 
     /// Feeds bytes of any length.
-    pub(super) fn bytes(&mut self, bytes: &[u8]) {
+    pub(crate) fn bytes(&mut self, bytes: &[u8]) {
         self.number(bytes.len() as u64);
         self.0.write(bytes);
     }
 }
 
 /// The checksum of a value.
-pub(super) fn checksum<T: ChecksumInput + ?Sized>(value: &T) -> u64 {
+pub(crate) fn checksum<T: ChecksumInput + ?Sized>(value: &T) -> u64 {
     let mut hasher = ChecksumHasher(SipHasher24::new());
     value.feed(&mut hasher);
     hasher.0.finish()
@@ -48,7 +51,7 @@ pub(super) fn checksum<T: ChecksumInput + ?Sized>(value: &T) -> u64 {
 /// The checksum of a few numbers. Every stanza pays for it, so it consists of a few multiplications
 /// only.
 #[inline]
-pub(super) fn checksum_numbers<const COUNT: usize>(numbers: [u64; COUNT]) -> u64 {
+pub(crate) fn checksum_numbers<const COUNT: usize>(numbers: [u64; COUNT]) -> u64 {
     const STEP: u64 = 0x9e37_79b9_7f4a_7c15;
     let mut factor = STEP;
     let mut sum = STEP;
@@ -103,6 +106,51 @@ impl ChecksumInput for (u64, u32) {
     }
 }
 
+impl ChecksumInput for Routed {
+    fn feed(&self, hasher: &mut ChecksumHasher) {
+        let Self {
+            kind,
+            answerable,
+            tag_len,
+            bytes,
+        } = self;
+        hasher.number(*kind as u64);
+        hasher.number(u64::from(*answerable));
+        tag_len.feed(hasher);
+        hasher.bytes(bytes);
+    }
+}
+
+/// A value that clones share until one of them changes, so that a clone of the state for a snapshot copies nothing.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct Shared<T>(Arc<T>);
+
+impl<T: Clone> Shared<T> {
+    pub(crate) fn to_mut(&mut self) -> &mut T {
+        Arc::make_mut(&mut self.0)
+    }
+}
+
+impl<T> Deref for Shared<T> {
+    type Target = T;
+
+    fn deref(&self) -> &T {
+        &self.0
+    }
+}
+
+impl<T: Serialize> Serialize for Shared<T> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        self.0.as_ref().serialize(serializer)
+    }
+}
+
+impl<'de, T: Deserialize<'de>> Deserialize<'de> for Shared<T> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        T::deserialize(deserializer).map(|it| Self(Arc::new(it)))
+    }
+}
+
 /// A value that never changes, with its checksum.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Checksummed<T> {
@@ -120,7 +168,7 @@ impl<T: ChecksumInput> From<T> for Checksummed<T> {
 }
 
 impl<T> Checksummed<T> {
-    pub(super) fn checksum(&self) -> u64 {
+    pub(crate) fn checksum(&self) -> u64 {
         self.checksum
     }
 }
@@ -141,11 +189,11 @@ pub struct ChecksummedMap<K, V> {
 }
 
 impl<K: ChecksumInput + Ord, V: ChecksumInput> ChecksummedMap<K, V> {
-    pub(super) fn checksum(&self) -> u64 {
+    pub(crate) fn checksum(&self) -> u64 {
         self.checksum
     }
 
-    pub(super) fn insert(&mut self, key: K, value: V) -> Option<V> {
+    pub(crate) fn insert(&mut self, key: K, value: V) -> Option<V> {
         self.checksum = self.checksum.wrapping_add(checksum(&(&key, &value)));
         // An equal key has the same checksum.
         let old_checksum = self.map.get(&key).map(|old| checksum(&(&key, old)));
@@ -153,7 +201,7 @@ impl<K: ChecksumInput + Ord, V: ChecksumInput> ChecksummedMap<K, V> {
         self.map.insert(key, value)
     }
 
-    pub(super) fn remove<Q>(&mut self, key: &Q) -> Option<V>
+    pub(crate) fn remove<Q>(&mut self, key: &Q) -> Option<V>
     where
         K: std::borrow::Borrow<Q>,
         Q: Ord + ?Sized,
@@ -163,14 +211,15 @@ impl<K: ChecksumInput + Ord, V: ChecksumInput> ChecksummedMap<K, V> {
         Some(value)
     }
 
-    pub(super) fn pop_first(&mut self) -> Option<(K, V)> {
+    pub(crate) fn pop_first(&mut self) -> Option<(K, V)> {
         let (key, value) = self.map.pop_first()?;
         self.checksum = self.checksum.wrapping_sub(checksum(&(&key, &value)));
         Some((key, value))
     }
 
     /// The map itself, without the checksum.
-    pub(super) fn into_map(self) -> BTreeMap<K, V> {
+    #[cfg(test)]
+    pub(crate) fn into_map(self) -> BTreeMap<K, V> {
         self.map
     }
 }

@@ -1,8 +1,6 @@
-//! Changes of the configuration, of bridges and of users. Each change is decided exactly once.
+//! Changes of the configuration and of bridges. Each change is decided exactly once.
 
-use super::{
-    Bridge, BridgeLimits, Command, Context, Limits, News, RoomService, Router, SealedSecret,
-};
+use super::{Bridge, BridgeLimits, Context, Limits, News, Router, SealedSecret};
 use crate::error::StanzaCondition;
 
 /// Why a change of configuration was refused.
@@ -42,117 +40,81 @@ pub enum ConfigureError {
 }
 
 impl Router {
-    pub(super) fn configure(
-        &mut self,
-        command: &Command<'_>,
-        context: &mut Context<'_>,
-    ) -> Result<(), ConfigureError> {
-        match *command {
-            Command::Configure {
-                cluster,
-                domain,
-                limits,
-                expected,
-            } => self.set_configuration(cluster, domain, limits, expected),
-            Command::PutBridge { domain, sealed } => {
-                if self.bridges.contains_key(domain) {
-                    return Err(ConfigureError::Exists);
-                }
-                if self.rooms.serves(domain) {
-                    return Err(ConfigureError::NameOfRooms);
-                }
-                if self.bridges.len() >= self.limits.bridges as usize {
-                    return Err(ConfigureError::Full);
-                }
-                let secrets = vec![SealedSecret {
-                    generation: self.removed_generation + 1,
-                    sealed: sealed.to_vec(),
-                }];
-                self.bridges.insert(
-                    domain.to_owned(),
-                    Bridge {
-                        secrets,
-                        session: None,
-                        limits: BridgeLimits::default(),
-                        shared: None,
-                    },
-                );
-                Ok(())
-            }
-            Command::RotateSecret {
-                domain,
-                expected,
-                sealed,
-            } => {
-                let bridge = self
-                    .bridges
-                    .get_mut(domain)
-                    .ok_or(ConfigureError::Unknown)?;
-                if bridge.generation() != expected {
-                    return Err(ConfigureError::Changed);
-                }
-                bridge.rotate(sealed.to_vec())
-            }
-            Command::RetireSecret { domain, generation } => {
-                let bridge = self
-                    .bridges
-                    .get_mut(domain)
-                    .ok_or(ConfigureError::Unknown)?;
-                bridge.retire(generation)
-            }
-            Command::LimitBridge { domain, limits } => {
-                let bridge = self
-                    .bridges
-                    .get_mut(domain)
-                    .ok_or(ConfigureError::Unknown)?;
-                bridge.limits = limits;
-                for id in bridge.sessions() {
-                    if let Some(session) = self.sessions.get_mut(&id) {
-                        session.limits = limits;
-                        context.news.push(News::Session(id));
-                    }
-                }
-                Ok(())
-            }
-            Command::ShareBridge { domain, shared } => self.set_shared(domain, shared, context),
-            Command::RemoveBridge { domain } => {
-                let bridge = self.bridges.remove(domain).ok_or(ConfigureError::Unknown)?;
-                self.removed_generation = self.removed_generation.max(bridge.generation());
-                for session in bridge.sessions() {
-                    self.end_session(session, StanzaCondition::ItemNotFound, context);
-                }
-                Ok(())
-            }
-            Command::PutUser {
-                name,
-                expected,
-                sealed,
-                most,
-            } => self.put_user(name, expected, sealed, most, context),
-            Command::RemoveUser { name } => self.remove_user(name, context),
-            Command::Raise { to } => self.raise(to),
-            Command::ServeRooms {
-                domain,
-                salt,
-                ref creators,
-                ref owners,
-            } => {
-                let owned = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect();
-                let service = (!domain.is_empty()).then(|| RoomService {
-                    domain: domain.to_owned(),
-                    salt,
-                    creators: owned(creators),
-                    owners: owned(owners),
-                });
-                self.serve_rooms(service, context)
-            }
-            Command::PutRoom { room, ref change } => self.put_room(room, change, context),
-            Command::DestroyRoom { room } => self.remove_room(room, context),
-            _ => Ok(()),
+    pub(super) fn put_bridge(&mut self, domain: &str, sealed: &[u8]) -> Result<(), ConfigureError> {
+        if self.bridges.contains_key(domain) {
+            return Err(ConfigureError::Exists);
         }
+        if self.services().any(|service| service == domain) {
+            return Err(ConfigureError::NameOfRooms);
+        }
+        if self.bridges.len() >= self.limits.bridges as usize {
+            return Err(ConfigureError::Full);
+        }
+        let secret = SealedSecret {
+            generation: self.removed_generation + 1,
+            sealed: sealed.to_vec(),
+        };
+        let bridge = Bridge {
+            secrets: vec![secret],
+            session: None,
+            limits: BridgeLimits::default(),
+            shared: None,
+        };
+        self.bridges.insert(domain.to_owned(), bridge);
+        Ok(())
     }
 
-    fn set_configuration(
+    pub(super) fn bridge_mut(&mut self, domain: &str) -> Result<&mut Bridge, ConfigureError> {
+        self.bridges.get_mut(domain).ok_or(ConfigureError::Unknown)
+    }
+
+    pub(super) fn rotate_secret(
+        &mut self,
+        domain: &str,
+        expected: u32,
+        sealed: &[u8],
+    ) -> Result<(), ConfigureError> {
+        let bridge = self.bridge_mut(domain)?;
+        if bridge.generation() != expected {
+            return Err(ConfigureError::Changed);
+        }
+        bridge.rotate(sealed.to_vec())
+    }
+
+    pub(super) fn limit_bridge(
+        &mut self,
+        domain: &str,
+        limits: BridgeLimits,
+        context: &mut Context,
+    ) -> Result<(), ConfigureError> {
+        let bridge = self
+            .bridges
+            .get_mut(domain)
+            .ok_or(ConfigureError::Unknown)?;
+        bridge.limits = limits;
+        for id in bridge.sessions() {
+            if let Some(session) = self.sessions.get_mut(&id) {
+                session.limits = limits;
+                context.news.push(News::Session(id));
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn remove_bridge(
+        &mut self,
+        domain: &str,
+        context: &mut Context,
+    ) -> Result<(), ConfigureError> {
+        let bridge = self.bridges.remove(domain).ok_or(ConfigureError::Unknown)?;
+        self.removed_generation = self.removed_generation.max(bridge.generation());
+        for session in bridge.sessions() {
+            self.end_session(session, StanzaCondition::ItemNotFound, context);
+        }
+        Ok(())
+    }
+
+    pub(super) fn configure(
         &mut self,
         cluster: &str,
         domain: &str,

@@ -12,13 +12,12 @@
 //! The functions below take each structure apart field by field. A new field that is not considered
 //! here does not compile.
 
-use std::collections::BTreeMap;
-
 use ring::digest::{Context, SHA256};
 use serde::Serialize;
 
-use super::rooms::Rooms;
-use super::{Bridge, ClientOptions, Level, Router, Session};
+use super::{Bridge, Level, Router, Session, checksum_numbers, legacy};
+use crate::module::{Listed, Module, Stored};
+use crate::modules::each_module;
 
 /// The encoded bytes that are gathered before they are hashed.
 const GATHERED: usize = 16 << 10;
@@ -63,11 +62,12 @@ impl Router {
             contested: _,
             copies: _,
             ledger,
-            rooms,
+            modules,
             queued_bytes,
-            kept_bytes,
+            persistent_bytes,
         } = self;
-        let mut digest = Digest::new();
+        let mut digest = Digest::new(turn);
+        let is_legacy = *level < Level::V0_3;
         digest.add(&(
             cluster,
             domain,
@@ -75,9 +75,11 @@ impl Router {
             configuration_generation,
             removed_generation,
         ));
-        digest.add(&(nodes, removed_nodes, ledger, queued_bytes, kept_bytes));
-        digest.add(&(users.len(), users.checksums().state, bridges.len()));
-        for (domain, bridge) in part(bridges, turn) {
+        digest.add(&(nodes, removed_nodes, ledger, queued_bytes, persistent_bytes));
+        let sums = users.checksums();
+        let of_users = if is_legacy { sums.legacy } else { sums.state };
+        digest.add(&(users.len(), of_users, bridges.len()));
+        for (domain, bridge) in digest.part(bridges.len(), bridges.iter()) {
             let Bridge {
                 secrets,
                 session,
@@ -88,7 +90,7 @@ impl Router {
             digest.add(&(domain, secrets, session, limits, others));
         }
         digest.add(&sessions.len());
-        for (id, session) in part(sessions, turn) {
+        for (id, session) in digest.part(sessions.len(), sessions.iter()) {
             let Session {
                 name,
                 managed,
@@ -102,11 +104,8 @@ impl Router {
                 carried,
                 newcomer,
                 unconfirmed,
-                availability,
-                presence,
-                directed,
-                interested,
-                options,
+                detach_seconds,
+                slots,
                 // Copied from the bridge.
                 limits: _,
                 shared,
@@ -122,36 +121,26 @@ impl Router {
                 since,
             ));
             digest.add(&(accepted, queue.checksum(), carried, newcomer, unconfirmed));
-            let presence = presence.as_ref().map(|presence| presence.checksum());
             let shared = shared.as_ref().map(|shared| shared.checksums());
-            digest.add(&(
-                availability,
-                presence,
-                directed.checksum(),
-                interested,
-                shared,
-            ));
-            // Builds that do not know the options know no level at which a client can have any.
-            if *options != ClientOptions::default() {
-                digest.add(options);
+            if is_legacy {
+                legacy::digest_session(session, shared, &mut digest);
+            } else {
+                digest.add(&(
+                    shared,
+                    detach_seconds,
+                    each_module!(M => tagged::<M>(M::session(slots)))
+                        .into_iter()
+                        .fold(0, u64::wrapping_add),
+                ));
             }
         }
         // The first build knows no level, and computes the digest without it.
         if *level > Level::default() {
             digest.add(level);
         }
-        if *level >= Level::ROOMS {
-            let Rooms { service, map, .. } = rooms;
-            digest.add(&(service, map.len()));
-            for (name, room) in part(map, turn) {
-                digest.add(&(name, room.checksum()));
-            }
-        }
-        if *level >= Level::DEPARTURES {
-            digest.add(&rooms.departed.checksum());
-        }
-        if *level >= Level::INTEROP {
-            digest.add(former);
+        each_module!(M => if *level >= M::SINCE { M::digest(&M::entry(modules).state, *level, &mut digest) });
+        if !is_legacy {
+            digest.add(&(former, self.budgets_set()));
         }
         digest.finish()
     }
@@ -160,38 +149,56 @@ impl Router {
     /// limits, and users, including the sealed secrets.
     #[must_use]
     pub fn configuration_digest(&self) -> String {
-        let mut digest = Digest::new();
+        let mut digest = Digest::new(None);
         digest.add(&(&self.cluster, &self.domain, self.limits));
         let users = (self.users.lasting(), self.users.checksums().credentials);
         digest.add(&(users, self.bridges.len()));
         for (domain, bridge) in &self.bridges {
             digest.add(&(domain, &bridge.secrets, bridge.limits, bridge.is_shared()));
         }
-        if let Some(service) = &self.rooms.service {
-            digest.add(service);
-        }
+        each_module!(M => M::digest_configuration(&M::entry(&self.modules).state, &mut digest));
+        self.budgets_set()
+            .iter()
+            .for_each(|budget| digest.add(budget));
         digest.finish()
     }
 }
 
-/// The entries of a map whose turn it is; without a turn, all.
-fn part<K, V>(map: &BTreeMap<K, V>, turn: Option<u64>) -> impl Iterator<Item = (&K, &V)> {
-    let parts = map.len().div_ceil(PART).max(1) as u64;
-    let (before, most) = turn.map_or((0, usize::MAX), |turn| {
-        ((turn % parts) as usize * PART, PART)
-    });
-    map.iter().skip(before).take(most)
+/// The checksum of a module's state of a user or session. It is 0 for the default, so that a new module changes no released digest.
+pub(super) fn tagged<M: Listed>(state: &impl Stored) -> u64 {
+    match state.checksum() {
+        0 => 0,
+        own => M::NAME
+            .bytes()
+            .fold(own, |sum, byte| checksum_numbers([sum, byte.into()])),
+    }
 }
 
 /// SHA-256 over values as postcard encodes them.
-struct Digest {
+pub(crate) struct Digest {
+    /// Which part of large collections is included; `None` for all.
+    turn: Option<u64>,
     context: Context,
     gathered: Vec<u8>,
 }
 
 impl Digest {
-    fn new() -> Self {
+    /// Those of `count` entries whose turn it is.
+    pub(crate) fn part<I: Iterator>(
+        &self,
+        count: usize,
+        entries: I,
+    ) -> impl Iterator<Item = I::Item> + use<I> {
+        let parts = count.div_ceil(PART).max(1) as u64;
+        let (before, most) = self.turn.map_or((0, usize::MAX), |turn| {
+            ((turn % parts) as usize * PART, PART)
+        });
+        entries.skip(before).take(most)
+    }
+
+    fn new(turn: Option<u64>) -> Self {
         Self {
+            turn,
             context: Context::new(&SHA256),
             gathered: Vec::with_capacity(2 * GATHERED),
         }
@@ -201,7 +208,7 @@ impl Digest {
         clippy::expect_used,
         reason = "postcard refuses only types that cannot be encoded, and these can"
     )]
-    fn add(&mut self, value: &impl Serialize) {
+    pub(crate) fn add(&mut self, value: &impl Serialize) {
         let gathered = std::mem::take(&mut self.gathered);
         self.gathered = postcard::to_extend(value, gathered).expect("the state can be encoded");
         if self.gathered.len() > GATHERED {

@@ -5,24 +5,7 @@
 //! [`Command::Raise`](super::Command::Raise) raises it for all members at the same place in the log. It is proposed only
 //! when every member supports the new level, and from then on no member can go back to an older build.
 //!
-//! - **0**: everything that is not listed under a higher level; the build of commit 751e93e knows
-//!   only this one.
-//! - **1**: version 6 of the state in a snapshot, which contains the level.
-//! - **2**: version 7 of the state. Features for users with several devices: copies of messages
-//!   (XEP-0280), blocked addresses (XEP-0191), private storage (XEP-0049), sessions that wait as
-//!   long as their clients ask for, and messages that are not stored for users who are away. Also
-//!   the attribute `node` in service discovery, chat rooms, temporary users (ANONYMOUS) and relays
-//!   (XEP-0215).
-//! - **3**: version 8 of the state. Rooms announce many departures in steps. They protect their
-//!   owners and occupants (`rooms::guards`), and answer an occupant that enters again like a
-//!   newcomer, including the status codes.
-//! - **4**: Rooms act on errors (`rooms::errors`), keep `origin-id`, know no nodes in service discovery, and pass no
-//!   invitations of blocked users. Accounts announce XEP-0359. Copies and chat states fill at most half of a queue,
-//!   and histories at most half of the space for rooms and contacts.
-//! - **5**: version 9 of the state. Clients of one user share a nick. What rooms send has space of its own, and obeys
-//!   blocked addresses. Rooms follow the remaining clauses of XEP-0045, and administrators create and change them. A
-//!   blocked domain does not stand for its subdomains, `<private/>` stays in a message, an unknown relay is an error, and
-//!   restored stanzas keep their ids.
+//! docs/upgrade.md lists what each level brings.
 
 use serde::{Deserialize, Serialize};
 
@@ -53,8 +36,8 @@ impl Level {
     pub const GUARDS: Self = Self(3);
     /// From this level on, rooms and accounts follow further clauses of their standards.
     pub const CONFORMANCE: Self = Self(4);
-    /// From this level on, rooms and accounts behave as the clients in use expect.
-    pub const INTEROP: Self = Self(5);
+    /// The level of release 0.3. From here on, a release has one level.
+    pub const V0_3: Self = Self(5);
 
     /// The next higher level.
     #[must_use]

@@ -5,9 +5,9 @@
 //! | the domain of a bridge that has a session, attached or waiting for its next stream | queued; `resource-constraint` if the queue is full |
 //! | the domain of a shared bridge | see `bridges::shared` |
 //! | the domain of a bridge that has no session | `remote-server-timeout` (RFC 6120, 8.3.3.17) |
-//! | the domain of the chat rooms | see `rooms` |
-//! | the XMPP domain itself | answered by `services`, or `service-unavailable` |
-//! | a user at the XMPP domain | see `users::delivery` |
+//! | the domain of a service, such as MUC | decided by its module |
+//! | the XMPP domain itself | IQs are answered by modules; otherwise `service-unavailable` |
+//! | a user at the XMPP domain | decided by modules, mainly `delivery` |
 //! | anything else | `remote-server-not-found`, as there is no federation (RFC 6120, 8.3.3.16) |
 //!
 //! If a stanza cannot be delivered, its sender gets one error. Errors and results are never
@@ -16,17 +16,19 @@
 //!
 //! # Replies have queue space of their own
 //! Replies of the server are queued as well. They have more space than stanzas of others (see
-//! `space`), so a full queue does not swallow errors. If even this space is full, the
+//! `quota`), so a full queue does not swallow errors. If even this space is full, the
 //! reply is dropped and counted in `replies_dropped`. The outcome of the original stanza never
 //! changes.
 
 use super::bridges::shared::conversation::Request;
 use super::checksum::checksum_numbers;
+use super::dispatch::{first, is_at_service};
 use super::entry::packing::Packed;
-use super::space::fits;
-use super::{Context, Item, Level, News, Router, Session, SessionId, services};
+use super::quota::fits;
+use super::{Context, Item, Level, News, Router, Session, SessionId};
 use crate::error::StanzaCondition;
 use crate::jid::Jid;
+use crate::module::{Envelope, Iq, Module, Outcome, Target};
 use crate::stanza::{Freshness, Kind, Routed};
 
 /// Of so many presences for a client without a stream, one makes the router look for outdated ones; of more, if more waits.
@@ -34,199 +36,150 @@ const PRESENCES: u64 = 64;
 
 impl Router {
     /// Routes a stanza that was just accepted from `sender`.
-    pub(super) fn route(
-        &mut self,
-        sender: SessionId,
-        packed: Packed<'_>,
-        context: &mut Context<'_>,
-    ) {
+    pub(super) fn route(&mut self, sender: SessionId, packed: Packed<'_>, context: &mut Context) {
         let Packed { to, reject, stanza } = packed;
-        let to_room = self.rooms.serves(to);
-        if let Some(condition) = reject {
-            return match to_room && self.level >= Level::INTEROP {
-                true => self.reject_for_room(sender, &stanza, condition, context),
-                false => self.bounce(sender, &stanza, condition, context),
-            };
-        }
-        if self.level >= Level::DEVICES
-            && let Some(client) = self.sessions.get(&sender)
-            && client.is_client()
-        {
-            let leaves_room = || {
-                to_room
-                    && stanza.kind == Kind::Presence
-                    && stanza.stanza_type().as_deref() == Some("unavailable")
-            };
-            if let Some(to) = stanza.to()
-                && self.has_blocked(client.name.as_str(), &to)
-                && !(self.has_guards() && leaves_room())
-            {
-                return self.refuse_blocked(sender, &stanza, context);
-            }
-            // All clients that are in a room get what is said there.
-            if stanza.kind == Kind::Message && !to_room {
-                self.copy_sent(sender, &[sender], &stanza, context);
-            }
-        }
-        if to_room {
-            return self.route_to_rooms(sender, &stanza, context);
-        }
-        if stanza.kind == Kind::Presence
-            && stanza.to().is_some()
-            && self.sessions.get(&sender).is_some_and(Session::is_client)
-            && !self.presence_from_client(sender, &stanza, context)
-        {
-            return;
-        }
-        let Some(bridge) = self.bridges.get(to) else {
-            self.route_here(sender, to, stanza, context);
-            return;
+        let envelope = Envelope {
+            sender,
+            from_client: self.sessions.get(&sender).is_some_and(Session::is_client),
+            domain: to,
+            to_service: self.services().any(|domain| domain == to),
+            stanza: &stanza,
         };
-        if bridge.is_shared() {
-            return self.route_to_shared(sender, to, stanza, context);
-        }
-        let Some(recipient) = bridge.session else {
-            self.bounce(
-                sender,
-                &stanza,
-                StanzaCondition::RemoteServerTimeout,
-                context,
-            );
-            return;
+        let outcome = match reject {
+            Some(condition) => first!(self, M => M::reject(self, &envelope, condition))
+                .unwrap_or(Outcome::Error(condition)),
+            None => first!(self, M => M::outbound(&mut self.effects(context), &envelope))
+                .unwrap_or_else(|| self.route_by_domain(&envelope, context)),
         };
-        self.deliver(sender, recipient, stanza, context);
+        self.record(sender, &stanza, outcome, context);
     }
 
-    /// Queues a stanza for a session, or bounces it if the queue is full.
+    fn route_by_domain(&mut self, envelope: &Envelope<'_>, context: &mut Context) -> Outcome {
+        let Envelope {
+            sender,
+            domain,
+            stanza,
+            ..
+        } = *envelope;
+        match self
+            .bridges
+            .get(domain)
+            .map(|it| (it.is_shared(), it.session))
+        {
+            Some((true, _)) => self.route_to_shared(sender, domain, stanza.clone(), context),
+            Some((false, Some(session))) => self.deliver(sender, session, stanza.clone(), context),
+            Some((false, None)) => Outcome::Error(StanzaCondition::RemoteServerTimeout),
+            None if domain == self.domain => self.route_locally(envelope, context),
+            None => Outcome::Error(StanzaCondition::RemoteServerNotFound),
+        }
+    }
+
+    /// Routes a stanza to the XMPP domain itself, or to a user at it.
+    fn route_locally(&mut self, envelope: &Envelope<'_>, context: &mut Context) -> Outcome {
+        let Envelope { sender, stanza, .. } = *envelope;
+        let Some(to) = stanza.to().and_then(|to| Jid::from_normalized(&to).ok()) else {
+            return Outcome::Error(StanzaCondition::BadRequest);
+        };
+        if let Some(user) = to.entity()
+            && let Some(outcome) =
+                first!(self, M => M::inbound(&mut self.effects(context), envelope, &to, user))
+        {
+            return outcome;
+        }
+        let unavailable = Outcome::Error(StanzaCondition::ServiceUnavailable);
+        let kind = stanza
+            .stanza_type()
+            .filter(|_| stanza.kind == Kind::Iq && to.is_bare());
+        let Some(kind @ ("get" | "set")) = kind.as_deref() else {
+            return unavailable;
+        };
+        let own = self.sessions.get(&sender).and_then(|it| it.name.entity());
+        let target = match to.entity() {
+            None => Target::Server,
+            Some(user) if own == Some(user) => Target::Own(user),
+            Some(user) => Target::Other(user),
+        };
+        let (name, namespace) = stanza.payload().unwrap_or_default();
+        let request = (kind, name, namespace.as_deref().unwrap_or_default());
+        let iq = Iq {
+            sender,
+            target,
+            request,
+            stanza,
+        };
+        first!(self, M => M::iq(&mut self.effects(context), &iq)).unwrap_or(unavailable)
+    }
+
+    /// Counts the outcome of an accepted stanza in the ledger, and sends its answer.
+    fn record(
+        &mut self,
+        sender: SessionId,
+        stanza: &Routed,
+        outcome: Outcome,
+        context: &mut Context,
+    ) {
+        match outcome {
+            Outcome::Queued => {}
+            Outcome::Handled => self.ledger.delivered += 1,
+            Outcome::Discarded => self.ledger.discarded += 1,
+            Outcome::Reply(reply) => {
+                self.ledger.delivered += 1;
+                self.reply(sender, reply, context);
+            }
+            Outcome::Bounce(error) => {
+                self.ledger.bounced += 1;
+                self.reply(sender, error, context);
+            }
+            Outcome::Result(payload) => match stanza.result_reply(&payload) {
+                Some(reply) => {
+                    self.record(sender, stanza, Outcome::Reply(reply), context);
+                    context.offset += 1;
+                }
+                None => self.record(
+                    sender,
+                    stanza,
+                    Outcome::Error(StanzaCondition::BadRequest),
+                    context,
+                ),
+            },
+            Outcome::Error(condition) => {
+                let error = match stanza.to() {
+                    Some(_) => stanza.error_reply(condition, None),
+                    // The stanza was not sent to a valid JID, so the error comes from the server.
+                    None => stanza.error_reply_from(&self.domain, condition, None),
+                };
+                self.record(
+                    sender,
+                    stanza,
+                    error.map_or(Outcome::Discarded, Outcome::Bounce),
+                    context,
+                );
+            }
+        }
+    }
+
+    /// Queues an accepted stanza for a session.
     pub(super) fn deliver(
         &mut self,
         sender: SessionId,
         recipient: SessionId,
         stanza: Routed,
-        context: &mut Context<'_>,
-    ) {
-        self.deliver_or_bounce(sender, recipient, stanza, context);
-    }
-
-    /// The same; returns whether the stanza was queued.
-    pub(super) fn deliver_or_bounce(
-        &mut self,
-        sender: SessionId,
-        recipient: SessionId,
-        stanza: Routed,
-        context: &mut Context<'_>,
-    ) -> bool {
-        let asks = match context.from_shared {
-            true => Request::sent(&stanza),
-            false => None,
-        };
-        let item = context.item(stanza, true);
-        if let Err(item) = self.enqueue(recipient, item, context) {
-            self.bounce(
-                sender,
-                &item.stanza,
-                StanzaCondition::ResourceConstraint,
-                context,
-            );
-            return false;
+        context: &mut Context,
+    ) -> Outcome {
+        let request = context
+            .from_shared
+            .then(|| Request::sent(&stanza))
+            .flatten();
+        if self
+            .enqueue(recipient, context.item(stanza, true), context)
+            .is_err()
+        {
+            return Outcome::Error(StanzaCondition::ResourceConstraint);
         }
-        if let Some(request) = asks {
+        if let Some(request) = request {
             self.remember_request(sender, request, context);
         }
-        true
-    }
-
-    /// Routes a stanza to the XMPP domain itself, to a user at that domain, or to an unknown
-    /// domain.
-    fn route_here(
-        &mut self,
-        sender: SessionId,
-        to: &str,
-        stanza: Routed,
-        context: &mut Context<'_>,
-    ) {
-        if to != self.domain {
-            let condition = StanzaCondition::RemoteServerNotFound;
-            return self.bounce(sender, &stanza, condition, context);
-        }
-        let Some(address) = stanza.to().and_then(|to| Jid::from_normalized(&to).ok()) else {
-            return self.route_own_presence(sender, &stanza, context);
-        };
-        if address.local().is_some() {
-            return self.route_to_user(sender, &address, stanza, context);
-        }
-        // Clients send requests to the components in the list. A request to a component without a
-        // session could only be answered by an error.
-        let serving = self.bridges.iter().filter(|(_, it)| it.session.is_some());
-        let components = serving.map(|(domain, _)| domain.as_str());
-        let components = self.rooms.domain().into_iter().chain(components);
-        match services::reply(&stanza, &self.domain, components, self.level) {
-            Some(reply) => {
-                self.ledger.delivered += 1;
-                self.reply(sender, reply, context);
-            }
-            None => self.bounce(
-                sender,
-                &stanza,
-                StanzaCondition::ServiceUnavailable,
-                context,
-            ),
-        }
-    }
-
-    /// Answers a request that the server itself serves, by a result with this payload or by an error.
-    pub(super) fn answer(
-        &mut self,
-        sender: SessionId,
-        request: &Routed,
-        answer: Result<String, StanzaCondition>,
-        context: &mut Context<'_>,
-    ) {
-        let reply = answer.and_then(|payload| {
-            let reply = request.result_reply(&payload);
-            reply.ok_or(StanzaCondition::BadRequest)
-        });
-        match reply {
-            Ok(reply) => {
-                self.ledger.delivered += 1;
-                self.reply_with_own_id(sender, reply, context);
-            }
-            Err(condition) => self.bounce(sender, request, condition, context),
-        }
-    }
-
-    /// Answers a stanza that was not queued by an error.
-    pub(super) fn bounce(
-        &mut self,
-        sender: SessionId,
-        stanza: &Routed,
-        condition: StanzaCondition,
-        context: &mut Context<'_>,
-    ) {
-        let reply = if stanza.to().is_some() {
-            stanza.error_reply(condition, None)
-        } else {
-            // The stanza was not sent to a valid address, so the error comes from the server.
-            stanza.error_reply_from(&self.domain, condition, None)
-        };
-        match reply {
-            Some(reply) => {
-                self.ledger.bounced += 1;
-                self.reply(sender, reply, context);
-            }
-            None => self.ledger.discarded += 1,
-        }
-    }
-
-    /// Answers a stanza to an address that its sender has blocked.
-    fn refuse_blocked(&mut self, sender: SessionId, stanza: &Routed, context: &mut Context<'_>) {
-        match stanza.blocked_reply() {
-            Some(reply) => {
-                self.ledger.bounced += 1;
-                self.reply(sender, reply, context);
-            }
-            None => self.ledger.discarded += 1,
-        }
+        Outcome::Queued
     }
 
     /// Answers a stanza that waited in the queue of an ended session by an error.
@@ -234,7 +187,7 @@ impl Router {
         &mut self,
         item: &Item,
         condition: StanzaCondition,
-        context: &mut Context<'_>,
+        context: &mut Context,
     ) {
         if !item.original {
             self.ledger.replies_dropped += 1;
@@ -248,8 +201,12 @@ impl Router {
             return;
         };
         self.ledger.expired += 1;
-        if reply.to().is_some_and(|to| self.rooms.contain(&to)) {
-            if !self.return_to_occupant(&reply, context) {
+        if reply
+            .to()
+            .is_some_and(|to| is_at_service(&self.modules, &to))
+        {
+            if first!(self, M => M::return_error(&mut self.effects(context), &reply)) != Some(true)
+            {
                 self.ledger.replies += 1;
                 self.ledger.replies_dropped += 1;
             }
@@ -274,29 +231,11 @@ impl Router {
     }
 
     /// Queues a stanza of the server's own. Returns whether there was space.
-    pub(super) fn reply(
-        &mut self,
-        to: SessionId,
-        stanza: Routed,
-        context: &mut Context<'_>,
-    ) -> bool {
+    pub(super) fn reply(&mut self, to: SessionId, stanza: Routed, context: &mut Context) -> bool {
         self.ledger.replies += 1;
         let item = context.item(stanza, false);
         let fits = self.enqueue(to, item, context).is_ok();
         self.ledger.replies_dropped += u64::from(!fits);
-        fits
-    }
-
-    /// Like [`Self::reply`], but gives the stanza its own offset in the entry, and with it its own
-    /// `stanza-id`. Needed if one accepted stanza causes several stanzas.
-    pub(super) fn reply_with_own_id(
-        &mut self,
-        to: SessionId,
-        stanza: Routed,
-        context: &mut Context<'_>,
-    ) -> bool {
-        let fits = self.reply(to, stanza, context);
-        context.offset += 1;
         fits
     }
 
@@ -305,7 +244,7 @@ impl Router {
         &mut self,
         to: SessionId,
         item: Item,
-        context: &mut Context<'_>,
+        context: &mut Context,
     ) -> Result<(), Item> {
         if !self.has_space_in_state(to, item.cost(), item.original) {
             return Err(item);
@@ -319,14 +258,14 @@ impl Router {
         &mut self,
         to: SessionId,
         item: Item,
-        context: &mut Context<'_>,
+        context: &mut Context,
     ) -> Result<(), Item> {
         let limits = self.limits;
         let Some(session) = self.sessions.get_mut(&to) else {
             return Err(item);
         };
         let cost = item.cost();
-        if !fits(session, &limits, self.level, cost, item.original) {
+        if !fits(session, &limits, self.level, &item) {
             return Err(item);
         }
         // A phone may sleep for hours, while its contacts come and go.

@@ -27,8 +27,9 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::bridges::shared::SharedSession;
-use super::{BridgeLimits, Checksummed, ChecksummedMap, Limits, Queue, Refusal};
+use super::{BridgeLimits, Limits, Queue, Refusal};
 use crate::jid::Jid;
+use crate::modules::SessionSlots;
 use crate::stanza::Routed;
 
 /// The id of a session, chosen at random by the node that binds the session.
@@ -115,35 +116,15 @@ pub struct Session {
     pub newcomer: Option<Newcomer>,
     /// Whether the peer answers no pings, so that stanzas count as delivered when they are written.
     pub unconfirmed: bool,
-    /// Set while a client is available (RFC 6121, 4.2). Always `None` for bridges.
-    pub availability: Option<Availability>,
-    /// The last presence that the client broadcast, as others get to see it.
-    pub presence: Option<Checksummed<Routed>>,
-    /// Addresses that are not subscribed, but to which the client sent available presence.
-    pub directed: ChecksummedMap<String, ()>,
-    /// Whether the client requested the contact list, and therefore gets roster pushes (an
-    /// *interested resource*, RFC 6121, 2.2).
-    pub interested: bool,
-    /// What the client has asked for. Always the default for bridges.
-    pub options: ClientOptions,
+    /// How long the session of a client waits to be resumed, in seconds (XEP-0198). If 0, the leader's `timing.detach_timeout`
+    /// applies.
+    pub detach_seconds: u32,
+    /// The state of the modules. Always the default for bridges.
+    pub(super) slots: SessionSlots,
     /// The bridge's own limits, copied from the bridge.
     pub limits: BridgeLimits,
     /// Set for sessions of shared bridges only.
     pub(super) shared: Option<Box<SharedSession>>,
-}
-
-/// What a client has asked for, beside what all clients get.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ClientOptions {
-    /// Whether the client gets copies of messages that the user's other clients send and receive
-    /// (XEP-0280).
-    pub carbons: bool,
-    /// Whether the client requested the list of blocked addresses, and is therefore told of changes
-    /// (XEP-0191).
-    pub blocklist: bool,
-    /// How long the session waits to be resumed, in seconds (XEP-0198). If 0, the leader's
-    /// `timing.detach_timeout` applies.
-    pub detach_seconds: u32,
 }
 
 /// The counts at which the counters of XEP-0198 began.
@@ -158,19 +139,6 @@ pub struct CounterBase {
     pub accepted: u64,
     /// The position in the queue up to which stanzas had been written to the peer.
     pub written: u64,
-}
-
-/// An available resource (RFC 6121, 4.2). The greatest value gets what is sent to the user: the
-/// highest priority first, then resources that are not away, then the one that sent its presence
-/// last (RFC 6121, 8.5.2.1.1).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Availability {
-    /// The priority. A resource with a negative priority gets only what is sent to its full
-    /// address.
-    pub priority: i8,
-    /// The place in the log of the presence: index and offset. For a resource that is away, 0 and
-    /// the low bits of the index, which sorts it below the others.
-    pub place: (u64, u32),
 }
 
 impl Session {
@@ -189,13 +157,6 @@ impl Session {
                 own => own.min(bytes),
             },
         )
-    }
-
-    /// The bytes that the stored presence and the addresses in `directed` take.
-    pub(super) fn kept_bytes(&self) -> u64 {
-        let presence = self.presence.iter().map(|presence| presence.bytes.len());
-        let directed = self.directed.keys().map(String::len);
-        presence.chain(directed).sum::<usize>() as u64
     }
 
     /// Whether this is the session of a client. If not, it is the session of a bridge.

@@ -15,6 +15,7 @@ mod routing;
 mod sessions;
 mod simulation;
 mod snapshots;
+mod traffic;
 mod users;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,6 +23,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 
 use super::*;
+use crate::jid::{BareJid, Jid};
+use crate::module::{Listed, Stored};
+use crate::modules::blocking::{Blocking, Blocklist};
+use crate::modules::carbons::Carbons;
+use crate::modules::each_module;
+use crate::modules::muc::Muc;
+use crate::modules::muc::state::Rooms;
+use crate::modules::presence::Presence;
+use crate::modules::private_xml::PrivateXml;
+use crate::modules::roster::Rosters;
+use crate::modules::roster::items::{Contact, LIST_BYTES, Roster};
+
 use crate::error::StanzaCondition;
 use crate::framer::{Frame, Framer};
 use crate::ns;
@@ -87,6 +100,19 @@ pub(super) fn snapshot(router: &Router) -> Bytes {
 /// The router of a snapshot.
 pub(super) fn restored(mut snapshot: &[u8]) -> std::io::Result<Router> {
     Router::read_snapshot(&mut snapshot)
+}
+
+/// Changes a user behind the back of the modules.
+fn change_user(router: &mut Router, name: &str, change: impl FnOnce(&mut User)) {
+    let jid = format!("{name}@{DOMAIN}");
+    router
+        .users
+        .change(BareJid::of(&jid).expect("bare"), change)
+        .expect("a user");
+}
+
+fn rooms_mut(router: &mut Router) -> &mut Rooms {
+    &mut Muc::entry_mut(&mut router.modules).state
 }
 
 /// A session's id, for tests.
@@ -329,17 +355,11 @@ pub(super) fn short(item: &Item) -> String {
     }
 }
 
-/// Checks that everything derived from rooms follows from them, and returns the bytes that they count for.
-fn check_rooms(router: &Router) -> u64 {
-    let rooms = &router.rooms;
-    assert_eq!(
-        *rooms,
-        Rooms::new(
-            rooms.service.clone(),
-            rooms.map.clone(),
-            rooms.departed.clone()
-        )
-    );
+/// Checks that everything derived from rooms follows from them.
+fn check_rooms(router: &Router) {
+    let rooms = &Muc::entry(&router.modules).state;
+    let stored = postcard::to_stdvec(rooms).expect("encodable");
+    assert!(*rooms == postcard::from_bytes(&stored).expect("readable"));
     for (name, room) in router.rooms() {
         let Room {
             occupants,
@@ -356,7 +376,7 @@ fn check_rooms(router: &Router) -> u64 {
             .map(|(address, one)| (address.clone(), *one));
         assert_eq!(*affiliations, again.collect(), "{name}");
         assert!(
-            settings.persistent || !occupants.is_empty(),
+            settings.persistent || !occupants.is_empty() || router.level < Level::GUARDS,
             "{name} is empty"
         );
         for occupant in occupants.values().flat_map(Occupant::recipients) {
@@ -371,7 +391,6 @@ fn check_rooms(router: &Router) -> u64 {
             assert!(!session.is_client() || session.name == *occupant.address);
         }
     }
-    rooms.bytes()
 }
 
 /// Checks the invariants of the state (see the documentation of [`super`]), and everything that is
@@ -423,7 +442,7 @@ pub(super) fn check(router: &Router) {
         assert_eq!(queue.end(), queue.confirmed() + queue.len() as u64);
         assert!(session.carried <= queue.end());
         assert!(originals <= u64::from(limits.queue_stanzas));
-        let times = if router.level < Level::INTEROP { 2 } else { 3 };
+        let times = if router.level < Level::V0_3 { 2 } else { 3 };
         assert!(queue.len() as u64 <= times * u64::from(limits.queue_stanzas));
         assert!(cost <= limits.queue_bytes.saturating_mul(times));
         bytes += cost - queue.after(0).map(|item| copies.add(item)).sum::<u64>();
@@ -465,26 +484,37 @@ pub(super) fn check(router: &Router) {
                 .map(|newcomer| (id, session.epoch, newcomer.session)),
         );
     }
+    let mut users = Users::default();
+    router
+        .users
+        .iter()
+        .for_each(|(jid, user)| users.insert(jid, user.clone()));
     assert_eq!(
-        router.users,
-        Users::from((*router.users).clone()),
+        router.users, users,
         "the checksums of all follow from those of each"
     );
     for (name, user) in router.users() {
+        let roster = Rosters::user(&user.slots);
         if user.is_temporary() {
             assert_eq!(user.sessions.len(), 1, "it ends with its only session");
-            assert!(user.roster.is_empty() && user.blocked.is_empty());
+            assert!(roster.is_empty() && Blocking::user(&user.slots).size() == 0);
         }
         for (resource, id) in &user.sessions {
             let session = router.session(*id).expect("a resource has a session");
             assert_eq!(session.name.as_str(), format!("{name}@{DOMAIN}/{resource}"));
         }
         assert_eq!(
-            user.roster,
-            Roster::from((*user.roster).clone()),
-            "what a list knows of itself follows from its contacts"
+            roster.size(),
+            roster.iter().map(|(jid, it)| it.cost(jid)).sum::<u64>()
         );
-        assert!(user.roster.item_bytes() <= super::contacts::roster::LIST_BYTES);
+        assert_eq!(
+            roster.item_bytes(),
+            roster
+                .iter()
+                .map(|(jid, it)| it.item_bytes(jid))
+                .sum::<u64>()
+        );
+        assert!(roster.item_bytes() <= LIST_BYTES);
         let offline = &user.offline;
         assert_eq!(offline, &Offline::from(offline.again()));
         let sessions = user.sessions.clone().into_map();
@@ -497,7 +527,7 @@ pub(super) fn check(router: &Router) {
         );
         let available = |id: &SessionId| {
             let session = router.session(*id).expect("checked above");
-            session
+            Presence::session(&session.slots)
                 .availability
                 .is_some_and(|found| found.priority >= 0)
         };
@@ -515,17 +545,10 @@ pub(super) fn check(router: &Router) {
     }
     assert_eq!(router.queued_bytes(), bytes);
     assert_eq!(router.copies, copies);
-    let presences = router.sessions().map(|(_, session)| session.kept_bytes());
-    let presences: u64 = presences.sum();
-    let contacts = router.users().flat_map(|(_, user)| user.roster.iter());
-    let contacts: u64 = contacts.map(|(jid, contact)| contact.cost(jid)).sum();
-    let own = |user: &User| user.blocked.cost() + user.storage.cost();
-    let own: u64 = router.users().map(|(_, user)| own(user)).sum();
-    let rooms = check_rooms(router);
-    assert_eq!(
-        router.kept_bytes(),
-        presences + contacts + own + requests + rooms
-    );
+    check_rooms(router);
+    let counted = each_module!(M => router.count::<M>());
+    assert_eq!(each_module!(M => M::entry(&router.modules).used), counted);
+    assert_eq!(router.kept_bytes(), counted.iter().sum::<u64>() + requests);
     let bridges = router.bridges.iter();
     let mut indexed = bridges
         .map(|(domain, bridge)| (domain.clone(), bridge.outline()))

@@ -1,29 +1,27 @@
-//! Users: their credentials, sessions, contact lists, and the stanzas that wait for them.
+//! Users: their credentials, sessions, and the stanzas that wait for them.
 //!
 //! Credentials are sealed as a whole: salts and keys of SCRAM for both digests. The log contains no
 //! readable part of them, and a password is stored nowhere. The router knows only their generation.
 //!
 //! The commands that add a user carry the maximum number of users. What waits for a user is bounded
-//! in [`delivery`].
+//! in [`offline`].
 
-mod carbons;
-pub(super) mod delivery;
+pub(super) mod anonymous;
 pub(super) mod offline;
-pub(super) mod storage;
-pub(super) mod temporary;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
 
-use super::checksum::{checksum, checksum_numbers};
+use super::digest::tagged;
 use super::{
-    Blocklist, ChecksumHasher, ChecksumInput, Checksummed, ChecksummedMap, ConfigureError, Context,
-    Offline, Roster, Router, SealedSecret, SessionId, Storage, Version,
+    ChecksumHasher, ChecksumInput, Checksummed, ChecksummedMap, ConfigureError, Context, Offline,
+    Router, SealedSecret, SessionId, checksum, checksum_numbers, legacy,
 };
 use crate::error::StanzaCondition;
-use crate::jid::Jid;
+use crate::jid::{BareJid, Jid, JidMap};
+use crate::module::{Event, Listed, Module, Stored};
+use crate::modules::{UserSlots, each_module};
 use crate::stanza::Routed;
-use temporary::{Origins, Temporary};
+use anonymous::{Origins, Temporary};
 
 /// A user.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -34,21 +32,25 @@ pub struct User {
     pub sessions: ChecksummedMap<String, SessionId>,
     /// Stanzas that wait until a resource is available.
     pub offline: Offline,
-    /// The contact list.
-    pub roster: Roster,
-    /// The addresses from which the user wants nothing.
-    pub blocked: Blocklist,
-    /// What the clients of the user have stored.
-    pub storage: Storage,
-    /// The version of the contact list.
-    pub version: Version,
-    /// The version at which a contact was last removed from the list.
-    pub last_removal: Version,
+    /// The state of the modules.
+    pub(super) slots: UserSlots,
     /// Set for a user that ends with its session.
     pub temporary: Option<Box<Temporary>>,
 }
 
 impl User {
+    fn new(credentials: SealedSecret, context: &Context) -> Self {
+        let mut slots = UserSlots::default();
+        each_module!(M => *M::user_mut(&mut slots) = M::new_user((context.index, context.offset)));
+        Self {
+            credentials: credentials.into(),
+            sessions: ChecksummedMap::default(),
+            offline: Offline::default(),
+            slots,
+            temporary: None,
+        }
+    }
+
     /// The generation of the credentials. Each change raises it. 0 for a temporary user, who has none.
     #[must_use]
     pub fn generation(&self) -> u32 {
@@ -80,71 +82,54 @@ impl ChecksumInput for SessionId {
 /// [`Self::change`], which keeps the checksums right.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Users {
-    map: BTreeMap<String, User>,
+    map: JidMap<User>,
     checksums: Checksums,
     origins: Origins,
-    /// The users who block somebody. Rooms ask for each occupant, and they are few.
-    blocking: BTreeSet<String>,
 }
 
 /// The checksums of all users: of everything that they have, and of their credentials alone.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Checksums {
     pub(super) state: u64,
+    /// `state` as releases 0.1 and 0.2 compute it.
+    pub(super) legacy: u64,
     pub(super) credentials: u64,
 }
 
 impl Checksums {
-    fn of(name: &str, user: &User) -> Self {
+    fn of(jid: BareJid<'_>, user: &User) -> Self {
         let User {
             credentials,
             sessions,
             offline,
-            roster,
-            blocked,
-            storage,
-            version,
-            last_removal,
+            slots,
             temporary,
         } = user;
-        let credentials = checksum(&(name, &credentials.checksum()));
-        let versions = checksum(&(version, last_removal));
+        let credentials = checksum(&(jid.local(), &credentials.checksum()));
+        let anonymous = temporary.as_deref().map(checksum);
+        let modules = each_module!(M => tagged::<M>(M::user(slots)))
+            .into_iter()
+            .fold(0, u64::wrapping_add);
         let parts = [
+            checksum(jid.domain()),
+            credentials,
             sessions.checksum(),
             offline.checksum(),
-            roster.checksum(),
-            versions,
+            anonymous.unwrap_or(0),
+            modules,
         ];
-        let [sessions, offline, roster, versions] = parts;
-        let state = checksum_numbers([credentials, sessions, offline, roster, versions]);
-        // Builds that do not know blocked addresses know no level at which there can be any.
-        let blocked = match blocked.checksum() {
-            0 => 0,
-            blocked => checksum_numbers([credentials, blocked]),
-        };
-        let storage = match storage.checksum() {
-            0 => 0,
-            storage => checksum_numbers([credentials, storage, 1]),
-        };
-        let state = state.wrapping_add(blocked).wrapping_add(storage);
-        match temporary {
-            // Administrators configure no such user.
-            Some(temporary) => Self {
-                state: state.wrapping_add(checksum_numbers([credentials, checksum(&**temporary)])),
-                credentials: 0,
-            },
-            None => Self { state, credentials },
+        Self {
+            state: checksum_numbers(parts),
+            legacy: legacy::user_checksum(user, credentials, anonymous),
+            // Administrators configure no anonymous user.
+            credentials: if anonymous.is_some() { 0 } else { credentials },
         }
     }
 
-    fn add(&mut self, other: Self) {
-        self.state = self.state.wrapping_add(other.state);
-        self.credentials = self.credentials.wrapping_add(other.credentials);
-    }
-
-    fn subtract(&mut self, other: Self) {
-        self.state = self.state.wrapping_sub(other.state);
-        self.credentials = self.credentials.wrapping_sub(other.credentials);
+    fn combine(&mut self, other: Self, operation: fn(u64, u64) -> u64) {
+        self.state = operation(self.state, other.state);
+        self.legacy = operation(self.legacy, other.legacy);
+        self.credentials = operation(self.credentials, other.credentials);
     }
 }
 
@@ -153,42 +138,34 @@ impl Users {
         self.checksums
     }
 
-    /// Changes the user of this name, if it exists.
+    /// Changes a user, if it exists.
     pub(super) fn change<T>(
         &mut self,
-        name: &str,
+        jid: BareJid<'_>,
         change: impl FnOnce(&mut User) -> T,
     ) -> Option<T> {
-        let user = self.map.get_mut(name)?;
-        self.checksums.subtract(Checksums::of(name, user));
-        let blocked = !user.blocked.is_empty();
+        let user = self.map.get_mut(jid)?;
+        self.checksums
+            .combine(Checksums::of(jid, user), u64::wrapping_sub);
         let done = change(user);
-        match (blocked, !user.blocked.is_empty()) {
-            (false, true) => drop(self.blocking.insert(name.to_owned())),
-            (true, false) => drop(self.blocking.remove(name)),
-            (false, false) | (true, true) => {}
-        }
-        self.checksums.add(Checksums::of(name, user));
+        self.checksums
+            .combine(Checksums::of(jid, user), u64::wrapping_add);
         Some(done)
     }
 
-    /// Whether the user of this name blocks any address.
-    pub(super) fn is_blocking(&self, name: &str) -> bool {
-        self.blocking.contains(name)
+    /// Adds a user whose JID is not in use.
+    pub(super) fn insert(&mut self, jid: BareJid<'_>, user: User) {
+        self.checksums
+            .combine(Checksums::of(jid, &user), u64::wrapping_add);
+        self.origins.add(jid, &user);
+        self.map.insert(jid, user);
     }
 
-    /// Adds a user whose name is not in use, and who blocks nobody.
-    fn insert(&mut self, name: &str, user: User) {
-        self.checksums.add(Checksums::of(name, &user));
-        self.origins.add(name, &user);
-        self.map.insert(name.to_owned(), user);
-    }
-
-    fn remove(&mut self, name: &str) -> Option<User> {
-        let user = self.map.remove(name)?;
-        self.checksums.subtract(Checksums::of(name, &user));
-        self.origins.remove(name, &user);
-        self.blocking.remove(name);
+    pub(super) fn remove(&mut self, jid: BareJid<'_>) -> Option<User> {
+        let user = self.map.remove(jid)?;
+        self.checksums
+            .combine(Checksums::of(jid, &user), u64::wrapping_sub);
+        self.origins.remove(jid, &user);
         Some(user)
     }
 
@@ -199,27 +176,10 @@ impl Users {
 }
 
 impl Deref for Users {
-    type Target = BTreeMap<String, User>;
+    type Target = JidMap<User>;
 
     fn deref(&self) -> &Self::Target {
         &self.map
-    }
-}
-
-impl From<BTreeMap<String, User>> for Users {
-    fn from(map: BTreeMap<String, User>) -> Self {
-        let (mut checksums, mut origins) = (Checksums::default(), Origins::default());
-        for (name, user) in &map {
-            checksums.add(Checksums::of(name, user));
-            origins.add(name, user);
-        }
-        let blocking = map.iter().filter(|(_, user)| !user.blocked.is_empty());
-        Self {
-            blocking: blocking.map(|(name, _)| name.clone()).collect(),
-            map,
-            checksums,
-            origins,
-        }
     }
 }
 
@@ -227,34 +187,33 @@ impl Router {
     /// A user by name: the normalised localpart of the address.
     #[must_use]
     pub fn user(&self, name: &str) -> Option<&User> {
-        self.users.get(name)
+        self.users.find(name, &self.domain)
     }
 
     /// All users in the order of their names, temporary ones included.
     #[must_use]
     pub fn users(&self) -> impl ExactSizeIterator<Item = (&str, &User)> {
-        self.users.iter().map(|(name, user)| (name.as_str(), user))
+        self.users.at(&self.domain)
     }
 
-    /// The user of a bare address.
-    pub(super) fn user_of_address(&self, bare: &str) -> Option<&User> {
-        let (name, domain) = bare.split_once('@')?;
-        self.users.get(name).filter(|_| domain == self.domain)
+    /// The user with a bare JID.
+    pub(crate) fn account(&self, jid: BareJid<'_>) -> Option<&User> {
+        self.users.get(jid)
     }
 
-    /// The bare address of a user.
-    pub(super) fn address_of(&self, username: &str) -> String {
-        format!("{username}@{}", self.domain)
+    /// The JID of a session.
+    pub(crate) fn jid_of(&self, session: SessionId) -> Option<Jid> {
+        Some(self.sessions.get(&session)?.name.clone())
     }
 
-    /// The name of the user whose client has this session.
-    pub(super) fn username_of(&self, session: SessionId) -> Option<String> {
-        self.sessions.get(&session)?.name.local().map(str::to_owned)
+    /// The JID of a user that a command or a snapshot names by its localpart.
+    pub(super) fn jid_named(&self, name: &str) -> Option<Jid> {
+        Jid::from_normalized(&format!("{name}@{}", self.domain)).ok()
     }
 
     /// The sessions of a user in the order of their resources.
-    pub(super) fn sessions_of(&self, username: &str) -> Vec<SessionId> {
-        let user = self.users.get(username);
+    pub(crate) fn sessions_of(&self, user: BareJid<'_>) -> Vec<SessionId> {
+        let user = self.users.get(user);
         user.map_or_else(Vec::new, |user| user.sessions.values().copied().collect())
     }
 
@@ -268,7 +227,7 @@ impl Router {
                 false => bridge.session,
             };
         }
-        let user = self.users.get(address.local()?)?;
+        let user = self.users.get(address.entity()?)?;
         user.sessions.get(address.resource()?).copied()
     }
 
@@ -278,8 +237,13 @@ impl Router {
         expected: u32,
         sealed: &[u8],
         most: u32,
-        context: &Context<'_>,
+        context: &Context,
     ) -> Result<(), ConfigureError> {
+        let jid = self.jid_named(name);
+        let name = jid
+            .as_ref()
+            .and_then(Jid::entity)
+            .ok_or(ConfigureError::Unknown)?;
         if self.users.get(name).is_some_and(User::is_temporary) {
             return Err(ConfigureError::Exists);
         }
@@ -308,56 +272,39 @@ impl Router {
                 .change(name, |user| user.credentials = credentials.into());
             return Ok(());
         }
-        let user = User {
-            credentials: credentials.into(),
-            sessions: ChecksummedMap::default(),
-            offline: Offline::default(),
-            roster: Roster::default(),
-            blocked: Blocklist::default(),
-            storage: Storage::default(),
-            // A former user of the same name had other lists, so no old version may match.
-            version: Version::now(context),
-            last_removal: Version::now(context),
-            temporary: None,
-        };
-        self.users.insert(name, user);
+        self.users.insert(name, User::new(credentials, context));
         Ok(())
     }
 
-    pub(super) fn remove_user(
+    pub(super) fn remove_user_named(
         &mut self,
         name: &str,
-        context: &mut Context<'_>,
+        context: &mut Context,
     ) -> Result<(), ConfigureError> {
-        if !self.users.contains_key(name) {
-            return Err(ConfigureError::Unknown);
+        let jid = self.jid_named(name);
+        let removed = jid
+            .as_ref()
+            .and_then(|jid| self.remove_user(jid.entity()?, context));
+        removed.ok_or(ConfigureError::Unknown)
+    }
+
+    /// Removes a user, if it exists.
+    fn remove_user(&mut self, jid: BareJid<'_>, context: &mut Context) -> Option<()> {
+        // Modules need the user's state to announce that its clients go.
+        for session in self.sessions_of(jid) {
+            self.emit(Event::Unavailable(session, None), context);
         }
-        // The contacts must learn that the user is unavailable. That needs the contact list, so it
-        // comes before the removal.
-        for session in self.sessions_of(name) {
-            self.end_presence(session, None, context);
-        }
-        let user = self.users.remove(name).ok_or(ConfigureError::Unknown)?;
+        let mut user = self.users.remove(jid)?;
         self.removed_generation = self.removed_generation.max(user.generation());
-        for session in user.sessions.into_map().into_values() {
-            self.end_client(session, context);
+        for session in user.sessions.values() {
+            self.end_client(*session, context);
         }
-        let roster = || user.roster.iter();
-        self.kept_bytes -= user.blocked.cost() + user.storage.cost();
-        self.kept_bytes -= roster()
-            .map(|(jid, contact)| contact.cost(jid))
-            .sum::<u64>();
-        // Ends the subscriptions. Otherwise the next user of this name would see the presence of
-        // these contacts.
-        let own = self.address_of(name);
-        for (jid, contact) in roster() {
-            self.end_subscriptions(&own, jid, contact, context);
-        }
-        self.forget_affiliations(&own);
+        each_module!(M => self.charge::<M>((M::user(&user.slots).size(), 0)));
+        each_module!(M => M::user_removed(&mut self.effects(context), jid, std::mem::take(M::user_mut(&mut user.slots))));
         self.queued_bytes -= user.offline.cost();
         for item in user.offline.into_items() {
             self.bounce_queued(&item, StanzaCondition::ServiceUnavailable, context);
         }
-        Ok(())
+        Some(())
     }
 }

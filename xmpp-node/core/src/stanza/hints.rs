@@ -204,7 +204,9 @@ mod tests {
     #[test]
     fn xep_0352_3_2_presence_and_the_states_of_chats_can_wait() {
         let copy = |content: &str| {
-            let message = message("chat", content).forwarded("<stanza-id xmlns='urn:xmpp:sid:0'/>");
+            let message = message("chat", content)
+                .forwarded(&crate::xml::element("stanza-id").ns(ns::STANZA_ID).empty());
+            let message = String::from(message);
             format!(
                 "<received xmlns='urn:xmpp:carbons:2'><forwarded xmlns='urn:xmpp:forward:0'>{message}</forwarded></received>"
             )

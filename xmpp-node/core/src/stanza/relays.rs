@@ -10,14 +10,12 @@
 //! | `<services/>` | all relays, or those of one `type` |
 //! | `<credentials/>` with a `<service/>` | the relays of that `host`, and of that `type` and `port` if it names any |
 
-use std::fmt::Write as _;
-
 use bytes::Bytes;
 
 use super::{Kind, Stanza};
 use crate::ns;
 use crate::tag::Child;
-use crate::text::escape;
+use crate::xml::{Element, Xml, element};
 
 /// A relay as a client is told of it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -57,26 +55,21 @@ impl RelayOffer {
         is("type", self.kind) && is("host", &self.host) && is("port", &self.port.to_string())
     }
 
-    fn write_to(&self, out: &mut String) {
-        // Writing to a String cannot fail.
-        let _ = write!(
-            out,
-            "<service type='{}' host='{}' port='{}' transport='{}'",
-            self.kind,
-            escape(&self.host),
-            self.port,
-            self.transport
-        );
-        if let Some(login) = &self.login {
-            let _ = write!(
-                out,
-                " restricted='1' username='{}' password='{}' expires='{}'",
-                escape(&login.username),
-                escape(&login.password),
-                login.expires
-            );
+    fn to_xml(&self) -> Xml {
+        let service = element("service")
+            .attr("type", self.kind)
+            .attr("host", &self.host)
+            .attr("port", self.port)
+            .attr("transport", self.transport);
+        match &self.login {
+            Some(login) => service
+                .attr("restricted", 1)
+                .attr("username", &login.username)
+                .attr("password", &login.password)
+                .attr("expires", &login.expires)
+                .empty(),
+            None => service.empty(),
         }
-        out.push_str("/>");
     }
 }
 
@@ -101,32 +94,28 @@ impl Stanza {
         let Some(child) = request.children().next() else {
             return;
         };
-        let known = child.namespace().and_then(|found| {
-            let mut all = ns::RELAYS.into_iter();
-            all.find(|known| *known == found)
-        });
-        let Some(namespace) = known else {
+        if !child
+            .namespace()
+            .is_some_and(|found| ns::RELAYS.contains(&found))
+        {
             return;
-        };
+        }
         let wanted = match child.name {
             "services" => Some(child.clone()),
             "credentials" => child.child("service"),
             _ => return,
         };
-        let name = child.name;
-        let mut text = format!("<{name} xmlns='{namespace}'>");
+
         let user = self.from.as_ref();
         let user = user.map_or("", |from| from.local().unwrap_or_else(|| from.domain()));
-        for offer in offers(user) {
-            if wanted
+        let offers = offers(user);
+        let offers = offers.iter().filter(|offer| {
+            wanted
                 .as_ref()
                 .is_some_and(|wanted| offer.is_wanted(wanted))
-            {
-                offer.write_to(&mut text);
-            }
-        }
-        let _ = write!(text, "</{name}></iq>");
-        self.content = Bytes::from(text);
+        });
+        let answer = Element::like(&child).children(offers.map(RelayOffer::to_xml));
+        self.content = Bytes::from(String::from(answer) + "</iq>");
         self.children = 1;
     }
 }

@@ -13,6 +13,7 @@ use crate::tag::{
     namespace_of,
 };
 use crate::text::{escape, unescape_text};
+use crate::xml::Xml;
 
 /// A stanza in the log or in a queue: `bytes[..tag_len]` is the start tag, and the rest is content
 /// and end tag.
@@ -152,11 +153,23 @@ impl Routed {
 
     /// The whole message as an element that can stand inside another one, with one more child
     /// element in front (XEP-0297).
-    pub(crate) fn forwarded(&self, child: &str) -> String {
+    pub(crate) fn forwarded(&self, child: &Xml) -> Xml {
         let name = self.kind.as_str();
         let attributes = self.start_tag().get(1 + name.len()..).unwrap_or_default();
         let content = checked(self.parts().1);
-        format!("<{name} xmlns='{}'{attributes}{child}{content}", ns::CLIENT)
+        Xml::checked(
+            &[
+                "<",
+                name,
+                " xmlns='",
+                ns::CLIENT,
+                "'",
+                attributes,
+                child,
+                content,
+            ]
+            .concat(),
+        )
     }
 
     /// The error that answers this stanza: addresses swapped, `id` kept, children not copied (RFC
@@ -199,6 +212,16 @@ impl Routed {
         Some(self.answer(self.quoted("to"), "result", |out| {
             out.put_slice(payload.as_bytes())
         }))
+    }
+
+    /// A stanza that a module has stored as the length of its start tag and all of its bytes.
+    pub(crate) fn restored(kind: Kind, tag_len: u32, bytes: Vec<u8>) -> Self {
+        Self {
+            kind,
+            answerable: true,
+            tag_len,
+            bytes: bytes.into(),
+        }
     }
 
     /// A stanza of the server's own. `payload` is XML of child elements.

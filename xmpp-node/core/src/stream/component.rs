@@ -27,6 +27,7 @@ use crate::framer::{Frame, StreamHeader};
 use crate::jid::Jid;
 use crate::ns;
 use crate::router::SessionId;
+use crate::xml::element;
 use established::Established;
 use negotiation::{handshake, manage, refused, verified};
 
@@ -268,36 +269,37 @@ impl ComponentStream {
 
     fn write_header(&mut self, from: &str, managed: bool, out: &mut Vec<Action>) {
         self.header_sent = true;
-        let opt_in = if managed {
-            format!(" xmlns:xc='{}' xc:management='1'", ns::MANAGEMENT)
-        } else {
-            String::new()
-        };
-        out.push(Action::Write(format!(
-            "<?xml version='1.0'?><stream:stream xmlns='{}' xmlns:stream='{}' from='{from}' id='{}' xml:lang='en'{opt_in}>",
-            ns::COMPONENT_ACCEPT,
-            ns::STREAMS,
-            self.id,
-        )));
+        let mut header = element("stream:stream")
+            .ns(ns::COMPONENT_ACCEPT)
+            .attr("xmlns:stream", ns::STREAMS)
+            .attr("from", from)
+            .attr("id", &self.id)
+            .attr("xml:lang", "en");
+        if managed {
+            header = header
+                .attr("xmlns:xc", ns::MANAGEMENT)
+                .attr("xc:management", 1);
+        }
+        out.push(Action::Write(header.document_start()));
     }
 
     fn bound_text(&self, asked: Asked, session: SessionId, accepted: u64) -> String {
-        match asked {
-            Asked::Handshake => "<handshake/>".to_owned(),
-            Asked::Enable { resumable: false } => format!("<enabled xmlns='{}'/>", ns::SM),
-            Asked::Enable { resumable: true } => format!(
-                "<enabled xmlns='{}' id='{}' resume='true' max='{}'/>",
-                ns::SM,
-                session.previd(),
-                self.server.resume_seconds
-            ),
-            Asked::Resume => format!(
-                "<resumed xmlns='{}' previd='{}' h='{}'/>",
-                ns::SM,
-                session.previd(),
-                accepted as u32
-            ),
-        }
+        let answer = match asked {
+            Asked::Handshake => element("handshake").empty(),
+            Asked::Enable { resumable: false } => element("enabled").ns(ns::SM).empty(),
+            Asked::Enable { resumable: true } => element("enabled")
+                .ns(ns::SM)
+                .attr("id", session.previd())
+                .attr("resume", true)
+                .attr("max", self.server.resume_seconds)
+                .empty(),
+            Asked::Resume => element("resumed")
+                .ns(ns::SM)
+                .attr("previd", session.previd())
+                .attr("h", accepted as u32)
+                .empty(),
+        };
+        answer.into()
     }
 
     /// Ends the stream with an error. An error in the component's header is answered by a header

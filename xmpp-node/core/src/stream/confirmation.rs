@@ -23,9 +23,12 @@
 use std::time::Duration;
 
 use crate::ns;
+use crate::xml::element;
 
 /// After this many unconfirmed stanzas a question is sent at once.
 const STANZAS_PER_QUESTION: u64 = 64;
+/// See [`Confirmation::remind`].
+const BYTES_PER_REMINDER: u64 = 256 << 10;
 /// The least time between two questions if fewer stanzas wait.
 const QUESTION_INTERVAL: Duration = Duration::from_millis(50);
 /// The same for clients without XEP-0198.
@@ -72,6 +75,8 @@ pub struct Confirmation {
     outstanding: Option<Question>,
     asked: Option<Duration>,
     questions: u64,
+    /// The bytes that the stream had at the last request.
+    reminded: u64,
     unconfirmed: bool,
     /// Whether the peer has answered a ping.
     answers: bool,
@@ -92,6 +97,7 @@ impl Confirmation {
             outstanding: None,
             asked: None,
             questions: 0,
+            reminded: 0,
             unconfirmed: false,
             answers: false,
             heard: Duration::ZERO,
@@ -195,15 +201,33 @@ impl Confirmation {
             position: self.written,
             sent,
         });
+        self.write(self.questions, server, peer, out);
+    }
+
+    /// Appends a further request if many bytes have followed the last one, so that a slow reader gives signs of life while it
+    /// works through them. `bytes` counts all that was written to the stream.
+    pub fn remind(&mut self, bytes: u64, server: &str, peer: &str, out: &mut impl Extend<u8>) {
+        if self.outstanding.is_none() || !self.answers() {
+            self.reminded = bytes;
+        } else if bytes >= self.reminded + BYTES_PER_REMINDER {
+            self.reminded = bytes;
+            // No question has this number, so the answer to the ping confirms nothing.
+            self.write(0, server, peer, out);
+        }
+    }
+
+    fn write(&self, number: u64, server: &str, peer: &str, out: &mut impl Extend<u8>) {
         match self.mode {
-            Mode::Managed => out.extend(format!("<r xmlns='{}'/>", ns::SM).into_bytes()),
+            Mode::Managed => out.extend(element("r").ns(ns::SM).empty().bytes()),
             Mode::Plain => {
-                let id = format!("{PING_ID}{}", self.questions);
-                let ping = format!(
-                    "<iq type='get' id='{id}' from='{server}' to='{peer}'><ping xmlns='{}'/></iq>",
-                    ns::PING
-                );
-                out.extend(ping.into_bytes());
+                let id = format!("{PING_ID}{number}");
+                let iq = element("iq")
+                    .attr("type", "get")
+                    .attr("id", id)
+                    .attr("from", server)
+                    .attr("to", peer);
+                let ping = iq.child(element("ping").ns(ns::PING).empty());
+                out.extend(ping.bytes());
             }
         }
     }

@@ -8,6 +8,7 @@ use super::{Action, handled};
 use crate::error::{StreamCondition, StreamError};
 use crate::framer::Element;
 use crate::ns;
+use crate::xml::element;
 
 /// After this many accepted stanzas an `<a/>` is written without a question.
 const STANZAS_PER_ACKNOWLEDGEMENT: u64 = 16;
@@ -131,10 +132,12 @@ impl Counting {
 
     fn acknowledge(&mut self, base: u64, out: &mut Vec<Action>) {
         self.acknowledged = self.accepted;
-        out.push(Action::Write(format!(
-            "<a xmlns='{}' h='{}'/>",
-            ns::SM,
-            (self.accepted - base) as u32
-        )));
+        out.push(Action::Write(
+            element("a")
+                .ns(ns::SM)
+                .attr("h", (self.accepted - base) as u32)
+                .empty()
+                .into(),
+        ));
     }
 }

@@ -17,6 +17,7 @@ use super::client::header;
 use crate::error::{StreamCondition, StreamError};
 use crate::framer::Frame;
 use crate::ns;
+use crate::xml::element;
 
 /// The next step of the caller.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -83,15 +84,14 @@ impl StartTls {
             Frame::Open(opened) => {
                 let from = header::check(opened, &self.domain)?;
                 self.write_header(from.as_ref(), out);
-                out.push_str("<stream:features><starttls xmlns='");
-                out.push_str(ns::TLS);
-                out.push_str("'><required/></starttls></stream:features>");
+                let starttls = element("starttls")
+                    .ns(ns::TLS)
+                    .child(element("required").empty());
+                out.push_str(&element("stream:features").child(starttls));
                 Ok(Step::Continue)
             }
-            Frame::Element(element) if element.is("starttls", ns::TLS) => {
-                out.push_str("<proceed xmlns='");
-                out.push_str(ns::TLS);
-                out.push_str("'/>");
+            Frame::Element(request) if request.is("starttls", ns::TLS) => {
+                out.push_str(&element("proceed").ns(ns::TLS).empty());
                 Ok(Step::Proceed)
             }
             Frame::Element(element) if element.is("error", ns::STREAMS) => {

@@ -16,7 +16,7 @@ use std::fmt::Write as _;
 use crate::framer::{Element, Frame, StreamHeader};
 use crate::ns;
 use crate::tag::{TagReader, checked, first_tag, namespace_in};
-use crate::text::escape;
+use crate::xml::element;
 
 /// The text on a stream for a message of a client.
 #[must_use]
@@ -47,11 +47,9 @@ fn framing(message: &str) -> Option<&str> {
 
 /// The stream header with the attributes of `<open/>` (RFC 7395, 3.4).
 fn header(open: &str) -> String {
-    let mut text = format!(
-        "<stream:stream xmlns='{}' xmlns:stream='{}'",
-        ns::CLIENT,
-        ns::STREAMS
-    );
+    let mut header = element("stream:stream")
+        .ns(ns::CLIENT)
+        .attr("xmlns:stream", ns::STREAMS);
     if let Ok(mut reader) = TagReader::new(first_tag(open.trim_start())) {
         while let Ok(Some(attribute)) = reader.next_attribute() {
             let name = match (attribute.name.prefix, attribute.name.local) {
@@ -59,12 +57,10 @@ fn header(open: &str) -> String {
                 ("xml", "lang") => "xml:lang",
                 _ => continue,
             };
-            // Writing to a String cannot fail.
-            let _ = write!(text, " {name}={}", attribute.quoted);
+            header = header.attr(name, attribute.value());
         }
     }
-    text.push('>');
-    text
+    header.start_tag()
 }
 
 /// The message for a part of the stream of a server.
@@ -73,26 +69,20 @@ pub fn from_stream(frame: &Frame) -> String {
     match frame {
         Frame::Open(header) => open(header),
         Frame::Element(element) => declared(element),
-        Frame::Close => format!("<close xmlns='{}'/>", ns::FRAMING),
+        Frame::Close => element("close").ns(ns::FRAMING).empty().into(),
     }
 }
 
 fn open(header: &StreamHeader) -> String {
-    let mut text = format!("<open xmlns='{}'", ns::FRAMING);
-    let attributes = [
-        ("from", &header.from),
-        ("to", &header.to),
-        ("id", &header.id),
-        ("version", &header.version),
-        ("xml:lang", &header.lang),
-    ];
-    for (name, value) in attributes {
-        if let Some(value) = value {
-            let _ = write!(text, " {name}='{}'", escape(value));
-        }
-    }
-    text.push_str("/>");
-    text
+    element("open")
+        .ns(ns::FRAMING)
+        .attr_if("from", header.from.as_ref())
+        .attr_if("to", header.to.as_ref())
+        .attr_if("id", header.id.as_ref())
+        .attr_if("version", header.version.as_ref())
+        .attr_if("xml:lang", header.lang.as_ref())
+        .empty()
+        .into()
 }
 
 /// The element with the namespace declarations that it had from the header (RFC 7395, 3.3.3).

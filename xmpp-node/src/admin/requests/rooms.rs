@@ -37,13 +37,13 @@ impl Node {
             creators: creators.iter().map(Jid::as_str).collect(),
             owners: owners.iter().map(Jid::as_str).collect(),
         };
-        match self.configure_rooms(&command, Level::ROOMS).await {
+        match self.configure_at_level(&command, Level::ROOMS).await {
             Err(ConsensusError::Refused(ConfigureError::Exists)) => Err(AdminError::new(
                 ErrorCode::Conflict,
                 format!("domain: {domain} is the XMPP domain, or that of a bridge"),
             )
             .with_fix("choose another domain, such as conference.<domain>, or remove the bridge")),
-            other => other.map_err(|error| self.room_failure(error, Level::ROOMS)),
+            other => other.map_err(|error| self.level_failure(error, Level::ROOMS)),
         }
     }
 
@@ -55,19 +55,19 @@ impl Node {
             creators: Vec::new(),
             owners: Vec::new(),
         };
-        let done = self.configure_rooms(&command, Level::ROOMS).await;
-        done.map_err(|error| self.room_failure(error, Level::ROOMS))
+        let done = self.configure_at_level(&command, Level::ROOMS).await;
+        done.map_err(|error| self.level_failure(error, Level::ROOMS))
     }
 
     pub(super) async fn destroy_room(&self, name: &str) -> Result<(), AdminError> {
         let room = self.known_room(name)?;
         match self
-            .configure_rooms(&Command::DestroyRoom { room: &room }, Level::ROOMS)
+            .configure_at_level(&Command::DestroyRoom { room: &room }, Level::ROOMS)
             .await
         {
             // It has just ended by itself.
             Err(ConsensusError::Refused(ConfigureError::Unknown)) => Ok(()),
-            other => other.map_err(|error| self.room_failure(error, Level::ROOMS)),
+            other => other.map_err(|error| self.level_failure(error, Level::ROOMS)),
         }
     }
 
@@ -113,7 +113,7 @@ impl Node {
         })
     }
 
-    async fn configure_rooms(
+    pub(super) async fn configure_at_level(
         &self,
         command: &Command<'_>,
         needed: Level,
@@ -125,7 +125,7 @@ impl Node {
         self.consensus.configure(command).await
     }
 
-    fn room_failure(&self, error: ConsensusError, needed: Level) -> AdminError {
+    pub(super) fn level_failure(&self, error: ConsensusError, needed: Level) -> AdminError {
         if self.consensus.members().is_empty() {
             return not_initialized();
         }

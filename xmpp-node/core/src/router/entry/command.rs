@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use crate::router::{BridgeLimits, Level, Limits, Newer, RoomChange, SessionId};
+use crate::router::{BridgeLimits, Level, LimitChange, Limits, ModuleCommand, Newer, SessionId};
 
 /// One change for `apply` to decide on.
 ///
@@ -264,13 +264,10 @@ pub enum Command<'a> {
     },
     /// Tells rooms of some of the departures that earlier commands have put off. Needs level 3.
     TellDepartures,
-    /// Creates or changes a chat room. Needs level 5.
-    PutRoom {
-        /// The name of the room: the localpart of its address.
-        room: &'a str,
-        /// What it gets.
-        change: Box<RoomChange>,
-    },
+    /// A command of a module. All further commands of features are of this kind. Needs level 5.
+    Module(Box<ModuleCommand>),
+    /// Changes limits and budgets. Needs level 5.
+    SetLimits(Box<LimitChange>),
 }
 
 /// What the node knows of a client that wants to be a temporary user.
@@ -285,8 +282,8 @@ pub struct Visitor<'a> {
     pub identity: &'a str,
 }
 
-/// The place of the last command, [`Command::PutRoom`], in the enum.
-const LAST: u32 = 30;
+/// The place of the last command, [`Command::SetLimits`], in the enum.
+const LAST: u32 = 31;
 
 /// The choices for a resource that is bound already (RFC 6120, 7.7.2.2).
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -340,6 +337,9 @@ pub(crate) fn next_command<'a>(
             // Nobody could follow the rules of a level that is unknown here.
             to.supported()?;
             0
+        }
+        Command::Module(ref command) if !command.is_known() => {
+            return Err(Newer::new("command", LAST - 1).into());
         }
         _ => 0,
     };

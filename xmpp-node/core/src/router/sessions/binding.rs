@@ -2,10 +2,12 @@
 //! `clients`.
 
 use crate::error::StanzaCondition;
-use crate::jid::Jid;
+use crate::jid::{BareJid, Jid};
+use crate::module::Event;
+use crate::modules::SessionSlots;
 use crate::router::{
-    Bridge, ChecksummedMap, ClientOptions, Context, CounterBase, Level, Newcomer, News, NodeRun,
-    Queue, Refusal, Router, Session, SessionId,
+    Bridge, Context, CounterBase, Level, Newcomer, News, NodeRun, Queue, Refusal, Router, Session,
+    SessionId,
 };
 
 impl Router {
@@ -14,7 +16,7 @@ impl Router {
         newcomer: Newcomer,
         domain: &str,
         generation: u32,
-        context: &mut Context<'_>,
+        context: &mut Context,
     ) {
         let Some(bridge) = self
             .bridges
@@ -59,7 +61,7 @@ impl Router {
     }
 
     /// Gives a newcomer the name and the queue of a detached session.
-    fn take_over(&mut self, holder: SessionId, newcomer: Newcomer, context: &mut Context<'_>) {
+    fn take_over(&mut self, holder: SessionId, newcomer: Newcomer, context: &mut Context) {
         if let Some(old) = self.sessions.remove(&holder) {
             self.detached.remove(&holder);
             if let Some(bridge) = self.bridges.get_mut(old.name.as_str()) {
@@ -75,7 +77,7 @@ impl Router {
         newcomer: Newcomer,
         name: Jid,
         queue: Queue,
-        context: &mut Context<'_>,
+        context: &mut Context,
     ) {
         let bridge = self.bridges.get(name.as_str());
         let limits = bridge.map(|bridge| bridge.limits).unwrap_or_default();
@@ -93,11 +95,8 @@ impl Router {
             queue,
             newcomer: None,
             unconfirmed: false,
-            availability: None,
-            presence: None,
-            directed: ChecksummedMap::default(),
-            interested: false,
-            options: ClientOptions::default(),
+            detach_seconds: 0,
+            slots: SessionSlots::default(),
             limits,
             shared: shared.then(Box::default),
         };
@@ -121,15 +120,16 @@ impl Router {
         name: &str,
         generation: u32,
         h: u32,
-        context: &mut Context<'_>,
+        context: &mut Context,
     ) {
         // A temporary user has no secret but the id of its session.
         let temporary = name.is_empty() && self.is_temporary(id);
         let authorized = match self.bridges.get(name) {
             Some(bridge) => bridge.accepts(generation),
             None if name.is_empty() => true,
-            None => self
-                .user_of_address(name)
+            None => BareJid::of(name)
+                .filter(|it| it.as_str() == name)
+                .and_then(|it| self.users.get(it))
                 .is_some_and(|user| user.generation() == generation),
         };
         let decision = match self.sessions.get_mut(&id) {
@@ -172,7 +172,7 @@ impl Router {
         if self.level >= Level::DEVICES {
             self.condense(id, upto);
         }
-        self.deliver_offline_of(id, context);
+        self.emit_deliverable(id, context);
     }
 
     pub(crate) fn detach(
@@ -181,7 +181,7 @@ impl Router {
         id: SessionId,
         stream: u64,
         closed: bool,
-        context: &mut Context<'_>,
+        context: &mut Context,
     ) {
         let Some(session) = self.sessions.get_mut(&id) else {
             self.withdraw(at, id);
@@ -218,7 +218,7 @@ impl Router {
     }
 
     /// Takes the stream from a session. A newcomer that waits for the name takes it over.
-    pub(crate) fn lose_stream(&mut self, id: SessionId, context: &mut Context<'_>) {
+    pub(crate) fn lose_stream(&mut self, id: SessionId, context: &mut Context) {
         let Some(session) = self.sessions.get_mut(&id) else {
             return;
         };
@@ -243,7 +243,7 @@ impl Router {
         }
     }
 
-    pub(crate) fn detach_node(&mut self, at: NodeRun, context: &mut Context<'_>) {
+    pub(crate) fn detach_node(&mut self, at: NodeRun, context: &mut Context) {
         let waiting: Vec<SessionId> = self.contested.iter().copied().collect();
         for id in waiting {
             let newcomer = self.sessions.get(&id).and_then(|session| session.newcomer);
@@ -270,7 +270,7 @@ impl Router {
         &mut self,
         id: SessionId,
         condition: StanzaCondition,
-        context: &mut Context<'_>,
+        context: &mut Context,
     ) {
         let Some(mut session) = self.sessions.remove(&id) else {
             return;
@@ -292,7 +292,7 @@ impl Router {
             .get(domain)
             .is_none_or(|bridge| bridge.session.is_none())
         {
-            self.leave_rooms_as_bridge(domain, context);
+            self.emit(Event::BridgeGone(domain), context);
         }
     }
 }

@@ -3,15 +3,8 @@
 //! The session of a client is an ordinary session. It serves a full address as the session of a
 //! bridge serves a domain: attachment, queue, resumption and ledger are the same code. Only its end
 //! differs. A client without XEP-0198 loses its session with its stream. A client with XEP-0198 can
-//! resume the session within the time that it asked for ([`ClientOptions`](super::ClientOptions)). When the session ends, stanzas that the
-//! client did not confirm are treated as if they were sent to a resource that does not exist (RFC
-//! 6121, 8.5.3.2; XEP-0198, 5):
-//!
-//! | Stanza | Outcome |
-//! |---|---|
-//! | a message of type `chat` or `normal` | goes to another available resource; if there is none, it waits for the user |
-//! | a request (IQ `get` or `set`), a `groupchat` message, any message through a chat room | is answered by an error |
-//! | a `headline`, a presence, a result, an error | is discarded |
+//! resume the session within the time that it asked for . When the session ends, modules get the stanzas
+//! that the client did not confirm.
 //!
 //! # Bounds
 //! The command that binds a resource carries the maximum number of resources of a user. If the user
@@ -22,11 +15,12 @@ use ring::digest::{SHA256, digest};
 
 use crate::error::StanzaCondition;
 use crate::jid::Jid;
-use crate::router::users::delivery::{WhenUnavailable, when_unavailable};
+use crate::module::{Event, Listed, Module, Stored};
+use crate::modules::each_module;
+use crate::router::dispatch::is_at_service;
 use crate::router::{
-    Context, Item, Newcomer, News, OnConflict, Queue, Refusal, Router, SessionId, User,
+    Context, Item, Level, Newcomer, News, OnConflict, Queue, Refusal, Router, SessionId,
 };
-use crate::stanza::Kind;
 
 /// The request of a client to bind a resource.
 #[derive(Debug, Clone, Copy)]
@@ -44,54 +38,20 @@ impl Router {
         &mut self,
         newcomer: Newcomer,
         wanted: ResourceRequest<'_>,
-        context: &mut Context<'_>,
+        context: &mut Context,
     ) {
         match self.resource_for(newcomer.session, wanted, context) {
             Ok(name) => {
-                if let (Some(local), Some(resource)) = (name.local(), name.resource()) {
+                if let (Some(user), Some(resource)) = (name.entity(), name.resource()) {
                     let resource = resource.to_owned();
-                    self.users.change(local, |user| {
+                    self.users.change(user, |user| {
                         user.sessions.insert(resource, newcomer.session)
                     });
                 }
-                self.begin_session(newcomer, name.clone(), Queue::default(), context);
-                self.deliver_offline_at(newcomer.session, &name, context);
+                self.begin_session(newcomer, name, Queue::default(), context);
+                self.emit(Event::Bound(newcomer.session), context);
             }
             Err(refusal) => context.refuse(newcomer, refusal),
-        }
-    }
-
-    /// Moves stanzas that wait for the full address of a new session into its queue. They come
-    /// first, because they are older than whatever is sent to that address from now on.
-    fn deliver_offline_at(&mut self, id: SessionId, name: &Jid, context: &mut Context<'_>) {
-        let username = name.local().unwrap_or_default();
-        let waiting = self
-            .users
-            .get(username)
-            .is_some_and(|user| !user.offline.is_empty());
-        if !waiting {
-            return;
-        }
-        let take = |user: &mut User| user.offline.take_for(name.as_str());
-        let waited = self.users.change(username, take).unwrap_or_default();
-        if waited.is_empty() {
-            return;
-        }
-        let mut left = Vec::new();
-        for item in waited {
-            let cost = item.cost();
-            if left.is_empty() {
-                match self.requeue(id, item, context) {
-                    Ok(()) => self.queued_bytes -= cost,
-                    Err(item) => left.push(item),
-                }
-            } else {
-                left.push(item);
-            }
-        }
-        self.users.change(username, |user| user.offline.merge(left));
-        if let Some(session) = self.sessions.get_mut(&id) {
-            session.carried = session.queue.end();
         }
     }
 
@@ -100,11 +60,10 @@ impl Router {
         &mut self,
         session: SessionId,
         wanted: ResourceRequest<'_>,
-        context: &mut Context<'_>,
+        context: &mut Context,
     ) -> Result<Jid, Refusal> {
         let user = self
-            .users
-            .get(wanted.username)
+            .user(wanted.username)
             .filter(|user| user.generation() == wanted.generation)
             .ok_or(Refusal::NotAuthorized)?;
         // Session ids are random, so a duplicate means that a node chose a bad one. The existing
@@ -148,37 +107,42 @@ impl Router {
         Ok(name)
     }
 
-    /// Ends the session of a client. What waits in its queue goes where the table of this module
-    /// says.
-    pub(crate) fn end_client(&mut self, id: SessionId, context: &mut Context<'_>) {
-        self.end_presence(id, None, context);
+    /// Ends the session of a client.
+    pub(crate) fn end_client(&mut self, id: SessionId, context: &mut Context) {
+        self.emit(Event::Unavailable(id, None), context);
         let Some(mut session) = self.sessions.remove(&id) else {
             return;
         };
         self.detached.remove(&id);
-        let username = session.name.local().unwrap_or_default();
-        let resource = session.name.resource().unwrap_or_default();
-        self.users.change(username, |user| {
+        each_module!(M => self.charge::<M>((M::session(&session.slots).size(), 0)));
+        let (Some(user), Some(resource)) = (session.name.entity(), session.name.resource()) else {
+            return;
+        };
+        self.users.change(user, |user| {
             if user.sessions.get(resource) == Some(&id) {
                 user.sessions.remove(resource);
             }
         });
-        self.end_temporary(username, context);
+        self.end_temporary(user, context);
         self.release(&session.queue.all());
         context.news.push(News::Session(id));
-        let mut kept = Vec::new();
-        for item in session.queue.take() {
-            let behind = !kept.is_empty();
-            kept.extend(self.redirect(username, item, behind, context));
+        self.ledger.replies_dropped += session.queue.len() as u64 - session.queue.originals();
+        let mut items: Vec<Item> = session
+            .queue
+            .take()
+            .into_iter()
+            .filter(|it| it.original)
+            .collect();
+        each_module!(M => M::redeliver(&mut self.effects(context), user, &mut items));
+        for item in items {
+            self.bounce_queued(&item, StanzaCondition::ServiceUnavailable, context);
         }
-        self.keep_offline(username, kept, context);
-        self.deliver_offline(username, context);
     }
 
     /// Removes presences after `written` from the queue of a client, if later ones replace them. The
     /// counters of XEP-0198 stay right, as nothing after `written` was sent to the client.
     pub(crate) fn condense(&mut self, id: SessionId, written: u64) {
-        let (quick, rooms) = (self.has_guards(), &self.rooms);
+        let (quick, modules) = (self.level >= Level::GUARDS, &self.modules);
         let session = self.sessions.get_mut(&id);
         let Some(session) = session.filter(|session| session.is_client()) else {
             return;
@@ -189,7 +153,7 @@ impl Router {
             written
         };
         let replaced = session.queue.condense(after, |stanza, from| match quick {
-            true => stanza.quick_freshness(rooms.contain(from)),
+            true => stanza.quick_freshness(is_at_service(modules, from)),
             false => stanza.freshness(),
         });
         for item in replaced {
@@ -199,56 +163,6 @@ impl Router {
             self.ledger.discarded += u64::from(item.original);
         }
         session.carried = session.carried.min(session.queue.end());
-    }
-
-    /// Finds another place for an item from the queue of an ended session. Returns the item if it
-    /// has to wait for the user. That is also the case if it comes `behind` an item that waits, as
-    /// the order must be kept.
-    fn redirect(
-        &mut self,
-        username: &str,
-        item: Item,
-        behind: bool,
-        context: &mut Context<'_>,
-    ) -> Option<Item> {
-        if !item.original {
-            self.ledger.replies_dropped += 1;
-            return None;
-        }
-        let kind = item.stanza.kind;
-        let message = (kind == Kind::Message).then(|| when_unavailable(&item.stanza));
-        // It is for an occupant, which has left with its session, and not for the user.
-        let for_occupant = item.stanza.to().is_some_and(|to| self.rooms.contain(&to));
-        match message {
-            Some(WhenUnavailable::Store) if !for_occupant && self.users.contains_key(username) => {
-                let best = self.direct_recipient(username).filter(|_| !behind);
-                let Some(best) = best else {
-                    return self.wait(item, context);
-                };
-                if let Err(item) = self.requeue(best, item.unpinned(), context) {
-                    return self.wait(item, context);
-                }
-                if let Some(session) = self.sessions.get_mut(&best) {
-                    session.carried = session.queue.end();
-                }
-            }
-            Some(WhenUnavailable::Discard) => self.ledger.discarded += 1,
-            None if kind == Kind::Presence => self.ledger.discarded += 1,
-            _ => self.bounce_queued(&item, StanzaCondition::ServiceUnavailable, context),
-        }
-        None
-    }
-
-    /// Returns a message that may wait for the user, and ends any other.
-    fn wait(&mut self, item: Item, context: &mut Context<'_>) -> Option<Item> {
-        match self.when_away(&item.stanza) {
-            WhenUnavailable::Store => return Some(item),
-            WhenUnavailable::Discard => self.ledger.discarded += 1,
-            WhenUnavailable::Bounce => {
-                self.bounce_queued(&item, StanzaCondition::ServiceUnavailable, context);
-            }
-        }
-        None
     }
 }
 

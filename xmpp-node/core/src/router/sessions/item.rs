@@ -30,6 +30,8 @@ pub struct Item {
     pub original: bool,
     /// Whether other queues may share its text: see [`Self::new`].
     pub(super) shared: bool,
+    /// Whether this accepted stanza came to a client through a service, such as a private message through a room.
+    pub(in crate::router) relayed: bool,
 }
 
 impl Item {
@@ -41,6 +43,7 @@ impl Item {
         let (index, offset) = place;
         Self {
             shared: !original && stanza.to().is_none(),
+            relayed: false,
             stanza,
             index,
             offset,
@@ -60,6 +63,7 @@ impl Item {
             stamp,
             original: false,
             shared: true,
+            relayed: false,
         }
     }
 
@@ -91,6 +95,8 @@ pub(crate) fn cost_of(stanza: &Routed) -> u64 {
 
 /// Stands in [`ItemHead::kind`] for a text that an earlier item of the snapshot has.
 const REPEATED: u8 = 4;
+/// Stands there for [`Item::relayed`], from version 9 on.
+const RELAYED: u8 = 8;
 
 /// The part of an item that a snapshot stores in addition to its text.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
@@ -106,9 +112,12 @@ pub(crate) struct ItemHead {
 }
 
 impl ItemHead {
-    pub(crate) fn new(item: &Item) -> Self {
+    /// If the item `is_repeated`, its text does not follow, as an earlier item of the same place has it.
+    pub(crate) fn new(item: &Item, is_repeated: bool) -> Self {
         Self {
-            kind: item.stanza.kind as u8,
+            kind: item.stanza.kind as u8
+                | if is_repeated { REPEATED } else { 0 }
+                | if item.relayed { RELAYED } else { 0 },
             answerable: item.stanza.answerable,
             tag_len: item.stanza.tag_len,
             len: u32::try_from(item.stanza.bytes.len()).unwrap_or(u32::MAX),
@@ -123,11 +132,6 @@ impl ItemHead {
         self.len as usize
     }
 
-    /// Notes that the text does not follow, as an earlier item of the same place has it.
-    pub(crate) fn repeat(&mut self) {
-        self.kind |= REPEATED;
-    }
-
     pub(crate) fn is_repeated(&self) -> bool {
         self.kind & REPEATED != 0
     }
@@ -140,7 +144,7 @@ impl ItemHead {
     /// Restores the item; `None` if the kind is unknown or the start tag would be longer than the
     /// stanza.
     pub(crate) fn item(self, bytes: Bytes) -> Option<Item> {
-        let kind = Kind::from_code(self.kind & !REPEATED)?;
+        let kind = Kind::from_code(self.kind & !(REPEATED | RELAYED))?;
         let stanza = Routed {
             kind,
             answerable: self.answerable,
@@ -148,6 +152,9 @@ impl ItemHead {
             bytes,
         };
         let fits = self.tag_len as usize <= stanza.bytes.len();
-        fits.then(|| Item::new(stanza, self.place(), self.stamp, self.original))
+        fits.then(|| Item {
+            relayed: self.kind & RELAYED != 0,
+            ..Item::new(stanza, self.place(), self.stamp, self.original)
+        })
     }
 }

@@ -4,7 +4,7 @@
 //! Positions count from 1 during the life of a session. `confirmed` is the position of the last
 //! stanza that the peer confirmed. No other queue exists: a stream only keeps a cursor into this
 //! one. [`Limits`](crate::router::Limits) bound it: accepted stanzas may take `queue_stanzas` and
-//! `queue_bytes`, and `space` says what the server's own may take. `state_bytes` bounds all queues
+//! `queue_bytes`, and `quota` says what the server's own may take. `state_bytes` bounds all queues
 //! together. If an accepted stanza finds no space, its sender gets `resource-constraint`.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -73,6 +73,7 @@ pub struct Queue {
     cost: u64,
     originals: Load,
     from_rooms: Load,
+    relayed: Load,
     /// The sum of the checksums of all items but the first, each combined with its predecessor. So
     /// the digest covers which items wait, and in which order.
     links: u64,
@@ -132,9 +133,9 @@ impl Queue {
         }
     }
 
-    /// The accepted stanzas.
-    pub(crate) fn accepted_load(&self) -> Load {
-        self.originals
+    /// The accepted stanzas, and the relayed ones among them.
+    pub(crate) fn accepted_load(&self) -> (Load, Load) {
+        (self.originals, self.relayed)
     }
 
     /// What rooms have sent to a client.
@@ -179,6 +180,7 @@ impl Queue {
             originals,
             // Follows from the items.
             from_rooms: _,
+            relayed: _,
             links,
             unpinned: _,
         } = self;
@@ -190,6 +192,7 @@ impl Queue {
         self.cost += item.cost();
         self.originals = self.originals.with(Load::of(&item, item.original));
         self.from_rooms = self.from_rooms.with(Load::of(&item, item.shared));
+        self.relayed = self.relayed.with(Load::of(&item, item.relayed));
         if let Some(last) = self.items.back() {
             self.links = self.links.wrapping_add(link(Some(last), &item));
         }
@@ -218,6 +221,7 @@ impl Queue {
         }
         self.originals = self.originals.without(Load::of(&item, item.original));
         self.from_rooms = self.from_rooms.without(Load::of(&item, item.shared));
+        self.relayed = self.relayed.without(Load::of(&item, item.relayed));
         self.cost -= item.cost();
         // A queue that was long once does not keep its memory for ever.
         if items.capacity() > KEPT_CAPACITY && items.len() < items.capacity() / 4 {
@@ -312,7 +316,7 @@ impl Queue {
     /// Empties the queue and returns its items, oldest first.
     pub(crate) fn take(&mut self) -> VecDeque<Item> {
         self.cost = 0;
-        (self.originals, self.from_rooms) = Default::default();
+        (self.originals, self.from_rooms, self.relayed) = Default::default();
         self.links = 0;
         Arc::unwrap_or_clone(std::mem::take(&mut self.items))
     }
@@ -327,25 +331,14 @@ impl Queue {
     }
 
     pub(crate) fn restore(confirmed: u64, items: VecDeque<Item>) -> Self {
-        let cost = items.iter().map(Item::cost).sum();
-        let load = |counted: fn(&Item) -> bool| {
-            let each = items.iter().map(|item| Load::of(item, counted(item)));
-            each.fold(Load::default(), Load::with)
-        };
-        let (originals, from_rooms) = (load(|item| item.original), load(|item| item.shared));
-        let links = items.iter().zip(items.iter().skip(1));
-        let links = links.map(|(before, item)| link(Some(before), item));
-        let links = links.fold(0, u64::wrapping_add);
         let unpinned = Unpinned(items.back().map_or(0, |item| item.index));
-        Self {
-            items: Arc::new(items),
+        let mut queue = Self {
             confirmed,
-            cost,
-            originals,
-            from_rooms,
-            links,
             unpinned,
-        }
+            ..Self::default()
+        };
+        items.into_iter().for_each(|item| queue.push(item));
+        queue
     }
 
     /// Copies items of entries up to `index` out of their batches. See
@@ -378,6 +371,7 @@ fn link(before: Option<&Item>, item: &Item) -> u64 {
         original,
         // Follows from the stanza.
         shared: _,
+        relayed,
     } = item;
     let Routed {
         kind,
@@ -386,7 +380,10 @@ fn link(before: Option<&Item>, item: &Item) -> u64 {
         bytes,
     } = stanza;
     // Each value is shifted so that none overlap: lengths have 28 bits at most.
-    let flags = (*kind as u64) << 2 | u64::from(*answerable) << 1 | u64::from(*original);
+    let flags = u64::from(*relayed) << 31
+        | (*kind as u64) << 2
+        | u64::from(*answerable) << 1
+        | u64::from(*original);
     let lengths = u64::from(*tag_len) << 32 | (bytes.len() as u64) << 4;
     let (before_index, before_offset) = before.map_or((0, 0), |item| (item.index, item.offset));
     checksum_numbers([

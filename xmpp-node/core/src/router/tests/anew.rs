@@ -125,9 +125,9 @@ fn restored_stanzas_wait_an_hour_for_their_bridge_and_later_ones_as_usual() {
     let mut anew = Harness::new();
     anew.router = restored(&snapshot(&cluster.router)).expect("whole");
     anew.index = 1000;
-    assert_eq!(anew.session(2).options.detach_seconds, 3600);
+    assert_eq!(anew.session(2).detach_seconds, 3600);
     anew.bind(9, 12, "b", true);
-    assert_eq!(anew.session(12).options.detach_seconds, 0);
+    assert_eq!(anew.session(12).detach_seconds, 0);
 }
 
 #[test]

@@ -6,7 +6,7 @@
 mod versions;
 
 use super::*;
-use crate::router::contacts::roster::{CONTACTS, LIST_BYTES, REQUEST_BYTES, STRANGERS};
+use crate::modules::roster::items::{CONTACTS, REQUEST_BYTES, STRANGERS};
 
 const BRIDGE: u128 = 99;
 const BOT: &str = "bot@a.example.test";
@@ -316,7 +316,7 @@ fn of_a_request_that_is_too_long_to_be_kept_waits_that_there_is_one() {
     );
     // After the answer nothing is left of the request.
     place.presence(1, &bare(0), "unsubscribed");
-    assert!(place.harness.router.user("v").expect("v").roster.is_empty());
+    assert!(Rosters::user(&place.harness.router.user("v").expect("v").slots).is_empty());
 }
 
 #[test]
@@ -652,7 +652,9 @@ fn where_there_is_no_room_subscriptions_end_and_clients_are_there_without_a_word
     // It was sent to clients that are available, but is not stored for later ones.
     place.send(0, &long.replace(&full(1), &full(0)));
     let presence = |place: &Place| {
-        let presence = place.harness.session(session(0)).presence.clone();
+        let presence = Presence::session(&place.harness.session(session(0)).slots)
+            .presence
+            .clone();
         presence.expect("it is there").bytes.len()
     };
     assert!(place.harness.queue(session(0))[0].len() > 1800);
@@ -752,11 +754,10 @@ fn a_longer_list_of_a_snapshot_is_shown_and_grows_no_more() {
             listed: true,
             ..Contact::default()
         };
-        router.kept_bytes += contact.cost(jid);
-        let put = router
-            .users
-            .change("u", |user| user.roster.put(jid, contact));
-        put.expect("a user");
+        router.charge::<Rosters>((0, contact.cost(jid)));
+        change_user(router, "u", |user| {
+            Rosters::user_mut(&mut user.slots).put(jid, contact)
+        });
     };
     for number in 0..200 {
         contact(

@@ -227,7 +227,7 @@ fn rfc_6121_4_5_2_a_client_gets_its_own_unavailable_presence() {
 fn xep_0030_3_2_nodes_that_do_not_exist_are_not_found() {
     let mut place = Place::new();
     let client = place.client("u", "r");
-    let capabilities = capabilities(Level::NEWEST);
+    let capabilities = place.harness.router.capabilities();
     let known = format!("urn:xmppcluster:node#{capabilities}");
     for (to, what, node, found) in [
         (DOMAIN, "info", "x", false),
@@ -309,7 +309,7 @@ fn the_time_that_a_session_waits_is_part_of_it() {
         seconds: 7200,
     };
     place.harness.propose(2, &wait(client.stream + 1));
-    let seconds = |place: &Place| place.harness.session(1).options.detach_seconds;
+    let seconds = |place: &Place| place.harness.session(1).detach_seconds;
     assert_eq!(seconds(&place), 0, "another stream has no say");
     place.harness.propose(2, &wait(client.stream));
     assert_eq!(seconds(&place), 7200);

@@ -6,8 +6,8 @@
 use super::rooms::state::everything as rooms;
 use super::snapshots::everything;
 use super::*;
-use crate::router::rooms::departed::Departed;
-use crate::router::rooms::shared_nicks::Client;
+use crate::modules::muc::departed::Departed;
+use crate::modules::muc::shared_nicks::Client;
 use crate::stanza::{Kind, Routed};
 
 /// The newest version, if it is not released yet.
@@ -88,24 +88,25 @@ fn with_rooms_and_devices() -> Router {
     let (mut router, other) = (everything(), rooms());
     router.level = Level(2);
     for (id, mut session) in other.sessions {
-        session.options = ClientOptions {
-            carbons: true,
-            blocklist: true,
-            detach_seconds: 3600,
-        };
+        *Carbons::session_mut(&mut session.slots) = true;
+        *Blocking::session_mut(&mut session.slots) = true;
+        session.detach_seconds = 3600;
         // The ids of both states overlap.
         router.sessions.insert(SessionId(id.0 + 1), session);
     }
     let own = router.users.iter().chain(other.users.iter());
-    let own = own.map(|(name, user)| (name.clone(), user.clone()));
-    let mut users: BTreeMap<String, User> = own.collect();
-    for user in users.values_mut() {
-        user.blocked = Blocklist::from_iter(["spam@example.test".to_owned()]);
-        let notes = ("{urn:notes}notes", "<notes xmlns='urn:notes'/>");
-        user.storage = Storage::from_iter([(notes.0.to_owned(), notes.1.to_owned())]);
+    let own: Vec<(Jid, User)> = own
+        .map(|(jid, user)| (jid.to_jid(), user.clone()))
+        .collect();
+    router.users = Users::default();
+    for (jid, mut user) in own {
+        *Blocking::user_mut(&mut user.slots) = Blocklist::from_iter(["spam@example.test"]);
+        let notes = postcard::to_stdvec(&vec![("{urn:notes}notes", "<notes xmlns='urn:notes'/>")])
+            .expect("encodable");
+        *PrivateXml::user_mut(&mut user.slots) = postcard::from_bytes(&notes).expect("a map");
+        router.users.insert(jid.entity().expect("bare"), user);
     }
-    router.users = users.into();
-    router.rooms = other.rooms;
+    router.modules = other.modules;
     restored(&snapshot(&router)).expect("readable")
 }
 
@@ -114,7 +115,9 @@ fn with_departures() -> Router {
     let mut router = with_rooms_and_devices();
     router.level = Level(3);
     let forms = ["", "<x/>"].map(|content| Routed::made(Kind::Presence, &[], content));
-    router.rooms.departed.insert("hall/cat", Departed(forms));
+    rooms_mut(&mut router)
+        .departed
+        .insert("hall/cat", Departed(forms));
     restored(&snapshot(&router)).expect("readable")
 }
 
@@ -123,16 +126,22 @@ fn with_shared_nick() -> Router {
     let mut router = with_departures();
     router.level = Level(5);
     router.former = vec![("former".to_owned(), 3)];
-    let room = router.rooms.map.get_mut("hall").expect("it is there");
-    let occupants = &mut std::sync::Arc::make_mut(room).occupants;
-    let (nick, first) = occupants.iter().next().expect("it has some");
+    let (nick, first) = router
+        .room("hall")
+        .expect("it is there")
+        .occupants
+        .iter()
+        .next()
+        .expect("it has some");
     let (nick, mut first) = (nick.clone(), first.clone());
     first.others.push(Client {
-        address: crate::jid::Jid::parse("ann@example.test/phone").expect("an address"),
+        address: Jid::parse("ann@example.test/phone").expect("an address"),
         session: id(77),
         presence: first.presence.clone(),
     });
-    occupants.insert(&nick, first);
+    rooms_mut(&mut router).change(BareJid::of(rooms::ROOM).expect("bare"), |room| {
+        room.occupants.insert(&nick, first)
+    });
     restored(&snapshot(&router)).expect("readable")
 }
 

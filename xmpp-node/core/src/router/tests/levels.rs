@@ -75,8 +75,8 @@ fn what_a_newer_release_wrote_is_called_that() {
     let raise = Command::Raise {
         to: Level::NEWEST.next(),
     };
-    // `PutRoom`, the last command, follows this one.
-    let command = Command::TellDepartures.encode()[0] + 2;
+    let command = Command::SetLimits(Box::default()).encode()[0] + 1;
+    let module = [&[command - 2, 3][..], b"new", &[0]].concat();
     for text in [
         batch.expect_err("is refused").to_string(),
         restored(&version).expect_err("is refused").to_string(),
@@ -85,6 +85,7 @@ fn what_a_newer_release_wrote_is_called_that() {
             .to_string(),
         refusal(&raise.encode()),
         refusal(&[command, 1, 2, 3]),
+        refusal(&module),
     ] {
         assert!(
             text.contains("written by a newer release: start that one"),

@@ -259,7 +259,8 @@ impl Place {
 /// Who it comes from, and what it says: `+nick` or `-nick` for presences, with affiliation, role, real address, new nick,
 /// reason and codes; `nick: text` for messages.
 pub(super) fn told(stanza: &Routed) -> String {
-    let from = Jid::from_normalized(&stanza.from().unwrap_or_default()).expect("an address");
+    // Roster pushes have no sender.
+    let from = Jid::from_normalized(&stanza.from().unwrap_or(DOMAIN.into())).expect("an address");
     let nick = from.resource().unwrap_or("room");
     let kind = stanza.stanza_type().unwrap_or_default().into_owned();
     let child = |name: &str| stanza.children().find(|child| child.name == name);

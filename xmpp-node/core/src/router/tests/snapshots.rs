@@ -2,6 +2,7 @@
 
 use super::contacts::{Place, bare, full};
 use super::*;
+use crate::modules::roster::versions::Version;
 use crate::stanza::Routed;
 
 /// A state in which every field has a value.
@@ -190,15 +191,21 @@ fn a_digest_differs_by_whatever_differs() {
     fn session(router: &mut Router, number: u128) -> &mut Session {
         router.sessions.get_mut(&id(number)).expect("a session")
     }
-    fn user(router: &mut Router, name: &str, change: impl FnOnce(&mut User)) {
-        router.users.change(name, change).expect("a user");
+    use change_user as user;
+    fn roster(router: &mut Router, change: impl FnOnce(&mut Roster)) {
+        user(router, "u", |user| {
+            change(Rosters::user_mut(&mut user.slots))
+        });
+    }
+    fn presence(router: &mut Router) -> &mut <Presence as crate::module::Module>::Session {
+        Presence::session_mut(&mut session(router, USER).slots)
     }
     fn contact(router: &mut Router, change: impl FnOnce(&mut Contact)) {
-        user(router, "u", |user| {
-            let (jid, found) = user.roster.first_key_value().expect("a contact");
+        roster(router, |roster| {
+            let (jid, found) = roster.first_key_value().expect("a contact");
             let (jid, mut found) = (jid.clone(), found.clone());
             change(&mut found);
-            user.roster.put(&jid, found);
+            roster.put(&jid, found);
         });
     }
     let changes: &[Change] = &[
@@ -228,18 +235,18 @@ fn a_digest_differs_by_whatever_differs() {
                 .for_each(|bridge| bridge.secrets[0].sealed[0] += 1)
         },
         |router| session(router, USER).epoch += 1,
-        |router| session(router, USER).interested ^= true,
-        |router| session(router, USER).presence = None,
+        |router| *Rosters::session_mut(&mut session(router, USER).slots) ^= true,
+        |router| presence(router).presence = None,
         |router| {
-            let session = session(router, USER);
+            let session = presence(router);
             let mut presence = Routed::clone(session.presence.as_ref().expect("available"));
             presence.bytes = presence.bytes.to_ascii_uppercase().into();
             session.presence = Some(presence.into());
         },
         |router| {
-            session(router, USER).directed.insert("y".to_owned(), ());
+            presence(router).directed.insert("y".to_owned(), ());
         },
-        |router| drop(session(router, USER).directed.pop_first()),
+        |router| drop(presence(router).directed.pop_first()),
         |router| session(router, SHARED).shared = Some(Box::default()),
         |router| {
             let session = session(router, SHARED);
@@ -262,8 +269,8 @@ fn a_digest_differs_by_whatever_differs() {
             session.queue = changed(&session.queue, |items| items[2].stanza.tag_len -= 1);
         },
         |router| user(router, "u", |user| drop(user.sessions.pop_first())),
-        |router| user(router, "u", |user| user.version = Version::default()),
-        |router| user(router, "u", |user| user.last_removal = user.version),
+        |router| roster(router, |it| it.version = Version::default()),
+        |router| roster(router, |it| it.last_removal = it.version),
         |router| {
             user(router, "u", |user| {
                 let mut credentials = user.credentials.clone();
@@ -291,11 +298,11 @@ fn a_digest_differs_by_whatever_differs() {
         |router| contact(router, |contact| contact.request = Some((1, vec![b'<']))),
         |router| contact(router, |contact| contact.changed = Version::default()),
         |router| {
-            user(router, "u", |user| {
-                let (jid, contact) = user.roster.first_key_value().expect("a contact");
+            roster(router, |roster| {
+                let (jid, contact) = roster.first_key_value().expect("a contact");
                 let (jid, contact) = (jid.clone(), contact.clone());
-                user.roster.remove(&jid);
-                user.roster.put("other@example.test", contact);
+                roster.put(&jid, Contact::default());
+                roster.put("other@example.test", contact);
             });
         },
         // Exchanging two users changes the digest.
@@ -308,14 +315,16 @@ fn a_digest_differs_by_whatever_differs() {
             user(router, "v", |user| *user = u);
         },
     ];
-    let base = richer();
-    assert_eq!(base.digest(), richer().digest());
-    let mut seen = BTreeSet::from([base.digest()]);
-    for (number, change) in changes.iter().enumerate() {
-        let mut router = base.clone();
-        change(&mut router);
-        assert!(router != base, "change {number} changes nothing");
-        assert!(seen.insert(router.digest()), "change {number}");
+    for level in [Level(0), Level::NEWEST] {
+        let base = Router { level, ..richer() };
+        assert_eq!(base.digest(), Router { level, ..richer() }.digest());
+        let mut seen = BTreeSet::from([base.digest()]);
+        for (number, change) in changes.iter().enumerate() {
+            let mut router = base.clone();
+            change(&mut router);
+            assert!(router != base, "change {number} changes nothing");
+            assert!(seen.insert(router.digest()), "change {number} at {level:?}");
+        }
     }
 }
 
@@ -323,8 +332,8 @@ fn a_digest_differs_by_whatever_differs() {
 fn the_digest_of_the_configuration_tells_users_by_their_credentials_alone() {
     let router = richer();
     let mut other = router.clone();
-    let empty = |user: &mut User| user.roster = Roster::default();
-    other.users.change("u", empty).expect("a user");
+    let empty = |user: &mut User| *Rosters::user_mut(&mut user.slots) = Roster::default();
+    change_user(&mut other, "u", empty);
     assert_ne!(other.digest(), router.digest());
     assert_eq!(other.configuration_digest(), router.configuration_digest());
     let reset = |user: &mut User| {
@@ -334,7 +343,7 @@ fn the_digest_of_the_configuration_tells_users_by_their_credentials_alone() {
         };
         user.credentials = credentials.into();
     };
-    other.users.change("u", reset).expect("a user");
+    change_user(&mut other, "u", reset);
     assert_ne!(other.configuration_digest(), router.configuration_digest());
 }
 
@@ -356,7 +365,7 @@ pub(super) fn everything() -> Router {
     for bridge in router.bridges.values_mut() {
         bridge.limits.queue_stanzas = 300;
     }
-    router.users.change("u", |user| {
+    change_user(&mut router, "u", |user| {
         let jid = "everything@example.test";
         let contact = Contact {
             name: "name".to_owned(),
@@ -364,7 +373,7 @@ pub(super) fn everything() -> Router {
             request: Some((1, b"<presence/>".to_vec())),
             ..Contact::default()
         };
-        user.roster.put(jid, contact);
+        Rosters::user_mut(&mut user.slots).insert(jid, contact);
     });
     restored(&snapshot(&router)).expect("readable")
 }

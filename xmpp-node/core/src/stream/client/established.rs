@@ -9,6 +9,7 @@ use crate::stanza::{Kind, Stanza};
 use crate::stream::confirmation::Confirmation;
 use crate::stream::counting::Counting;
 use crate::stream::{Action, handled};
+use crate::xml::element;
 
 /// A stream whose session is bound.
 #[derive(Debug)]
@@ -154,17 +155,14 @@ impl Established {
             return;
         };
         self.enabling = Enabling::Done { resume };
-        let resumable = match resume {
-            true => format!(
-                " id='{}' resume='true' max='{resume_seconds}'",
-                self.session.previd()
-            ),
-            false => String::new(),
-        };
-        out.push(Action::Write(format!(
-            "<enabled xmlns='{}'{resumable}/>",
-            ns::SM
-        )));
+        let mut enabled = element("enabled").ns(ns::SM);
+        if resume {
+            enabled = enabled
+                .attr("id", self.session.previd())
+                .attr("resume", true)
+                .attr("max", resume_seconds);
+        }
+        out.push(Action::Write(enabled.empty().into()));
         self.counting.begin(base, accepted, out);
     }
 }

@@ -2,33 +2,30 @@
 
 use super::sasl::Offer;
 use crate::ns;
-use crate::router::{Level, capabilities};
+use crate::router::Level;
 use crate::scram::Channel;
 use crate::stream::Server;
+use crate::xml::{Xml, element};
 
 /// The features before authentication: mechanisms, types of channel binding (XEP-0440), and the
 /// limits for clients that have not authenticated (XEP-0478).
 pub(super) fn mechanisms(server: &Server, offers: &[Offer], channel: &Channel) -> String {
-    let mechanisms: String = offers
-        .iter()
-        .map(|offer| format!("<mechanism>{}</mechanism>", offer.name()))
-        .collect();
-    let types: String = channel
+    let mechanisms = offers.iter().map(|it| element("mechanism").text(it.name()));
+    let types = channel
         .bindings()
-        .map(|(name, _)| format!("<channel-binding type='{name}'/>"))
-        .collect();
-    let binding = match types.is_empty() {
-        true => types,
-        false => format!(
-            "<sasl-channel-binding xmlns='{}'>{types}</sasl-channel-binding>",
-            ns::CHANNEL_BINDING
-        ),
-    };
-    format!(
-        "<stream:features><mechanisms xmlns='{}'>{mechanisms}</mechanisms>{binding}{}</stream:features>",
-        ns::SASL,
-        limits(server.max_unauthenticated_bytes, server)
-    )
+        .map(|(name, _)| element("channel-binding").attr("type", name).empty());
+    let types: Xml = types.collect();
+    let binding = (!types.is_empty()).then(|| {
+        element("sasl-channel-binding")
+            .ns(ns::CHANNEL_BINDING)
+            .child(types)
+    });
+    let features = [
+        element("mechanisms").ns(ns::SASL).children(mechanisms),
+        binding.unwrap_or_default(),
+        limits(server.max_unauthenticated_bytes, server),
+    ];
+    element("stream:features").children(features).into()
 }
 
 /// The features after authentication: resource binding, the session of RFC 3921 for clients that
@@ -36,30 +33,32 @@ pub(super) fn mechanisms(server: &Server, offers: &[Offer], channel: &Channel) -
 /// advance (RFC 6121, 3.4), the state of a client (XEP-0352), limits (XEP-0478), and entity
 /// capabilities (XEP-0115).
 pub(super) fn after_authentication(server: &Server) -> String {
-    let client_state = match server.level >= Level::DEVICES {
-        true => format!("<csi xmlns='{}'/>", ns::CLIENT_STATE),
-        false => String::new(),
-    };
-    format!(
-        "<stream:features><bind xmlns='{}'/><session xmlns='{}'><optional/></session><sm xmlns='{}'/>\
-         <ver xmlns='{}'/><sub xmlns='{}'/>{client_state}{}\
-         <c xmlns='{}' hash='sha-1' node='{}' ver='{}'/></stream:features>",
-        ns::BIND,
-        ns::SESSION,
-        ns::SM,
-        ns::ROSTER_VERSIONS,
-        ns::PRE_APPROVAL,
+    let client_state =
+        (server.level >= Level::DEVICES).then(|| element("csi").ns(ns::CLIENT_STATE).empty());
+    let features = [
+        element("bind").ns(ns::BIND).empty(),
+        element("session")
+            .ns(ns::SESSION)
+            .child(element("optional").empty()),
+        element("sm").ns(ns::SM).empty(),
+        element("ver").ns(ns::ROSTER_VERSIONS).empty(),
+        element("sub").ns(ns::PRE_APPROVAL).empty(),
+        client_state.unwrap_or_default(),
         limits(server.max_stanza_bytes, server),
-        ns::CAPABILITIES,
-        ns::SOFTWARE,
-        capabilities(server.level)
-    )
+        element("c")
+            .ns(ns::CAPABILITIES)
+            .attr("hash", "sha-1")
+            .attr("node", ns::SOFTWARE)
+            .attr("ver", &server.capabilities)
+            .empty(),
+    ];
+    element("stream:features").children(features).into()
 }
 
-fn limits(bytes: usize, server: &Server) -> String {
-    format!(
-        "<limits xmlns='{}'><max-bytes>{bytes}</max-bytes><idle-seconds>{}</idle-seconds></limits>",
-        ns::STREAM_LIMITS,
-        server.idle_seconds
-    )
+fn limits(bytes: usize, server: &Server) -> Xml {
+    let limits = [
+        element("max-bytes").text(bytes),
+        element("idle-seconds").text(server.idle_seconds),
+    ];
+    element("limits").ns(ns::STREAM_LIMITS).children(limits)
 }

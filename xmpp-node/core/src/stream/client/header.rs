@@ -4,7 +4,7 @@ use crate::error::{StreamCondition, StreamError};
 use crate::framer::StreamHeader;
 use crate::jid::Jid;
 use crate::ns;
-use crate::text::escape;
+use crate::xml::element;
 
 /// Checks the header of a client, and returns its `from`.
 ///
@@ -40,10 +40,14 @@ pub(crate) fn check(header: &StreamHeader, domain: &str) -> Result<Option<Jid>, 
 
 /// The header of the server. `to` is the `from` of the client's header.
 pub(crate) fn write(domain: &str, id: &str, to: Option<&Jid>) -> String {
-    let to = to.map_or(String::new(), |to| format!(" to='{}'", escape(to.as_str())));
-    format!(
-        "<?xml version='1.0'?><stream:stream xmlns='{}' xmlns:stream='{}' from='{domain}'{to} id='{id}' version='1.0' xml:lang='en'>",
-        ns::CLIENT,
-        ns::STREAMS,
-    )
+    let header = element("stream:stream")
+        .ns(ns::CLIENT)
+        .attr("xmlns:stream", ns::STREAMS)
+        .attr("from", domain)
+        .attr_if("to", to);
+    header
+        .attr("id", id)
+        .attr("version", "1.0")
+        .attr("xml:lang", "en")
+        .document_start()
 }

@@ -9,7 +9,7 @@ use crate::ns;
 use crate::router::{Refusal, SessionId};
 use crate::stanza::{Kind, Stanza};
 use crate::stream::{Action, failed, handled, handled_too_high};
-use crate::text::escape;
+use crate::xml::element;
 
 /// The request of a client that has no session yet.
 #[derive(Debug)]
@@ -139,12 +139,16 @@ impl ClientStream {
             Requested::Resource { id } => id.as_str(),
             Requested::Resume => "",
         };
-        out.push(Action::Write(format!(
-            "<iq type='error' id='{}'><error type='{}'><{condition} xmlns='{}'/></error></iq>",
-            escape(id),
-            condition.error_type().as_str(),
-            ns::STANZA_ERRORS
-        )));
+        let error = element("error")
+            .attr("type", condition.error_type().as_str())
+            .child(element(condition.as_str()).ns(ns::STANZA_ERRORS).empty());
+        out.push(Action::Write(
+            element("iq")
+                .attr("type", "error")
+                .attr("id", id)
+                .child(error)
+                .into(),
+        ));
         self.binds += 1;
         if self.binds >= MAX_BINDS {
             return Err(StreamError::new(StreamCondition::PolicyViolation)
@@ -156,16 +160,24 @@ impl ClientStream {
 
 /// Answers a client that has bound a resource.
 pub(super) fn bound(id: &str, name: &Jid) -> String {
-    format!(
-        "<iq type='result' id='{}'><bind xmlns='{}'><jid>{}</jid></bind></iq>",
-        escape(id),
-        ns::BIND,
-        escape(name.as_str())
-    )
+    element("iq")
+        .attr("type", "result")
+        .attr("id", id)
+        .child(
+            element("bind")
+                .ns(ns::BIND)
+                .child(element("jid").text(name)),
+        )
+        .into()
 }
 
 /// Answers a client that has resumed a session.
 pub(super) fn resumed(session: SessionId, h: u32) -> String {
     let previd = session.previd();
-    format!("<resumed xmlns='{}' previd='{previd}' h='{h}'/>", ns::SM)
+    element("resumed")
+        .ns(ns::SM)
+        .attr("previd", previd)
+        .attr("h", h)
+        .empty()
+        .into()
 }

@@ -13,7 +13,7 @@ use crate::ns;
 use crate::router::Level;
 use crate::scram::{ClientFirst, Exchange, Mechanism, Password, ScramError};
 use crate::stream::{Action, Anonymous, FoundUser};
-use crate::text::escape;
+use crate::xml::element;
 
 /// A mechanism that may be offered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -82,8 +82,7 @@ impl ClientStream {
         };
         if mechanism == Offer::Anonymous {
             if self.is_somebody {
-                let text =
-                    "<text xml:lang='en'>you have tried to log in as a user on this stream</text>";
+                let text = "you have tried to log in as a user on this stream";
                 return self.failure_with("not-authorized", text, out);
             }
             // Some clients cannot answer a challenge. What they say of themselves is of no use (XEP-0175, 3).
@@ -142,7 +141,7 @@ impl ClientStream {
     /// Lets a client in that proves nothing, under a random name (XEP-0175, 3).
     fn admit(&mut self, out: &mut Vec<Action>) -> Result<State, StreamError> {
         if let Anonymous::Refused(reason) = &self.server.anonymous {
-            let text = format!("<text xml:lang='en'>{}</text>", escape(reason));
+            let text = reason.clone();
             self.refusal = Some(reason.clone());
             return self.failure_with("not-authorized", &text, out);
         }
@@ -254,7 +253,7 @@ impl ClientStream {
             // RFC 5802, 7 calls it `unsupported-channel-binding-type`, for which RFC 6120 has no
             // condition.
             Err(ScramError::UnknownBinding) => {
-                let text = "<text xml:lang='en'>unsupported-channel-binding-type</text>";
+                let text = "unsupported-channel-binding-type";
                 return self.failure_with("malformed-request", text, out);
             }
             Err(_) => return self.failure("not-authorized", out),
@@ -321,20 +320,27 @@ impl ClientStream {
     }
 
     /// Reports a failure. The client may try again, a few times.
-    fn failure(&mut self, condition: &str, out: &mut Vec<Action>) -> Result<State, StreamError> {
+    fn failure(
+        &mut self,
+        condition: &'static str,
+        out: &mut Vec<Action>,
+    ) -> Result<State, StreamError> {
         self.failure_with(condition, "", out)
     }
 
     fn failure_with(
         &mut self,
-        condition: &str,
+        condition: &'static str,
         text: &str,
         out: &mut Vec<Action>,
     ) -> Result<State, StreamError> {
-        out.push(Action::Write(format!(
-            "<failure xmlns='{}'><{condition}/>{text}</failure>",
-            ns::SASL
-        )));
+        let mut content = element(condition).empty();
+        if !text.is_empty() {
+            content += element("text").attr("xml:lang", "en").text(text);
+        }
+        out.push(Action::Write(
+            element("failure").ns(ns::SASL).child(content).into(),
+        ));
         self.failures += 1;
         if self.failures >= MAX_FAILURES {
             return Err(StreamError::new(StreamCondition::PolicyViolation)
@@ -381,7 +387,9 @@ fn response(element: &Element) -> Result<Option<String>, StreamError> {
     }
 }
 
-fn message(name: &str, text: &str) -> String {
-    let text = BASE64_STANDARD.encode(text);
-    format!("<{name} xmlns='{}'>{text}</{name}>", ns::SASL)
+fn message(name: &'static str, text: &str) -> String {
+    element(name)
+        .ns(ns::SASL)
+        .text(BASE64_STANDARD.encode(text))
+        .into()
 }

@@ -38,6 +38,7 @@ impl Run {
             plain,
             anonymous: Anonymous::Off,
             level: Level::NEWEST,
+            capabilities: "ver".to_owned(),
         };
         let bound = Channel {
             exporter: channel.then(|| CHANNEL.to_vec()),

@@ -37,6 +37,7 @@ impl Run {
             plain: false,
             anonymous: Anonymous::Off,
             level: Level::NEWEST,
+            capabilities: "ver".to_owned(),
         };
         Self {
             framer: Framer::new(Limits::default()),

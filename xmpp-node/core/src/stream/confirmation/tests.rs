@@ -288,3 +288,25 @@ fn a_plain_client_is_asked_after_a_second_and_as_others_once_it_counts() {
     managed.ask(second / 10, "example.test", "juliet", &mut out);
     assert!(!out.is_empty());
 }
+
+#[test]
+fn a_reader_finds_a_request_in_every_part_of_a_flood() {
+    let reminded = |confirmation: &mut Confirmation, bytes: u64| {
+        let mut out = Vec::new();
+        confirmation.remind(bytes << 10, "example.test", "cb1.example.test", &mut out);
+        !out.is_empty()
+    };
+    for (mode, expected) in [
+        (Mode::Managed, [false, true, false, true]),
+        (Mode::Plain, [false; 4]),
+    ] {
+        let mut confirmation = Confirmation::new(mode, 0);
+        confirmation.wrote(1);
+        assert!(!reminded(&mut confirmation, 1000), "no question is open");
+        asked(&mut confirmation, MS);
+        assert_eq!(
+            [1100, 1300, 1400, 1600].map(|bytes| reminded(&mut confirmation, bytes)),
+            expected
+        );
+    }
+}

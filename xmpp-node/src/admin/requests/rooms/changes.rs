@@ -1,7 +1,8 @@
 //! Requests that create or change a chat room.
 
 use xmpp_core::jid::Jid;
-use xmpp_core::router::{self, Affiliation, Command, ConfigureError, Level, Role, RoomChange};
+use xmpp_core::modules::muc;
+use xmpp_core::router::{self, Affiliation, ConfigureError, Level, Role, RoomChange};
 use xmpp_node_api::admin::{
     AdminError, AffiliationName, Affiliations, ErrorCode, RoleName, RoomSettings,
 };
@@ -28,15 +29,16 @@ impl Node {
         })?;
         let mut attempts = 1..=ATTEMPTS;
         loop {
-            let change = Box::new(self.room_change(&room, new, settings, affiliations)?);
-            let command = Command::PutRoom {
-                room: &room,
+            let change = self.room_change(&room, new, settings, affiliations)?;
+            let command = muc::Command::Put {
+                room: room.to_string(),
                 change,
-            };
-            let refused = match self.configure_rooms(&command, Level::INTEROP).await {
+            }
+            .into();
+            let refused = match self.configure_at_level(&command, Level::V0_3).await {
                 Ok(()) => return Ok(()),
                 Err(ConsensusError::Refused(refused)) => refused,
-                Err(error) => return Err(self.room_failure(error, Level::INTEROP)),
+                Err(error) => return Err(self.level_failure(error, Level::V0_3)),
             };
             let conflict = |text: String| AdminError::new(ErrorCode::Conflict, text);
             return Err(match refused {
@@ -45,10 +47,10 @@ impl Node {
                     .with_fix(format!("`xmpp room set {room}` changes it")),
                 ConfigureError::Unknown => self.unknown_room(&room),
                 ConfigureError::Full => conflict(
-                    "there are 10000 rooms, or this one would have more than 1000 affiliations, or rooms and contacts have used their bytes".to_owned(),
+                    "there are 10000 rooms, or this one would have more than 1000 affiliations, or rooms have used their budget".to_owned(),
                 )
-                .with_fix("remove affiliations or rooms that nobody needs"),
-                other => self.room_failure(ConsensusError::Refused(other), Level::INTEROP),
+                .with_fix("remove affiliations or rooms that nobody needs; `xmpp cluster limits` shows and raises the budget"),
+                other => self.level_failure(ConsensusError::Refused(other), Level::V0_3),
             });
         }
     }
@@ -92,6 +94,11 @@ impl Node {
             let invalid = |why: &str| {
                 AdminError::new(ErrorCode::Invalid, format!("affiliations: {address} {why}"))
             };
+            // `ann` is far more often a forgotten domain than the name of a host.
+            if !is_listed && !address.contains(['@', '.']) {
+                return Err(invalid("would be a whole domain")
+                    .with_fix(format!("for a user, write {address}@{}", router.domain())));
+            }
             if service.owners.contains(&address) && *wanted != AffiliationName::Owner {
                 return Err(
                     invalid("owns all rooms").with_fix("`xmpp room serve` changes who does")

@@ -3,7 +3,8 @@
 use super::conversation::{Conversation, Request};
 use super::{KEPT_CAPACITY, MAX_REQUESTS, Place, REQUEST_COST, index_of};
 use crate::error::StanzaCondition;
-use crate::router::{Context, Router, SessionId};
+use crate::module::Outcome;
+use crate::router::{Context, Level, Router, SessionId};
 use crate::stanza::Routed;
 
 /// A place before all others.
@@ -16,19 +17,20 @@ impl Router {
         sender: SessionId,
         domain: &str,
         stanza: Routed,
-        context: &mut Context<'_>,
-    ) {
+        context: &mut Context,
+    ) -> Outcome {
         if let Some(requester) = self.take_requester(domain, &stanza) {
             return self.deliver(sender, requester, stanza, context);
         }
         let conversation = Conversation::of(&stanza);
         let Some(recipient) = self.session_of_conversation(domain, conversation) else {
-            let condition = StanzaCondition::RemoteServerTimeout;
-            return self.bounce(sender, &stanza, condition, context);
+            return Outcome::Error(StanzaCondition::RemoteServerTimeout);
         };
-        if self.deliver_or_bounce(sender, recipient, stanza, context) {
+        let outcome = self.deliver(sender, recipient, stanza, context);
+        if matches!(outcome, Outcome::Queued) {
             self.note_conversation(recipient, conversation);
         }
+        outcome
     }
 
     /// The session of a shared bridge that receives a stanza of the server's own.
@@ -44,11 +46,12 @@ impl Router {
     /// Notes that a stanza of the server's own waits at a session, so that the next stanza of the
     /// same conversation follows it there.
     pub(crate) fn note_sent(&mut self, session: SessionId, stanza: &Routed) {
-        if self
+        let is_shared = self
             .sessions
             .get(&session)
-            .is_some_and(|session| session.shared.is_some())
-        {
+            .is_some_and(|session| session.shared.is_some());
+        // An answer goes to its requester, wherever its conversation waits.
+        if is_shared && (self.level < Level::V0_3 || Request::answered(stanza).is_none()) {
             self.note_conversation(session, Conversation::of(stanza));
         }
     }
@@ -103,12 +106,8 @@ impl Router {
     }
 
     /// Remembers that a session sent a request, so that the answer reaches the same session.
-    pub(crate) fn remember_request(
-        &mut self,
-        id: SessionId,
-        request: Request,
-        context: &Context<'_>,
-    ) {
+    pub(crate) fn remember_request(&mut self, id: SessionId, request: Request, context: &Context) {
+        let most = self.most_persistent_bytes();
         let Some(session) = self.sessions.get_mut(&id) else {
             return;
         };
@@ -122,15 +121,15 @@ impl Router {
             && let Some((place, oldest)) = shared.requests.pop_first()
         {
             index.requests.remove(&(oldest, place));
-            self.kept_bytes -= REQUEST_COST;
+            self.persistent_bytes -= REQUEST_COST;
         }
-        if self.kept_bytes + REQUEST_COST > self.limits.kept_bytes() {
+        if self.persistent_bytes + REQUEST_COST > most {
             return;
         }
         let place = (context.index, context.offset);
         shared.requests.insert(place, request);
         index.requests.insert((request, place), id);
-        self.kept_bytes += REQUEST_COST;
+        self.persistent_bytes += REQUEST_COST;
     }
 
     /// The session that sent the request which `answer` answers. The request is forgotten.
@@ -150,7 +149,7 @@ impl Router {
         let id = requests.remove(&(request, place))?;
         let shared = self.sessions.get_mut(&id)?.shared.as_mut()?;
         shared.requests.remove(&place);
-        self.kept_bytes -= REQUEST_COST;
+        self.persistent_bytes -= REQUEST_COST;
         Some(id)
     }
 }

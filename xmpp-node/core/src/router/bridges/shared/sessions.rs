@@ -19,12 +19,7 @@ use crate::router::{
 
 impl Router {
     /// Begins the session of a further connection.
-    pub(crate) fn bind_shared(
-        &mut self,
-        newcomer: Newcomer,
-        domain: &str,
-        context: &mut Context<'_>,
-    ) {
+    pub(crate) fn bind_shared(&mut self, newcomer: Newcomer, domain: &str, context: &mut Context) {
         let Some(bridge) = self.bridges.get_mut(domain) else {
             return context.refuse(newcomer, Refusal::NotAuthorized);
         };
@@ -53,7 +48,7 @@ impl Router {
 
     /// Ends a session that no stream will serve again, and gives its queue to the remaining
     /// sessions. Returns false and does nothing if no other session remains.
-    pub(crate) fn hand_over(&mut self, id: SessionId, context: &mut Context<'_>) -> bool {
+    pub(crate) fn hand_over(&mut self, id: SessionId, context: &mut Context) -> bool {
         let Some(session) = self.sessions.get(&id) else {
             return false;
         };
@@ -71,7 +66,7 @@ impl Router {
         &mut self,
         id: SessionId,
         heir: Option<SessionId>,
-        context: &mut Context<'_>,
+        context: &mut Context,
     ) {
         let Some(mut session) = self.sessions.remove(&id) else {
             return;
@@ -113,7 +108,7 @@ impl Router {
     pub(crate) fn remove_from_bridge(&mut self, id: SessionId, session: &Session) {
         let bridge = self.bridges.get_mut(session.name.as_str());
         let shared = session.shared.as_deref();
-        self.kept_bytes -= shared.map_or(0, SharedSession::kept_bytes);
+        self.persistent_bytes -= shared.map_or(0, SharedSession::kept_bytes);
         let Some(bridge) = bridge else {
             return;
         };
@@ -129,7 +124,7 @@ impl Router {
         &mut self,
         domain: &str,
         shared: bool,
-        context: &mut Context<'_>,
+        context: &mut Context,
     ) -> Result<(), ConfigureError> {
         let bridge = self.bridges.get(domain).ok_or(ConfigureError::Unknown)?;
         match (bridge.is_shared(), shared) {
@@ -141,7 +136,7 @@ impl Router {
     }
 
     /// Makes a bridge shared, and lets in a newcomer that waits for the name.
-    fn begin_sharing(&mut self, domain: &str, context: &mut Context<'_>) {
+    fn begin_sharing(&mut self, domain: &str, context: &mut Context) {
         let Some(bridge) = self.bridges.get_mut(domain) else {
             return;
         };
@@ -161,7 +156,7 @@ impl Router {
 
     /// Ends the sharing. The oldest attached session remains, or the oldest one if none is
     /// attached, and takes the queues of all others.
-    fn end_sharing(&mut self, domain: &str, context: &mut Context<'_>) {
+    fn end_sharing(&mut self, domain: &str, context: &mut Context) {
         let Some(bridge) = self.bridges.get(domain) else {
             return;
         };
@@ -183,6 +178,6 @@ impl Router {
         }
         let session = stays.and_then(|id| self.sessions.get_mut(&id));
         let shared = session.and_then(|session| session.shared.take());
-        self.kept_bytes -= shared.map_or(0, |shared| shared.kept_bytes());
+        self.persistent_bytes -= shared.map_or(0, |shared| shared.kept_bytes());
     }
 }

@@ -1,7 +1,7 @@
 //! Versions of contact lists, as clients request and get them.
 
 use super::*;
-use crate::router::contacts::versions::PUSHES;
+use crate::modules::roster::versions::PUSHES;
 
 impl Place {
     /// The answer to a client that requests the list with a version. Returns the `ver` of the

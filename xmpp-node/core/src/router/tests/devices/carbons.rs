@@ -128,7 +128,7 @@ fn xep_0280_10_1_copies_are_switched_on_and_off_as_often_as_a_client_likes() {
     let h = place.harness.session(phone.session).queue.end();
     place.resume(&mut phone, h as u32);
     assert!(
-        place.harness.session(phone.session).options.carbons,
+        *Carbons::session(&place.harness.session(phone.session).slots),
         "a resumed session is the same"
     );
 }
@@ -178,7 +178,10 @@ fn copies_and_chat_states_leave_half_of_a_queue_to_messages() {
                 .map(|(user, resource)| place.client(user, resource));
             let session = place.harness.router.sessions.get_mut(&id(phone.session));
             let session = session.expect("bound");
-            (session.limits.queue_stanzas, session.options.carbons) = (8, true);
+            (
+                session.limits.queue_stanzas,
+                *Carbons::session_mut(&mut session.slots),
+            ) = (8, true);
             let message = format!("<message to='u@{DOMAIN}/{to}' type='chat'>{content}</message>");
             (0..8).for_each(|_| place.send(friend, &message));
             let waiting = place.harness.queue(phone.session).len();

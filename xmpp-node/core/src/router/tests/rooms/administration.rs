@@ -23,10 +23,11 @@ fn put(
     place.harness.take_news();
     place.harness.propose(
         1,
-        &Command::PutRoom {
-            room: "hall",
-            change,
-        },
+        &crate::modules::muc::Command::Put {
+            room: "hall".to_owned(),
+            change: *change,
+        }
+        .into(),
     );
     let mut results = place
         .harness
@@ -91,11 +92,11 @@ fn a_refused_change_changes_nothing() {
             ConfigureError::LevelTooLow,
         ),
     ] {
-        let before = place.harness.router.rooms.clone();
+        let before = place.harness.router.modules.clone();
         assert_eq!(
             put(&mut place, expected, &[("bob", Affiliation::Owner)]),
             Err(error)
         );
-        assert!(place.harness.router.rooms == before);
+        assert!(place.harness.router.modules == before);
     }
 }

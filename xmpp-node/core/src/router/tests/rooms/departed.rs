@@ -87,7 +87,10 @@ fn departures_are_in_the_digest_and_end_with_their_room() {
     let mut place = crowded(3);
     ban_guests(&mut place);
     let mut other = place.harness.router.clone();
-    other.rooms.departed.remove("hall/guest9").expect("put off");
+    rooms_mut(&mut other)
+        .departed
+        .remove("hall/guest9")
+        .expect("put off");
     assert_ne!(other.digest(), place.harness.router.digest());
     let destroy = Command::DestroyRoom { room: "hall" };
     place.harness.propose(1, &destroy);

@@ -16,7 +16,7 @@ fn item(user: &str, affiliation: &str) -> String {
 }
 
 fn own_all(place: &mut Place, user: &str) {
-    let service = place.harness.router.rooms.service.as_mut();
+    let service = rooms_mut(&mut place.harness.router).service.as_mut();
     service.expect("on").owners = vec![format!("{user}@{DOMAIN}")];
 }
 

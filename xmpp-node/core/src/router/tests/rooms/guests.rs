@@ -1,7 +1,7 @@
 //! Temporary users in rooms.
 
 use super::*;
-use crate::router::rooms::ROOMS_OF_TEMPORARY;
+use crate::modules::muc::ROOMS_OF_TEMPORARY;
 
 /// A client without a password.
 struct Guest {

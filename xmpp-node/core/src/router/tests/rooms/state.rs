@@ -1,9 +1,7 @@
 //! Rooms in snapshots and digests.
 
-use std::sync::Arc;
-
 use super::*;
-use crate::router::rooms::ROOMS as MOST_ROOMS;
+use crate::modules::muc::ROOMS as MOST_ROOMS;
 
 /// A room in which every field has a value.
 pub(in crate::router::tests) fn everything() -> Router {
@@ -103,20 +101,25 @@ fn the_digest_shows_every_difference_of_a_room() {
         },
     ];
     let base = everything();
+    let hall = BareJid::of(ROOM).expect("bare");
     let mut seen = BTreeSet::from([base.digest()]);
     for (number, change) in changes.iter().enumerate() {
         let mut router = base.clone();
-        change(Arc::make_mut(
-            router.rooms.map.get_mut("hall").expect("there"),
-        ));
+        rooms_mut(&mut router).change(hall, change).expect("there");
         assert!(seen.insert(router.digest()), "change {number}");
     }
     let mut router = base.clone();
-    let room = router.rooms.map.remove("hall").expect("there");
+    let room = router.room("hall").expect("there").clone();
+    rooms_mut(&mut router).remove(hall);
     assert!(seen.insert(router.digest()));
-    router.rooms.map.insert("hal".to_owned(), room);
+    rooms_mut(&mut router).insert(BareJid::of(&ROOM[1..]).expect("bare"), room);
     assert!(seen.insert(router.digest()));
-    router.rooms.service.as_mut().expect("on").owners.clear();
+    rooms_mut(&mut router)
+        .service
+        .as_mut()
+        .expect("on")
+        .owners
+        .clear();
     assert!(seen.insert(router.digest()));
     assert_ne!(router.configuration_digest(), base.configuration_digest());
 }
@@ -140,13 +143,12 @@ fn there_is_a_most_of_rooms_and_of_rooms_of_one_address() {
         },
         ..Room::default()
     };
-    let room = Arc::new(room);
-    for number in router.rooms.map.len()..MOST_ROOMS {
-        router.kept_bytes += room.bytes();
-        router
-            .rooms
-            .map
-            .insert(format!("x{number}"), Arc::clone(&room));
+    for number in router.rooms().count()..MOST_ROOMS {
+        router.charge::<Muc>((0, room.bytes()));
+        rooms_mut(router).insert(
+            BareJid::of(&format!("x{number}@{ROOMS}")).expect("bare"),
+            room.clone(),
+        );
     }
     place.presence("bob", &format!("new@{ROOMS}/bob"), X);
     assert_eq!(place.heard("bob"), ["bob!resource-constraint"]);

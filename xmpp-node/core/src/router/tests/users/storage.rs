@@ -66,7 +66,8 @@ fn what_cannot_be_stored_as_it_is_changes_nothing() {
     );
     let own = format!("ann@{DOMAIN}");
     assert_eq!(place.answer("ann", "set", &own, &prefix), "bad-request");
-    let user = |router: &Router| router.user("ann").expect("there").storage.clone();
+    let user =
+        |router: &Router| PrivateXml::user(&router.user("ann").expect("there").slots).clone();
     assert_eq!(user(&place.harness.router), user(&before));
 }
 

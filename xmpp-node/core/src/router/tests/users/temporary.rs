@@ -227,8 +227,7 @@ fn xep_0175_3_it_has_no_lasting_relations() {
     guests.harness.send(2, 9, client, &[&subscribe]);
     let user = guests.harness.router.user(USER).expect("there");
     assert!(
-        !user
-            .roster
+        !Rosters::user(&user.slots)
             .get(&own)
             .is_some_and(|contact| contact.pending_out)
     );

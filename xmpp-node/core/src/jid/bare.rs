@@ -1,0 +1,201 @@
+//! Bare JIDs with a localpart, which identify users and rooms, and the map that is keyed by them.
+
+use std::borrow::Borrow;
+use std::cmp::Ordering;
+use std::collections::BTreeMap;
+use std::fmt;
+
+use super::Jid;
+
+/// `local@domain`, borrowed from a whole JID. A localpart alone never yields one, so namesakes in two domains cannot be
+/// confused.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct BareJid<'a> {
+    text: &'a str,
+    at: usize,
+}
+
+impl<'a> BareJid<'a> {
+    /// The bare part of a normalised JID; `None` if the JID has no localpart.
+    #[must_use]
+    pub fn of(jid: &'a str) -> Option<Self> {
+        let text = jid.split('/').next()?;
+        Some(Self {
+            text,
+            at: text.find('@')?,
+        })
+    }
+
+    /// `local@domain`.
+    #[must_use]
+    pub const fn as_str(self) -> &'a str {
+        self.text
+    }
+
+    /// The localpart.
+    #[must_use]
+    pub fn local(self) -> &'a str {
+        &self.text[..self.at]
+    }
+
+    /// The domainpart.
+    #[must_use]
+    pub fn domain(self) -> &'a str {
+        &self.text[self.at + 1..]
+    }
+
+    /// An owned copy.
+    #[must_use]
+    pub fn to_jid(self) -> Jid {
+        Jid::join(Some(self.local()), self.domain(), None)
+    }
+}
+
+impl Jid {
+    /// The user or room that this JID belongs to; `None` if it has no localpart.
+    #[must_use]
+    pub fn entity(&self) -> Option<BareJid<'_>> {
+        let at = usize::from(self.domain_start.checked_sub(1)?);
+        Some(BareJid {
+            text: self.bare_str(),
+            at,
+        })
+    }
+}
+
+impl fmt::Display for BareJid<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.text)
+    }
+}
+
+/// A map that is ordered by domain, then by localpart. Released digests depend on the order of localparts.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct JidMap<V>(Vec<(Box<str>, BTreeMap<Key, V>)>);
+
+/// A bare JID that is compared by its localpart.
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct Key(Jid);
+
+impl Key {
+    fn jid(&self) -> BareJid<'_> {
+        let at = usize::from(self.0.domain_start) - 1;
+        BareJid {
+            text: self.0.as_str(),
+            at,
+        }
+    }
+}
+
+impl Borrow<str> for Key {
+    fn borrow(&self) -> &str {
+        self.jid().local()
+    }
+}
+
+impl Ord for Key {
+    fn cmp(&self, other: &Self) -> Ordering {
+        self.jid().local().cmp(other.jid().local())
+    }
+}
+
+impl PartialOrd for Key {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl<V> JidMap<V> {
+    pub(crate) fn get(&self, jid: BareJid<'_>) -> Option<&V> {
+        self.find(jid.local(), jid.domain())
+    }
+
+    /// Like [`Self::get`], for the admin API, which names users and rooms by their localparts.
+    pub(crate) fn find(&self, local: &str, domain: &str) -> Option<&V> {
+        self.0[self.index(domain).ok()?].1.get(local)
+    }
+
+    pub(crate) fn get_mut(&mut self, jid: BareJid<'_>) -> Option<&mut V> {
+        let at = self.index(jid.domain()).ok()?;
+        self.0[at].1.get_mut(jid.local())
+    }
+
+    pub(crate) fn insert(&mut self, jid: BareJid<'_>, value: V) {
+        let at = self.index(jid.domain()).unwrap_or_else(|at| {
+            self.0.reserve_exact(1);
+            self.0.insert(at, (jid.domain().into(), BTreeMap::new()));
+            at
+        });
+        self.0[at].1.insert(Key(jid.to_jid()), value);
+    }
+
+    pub(crate) fn remove(&mut self, jid: BareJid<'_>) -> Option<V> {
+        let at = self.index(jid.domain()).ok()?;
+        let value = self.0[at].1.remove(jid.local());
+        if self.0[at].1.is_empty() {
+            self.0.remove(at);
+        }
+        value
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.0.iter().map(|(_, map)| map.len()).sum()
+    }
+
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (BareJid<'_>, &V)> + Clone {
+        let all = self.0.iter().flat_map(|(_, map)| map);
+        all.map(|(key, value)| (key.jid(), value))
+    }
+
+    pub(crate) fn values(&self) -> impl Iterator<Item = &V> + Clone {
+        self.iter().map(|(_, value)| value)
+    }
+
+    /// The entries of one domain, by their localparts.
+    pub(crate) fn at(
+        &self,
+        domain: &str,
+    ) -> impl ExactSizeIterator<Item = (&str, &V)> + use<'_, V> {
+        let entries = self.index(domain).map(|at| self.0[at].1.iter());
+        entries
+            .unwrap_or_default()
+            .map(|(key, value)| (key.jid().local(), value))
+    }
+
+    fn index(&self, domain: &str) -> Result<usize, usize> {
+        self.0.binary_search_by(|(other, _)| (**other).cmp(domain))
+    }
+}
+
+impl<V> Default for JidMap<V> {
+    fn default() -> Self {
+        Self(Vec::new())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn namesakes_stay_apart_and_localparts_decide_the_order() {
+        let jid = |text| BareJid::of(text).expect("has a localpart");
+        let mut map = JidMap::default();
+        for (value, text) in ["a.b@x.test", "a@y.test/r@s", "a@x.test"]
+            .into_iter()
+            .enumerate()
+        {
+            map.insert(jid(text), value);
+        }
+        let all: Vec<_> = map
+            .iter()
+            .map(|(jid, value)| (jid.as_str(), *value))
+            .collect();
+        assert_eq!(all, [("a@x.test", 2), ("a.b@x.test", 0), ("a@y.test", 1)]);
+        assert_eq!(
+            (map.remove(jid("a@y.test")), map.get(jid("a@x.test"))),
+            (Some(1), Some(&2))
+        );
+        assert_eq!(BareJid::of("x.test/a@b"), None);
+    }
+}

@@ -1,0 +1,310 @@
+//! What a feature provides to the kernel. CONTRIBUTING.md has an example under "Adding an XEP".
+//!
+//! A module declares up to three kinds of state: one for the cluster, one for each user, and one for each session. The kernel
+//! holds them, and takes care of snapshots, digests, budgets and removal. Only a value of the module's own type opens them, and only
+//! the module can make that value. All else that a module changes goes through [`Effects`].
+
+use std::fmt::Debug;
+
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use crate::data_form::DataForm;
+use crate::error::StanzaCondition;
+use crate::jid::{BareJid, Jid};
+use crate::modules::{SessionSlots, States, UserSlots};
+use crate::router::{ConfigureError, Digest, Effects, Item, Level, Position, Router, SessionId};
+use crate::stanza::Routed;
+use crate::xml::Xml;
+
+/// A feature. The kernel calls each hook in the order of [`crate::modules`], and only from level [`Self::SINCE`] on. Of the hooks
+/// that return an [`Option`], the first `Some` decides.
+#[expect(unused_variables, reason = "the default hooks do nothing")]
+pub(crate) trait Module: Copy {
+    /// The level from which the module is in force.
+    const SINCE: Level;
+    /// The level from which its features are announced.
+    const ANNOUNCED: Level = Self::SINCE;
+    /// The features of the domain in service discovery (XEP-0030).
+    const FEATURES: &[&str] = &[];
+    /// The number and the name of each XEP that it implements.
+    const XEPS: &[(u16, &str)] = &[];
+    /// Whether the size of its state can be more than 0.
+    const HAS_BUDGET: bool = false;
+    /// The version of its section in snapshots. A change of a stored type after a release needs a new one, and [`Self::upgrade`].
+    const VERSION: u32 = 1;
+
+    /// Its state for the whole cluster.
+    type State: Stored;
+    /// Its state for each user.
+    type User: Stored;
+    /// Its state for each session of a client.
+    type Session: Stored;
+    /// The commands by which administrators change its state.
+    type Command: Serialize + DeserializeOwned;
+
+    /// Sees each accepted stanza before it is routed.
+    fn outbound(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
+        None
+    }
+
+    /// Sees each stanza that is routed to a user's JID, whether or not the user exists.
+    fn inbound(
+        cx: &mut Effects<'_>,
+        envelope: &Envelope<'_>,
+        to: &Jid,
+        user: BareJid<'_>,
+    ) -> Option<Outcome> {
+        None
+    }
+
+    /// Answers an IQ request to the domain or to a bare JID.
+    fn iq(cx: &mut Effects<'_>, iq: &Iq<'_>) -> Option<Outcome> {
+        None
+    }
+
+    /// Words the error for a stanza that its sender's node has found invalid.
+    fn reject(
+        router: &Router,
+        envelope: &Envelope<'_>,
+        condition: StanzaCondition,
+    ) -> Option<Outcome> {
+        None
+    }
+
+    /// Reacts to an event.
+    fn on(cx: &mut Effects<'_>, event: Event<'_>) {}
+
+    /// Takes the accepted stanzas that a user's ended session has not confirmed. Those that stay in `items` are bounced.
+    fn redeliver(cx: &mut Effects<'_>, user: BareJid<'_>, items: &mut Vec<Item>) {}
+
+    /// Takes an error for a JID at [`Self::domain`], and returns whether it has reached anybody.
+    fn return_error(cx: &mut Effects<'_>, error: &Routed) -> Option<bool> {
+        None
+    }
+
+    /// Executes a command.
+    fn command(cx: &mut Effects<'_>, command: Self::Command) -> Result<(), ConfigureError> {
+        Err(ConfigureError::Unknown)
+    }
+
+    /// The state of a user who is created at this position in the log.
+    fn new_user(position: Position) -> Self::User {
+        Self::User::default()
+    }
+
+    /// Cleans up after a user who was removed, and gets the state that the user had.
+    fn user_removed(cx: &mut Effects<'_>, user: BareJid<'_>, state: Self::User) {}
+
+    /// The domain of a service that the module runs.
+    fn domain(state: &Self::State) -> Option<&str> {
+        None
+    }
+
+    /// A form that extends the domain's answer in service discovery (XEP-0128).
+    fn server_info(state: &Self::State) -> Option<DataForm> {
+        None
+    }
+
+    /// Adds the state to a digest. A module with a large state adds only [`Digest::part`] of it.
+    fn digest(state: &Self::State, level: Level, digest: &mut Digest) {
+        if state.checksum() != 0 {
+            digest.add(&state.checksum());
+        }
+    }
+
+    /// Adds what administrators have configured to the digest of the configuration.
+    fn digest_configuration(state: &Self::State, digest: &mut Digest) {}
+
+    /// Converts a section of an earlier [`Self::VERSION`] into one of the present version.
+    fn upgrade(version: u32, section: &[u8]) -> Option<Vec<u8>> {
+        None
+    }
+}
+
+/// State of a module. The default value takes no space in a snapshot.
+pub(crate) trait Stored:
+    Debug + Default + Clone + Eq + Serialize + DeserializeOwned
+{
+    /// The bytes that count towards the module's budget. The kernel asks before and after each change.
+    fn size(&self) -> u64;
+
+    /// Stands for the value in digests; 0 for the default. The kernel asks often, so a large value keeps its checksum up to date.
+    fn checksum(&self) -> u64;
+}
+
+impl Stored for () {
+    fn size(&self) -> u64 {
+        0
+    }
+
+    fn checksum(&self) -> u64 {
+        0
+    }
+}
+
+impl Stored for bool {
+    fn size(&self) -> u64 {
+        0
+    }
+
+    fn checksum(&self) -> u64 {
+        u64::from(*self)
+    }
+}
+
+/// The commands of a module that has none.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) enum NoCommand {}
+
+/// An accepted stanza, with what the kernel knows of its way.
+pub(crate) struct Envelope<'a> {
+    pub(crate) sender: SessionId,
+    /// Whether the sender is a client, and not a bridge.
+    pub(crate) from_client: bool,
+    /// The domain by which it is routed.
+    pub(crate) domain: &'a str,
+    /// Whether that is the [`Module::domain`] of a module.
+    pub(crate) to_service: bool,
+    pub(crate) stanza: &'a Routed,
+}
+
+/// An IQ request that the server itself answers.
+pub(crate) struct Iq<'a> {
+    pub(crate) sender: SessionId,
+    pub(crate) target: Target<'a>,
+    /// The type (`get` or `set`), and the name and namespace of the payload.
+    pub(crate) request: (&'a str, &'a str, &'a str),
+    pub(crate) stanza: &'a Routed,
+}
+
+/// The recipient of an [`Iq`].
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Target<'a> {
+    /// The XMPP domain.
+    Server,
+    /// The bare JID of the sender's own user.
+    Own(BareJid<'a>),
+    /// Any other bare JID. An answer must not reveal whether that user exists.
+    Other(BareJid<'a>),
+}
+
+impl Iq<'_> {
+    /// The result of a request that causes no other stanza.
+    pub(crate) fn result(&self, payload: &Xml) -> Option<Outcome> {
+        self.stanza.result_reply(payload).map(Outcome::Reply)
+    }
+
+    /// An error that the ledger counts as an answer: the request was served, and what it asks for does not exist.
+    pub(crate) fn not_found(&self) -> Option<Outcome> {
+        self.stanza
+            .error_reply(StanzaCondition::ItemNotFound, None)
+            .map(Outcome::Reply)
+    }
+}
+
+/// What becomes of an accepted stanza. The kernel records it in the ledger, and sends the answer.
+#[must_use]
+pub(crate) enum Outcome {
+    /// It was queued through [`Effects`], and gets its final outcome later.
+    Queued,
+    /// The server has acted on it.
+    Handled,
+    /// It is answered by a result with this payload, at a position of its own.
+    Result(Xml),
+    /// It is answered by this stanza.
+    Reply(Routed),
+    /// It is answered by an error, unless it is an error or a result itself.
+    Error(StanzaCondition),
+    /// It is answered by this error.
+    Bounce(Routed),
+    /// It has no effect, and an error would help nobody.
+    Discarded,
+}
+
+impl From<Result<Xml, StanzaCondition>> for Outcome {
+    fn from(answer: Result<Xml, StanzaCondition>) -> Self {
+        answer.map_or_else(Self::Error, Self::Result)
+    }
+}
+
+/// Something that modules may react to.
+#[derive(Clone, Copy)]
+pub(crate) enum Event<'a> {
+    /// A client has bound a resource.
+    Bound(SessionId),
+    /// Stanzas that wait for the user of this client may be deliverable now: its queue has shrunk, or its availability has changed.
+    Deliverable(SessionId),
+    /// A client has sent this unavailable presence or, without one, its session is about to end.
+    Unavailable(SessionId, Option<&'a Routed>),
+    /// The last session of the bridge with this domain has ended.
+    BridgeGone(&'a str),
+}
+
+/// The state of a module for the whole cluster, with its quota.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct Entry<S> {
+    pub(crate) state: S,
+    /// The size of all three kinds of its state.
+    pub(crate) used: u64,
+    /// The budget that an administrator has set.
+    pub(crate) budget: Option<u64>,
+}
+
+/// Where the kernel holds the state of a listed module. [`modules!`] implements it.
+pub(crate) trait Listed: Module {
+    /// The name of its folder. It tags its section, its commands and its budget, so it never changes.
+    const NAME: &str;
+
+    fn entry(states: &States) -> &Entry<Self::State>;
+    fn entry_mut(states: &mut States) -> &mut Entry<Self::State>;
+    fn user(slots: &UserSlots) -> &Self::User;
+    fn user_mut(slots: &mut UserSlots) -> &mut Self::User;
+    fn session(slots: &SessionSlots) -> &Self::Session;
+    fn session_mut(slots: &mut SessionSlots) -> &mut Self::Session;
+}
+
+/// Declares the listed modules, the structures that hold their state, and `each_module!(M => expression)`, which yields an array
+/// with the value of the expression for each module `M`, in order.
+macro_rules! modules {
+    ($($name:ident::$type:ident,)*) => {
+        $(pub mod $name;)*
+
+        #[derive(Debug, Clone, Default, PartialEq, Eq)]
+        pub(crate) struct States {
+            $($name: Entry<<$name::$type as Module>::State>,)*
+        }
+
+        #[derive(Debug, Clone, Default, PartialEq, Eq)]
+        pub(crate) struct UserSlots {
+            $($name: <$name::$type as Module>::User,)*
+        }
+
+        #[derive(Debug, Clone, Default, PartialEq, Eq)]
+        pub(crate) struct SessionSlots {
+            $($name: <$name::$type as Module>::Session,)*
+        }
+
+        $(impl Listed for $name::$type {
+            const NAME: &str = stringify!($name);
+
+            fn entry(states: &States) -> &Entry<Self::State> { &states.$name }
+            fn entry_mut(states: &mut States) -> &mut Entry<Self::State> { &mut states.$name }
+            fn user(slots: &UserSlots) -> &Self::User { &slots.$name }
+            fn user_mut(slots: &mut UserSlots) -> &mut Self::User { &mut slots.$name }
+            fn session(slots: &SessionSlots) -> &Self::Session { &slots.$name }
+            fn session_mut(slots: &mut SessionSlots) -> &mut Self::Session { &mut slots.$name }
+        })*
+
+        macro_rules! each_module {
+            ($module:ident => $expression:expr) => {
+                [$({
+                    type $module = $crate::modules::$name::$type;
+                    $expression
+                }),*]
+            };
+        }
+        pub(crate) use each_module;
+    };
+}
+pub(crate) use modules;

@@ -1,0 +1,42 @@
+//! The features of the server. Dispatch, service discovery, capabilities, snapshot sections, digests, budgets and the removal of
+//! users all follow from the list in this file.
+//!
+//! Hooks run in the order of the list, so the order is a rule that all nodes must share. A module that only answers IQs can go anywhere.
+//! Among the others, `blocking` must come before all that deliver, and all that ask whether a leaving client was available must
+//! come before `presence`.
+
+use crate::module::{Entry, Listed, Module, modules};
+use crate::router::Level;
+
+modules! {
+    blocking::Blocking,
+    carbons::Carbons,
+    roster::Rosters,
+    muc::Muc,
+    presence::Presence,
+    offline::Offline,
+    delivery::Delivery,
+    private_xml::PrivateXml,
+    extdisco::ExternalServices,
+    disco::Discovery,
+    ping::Ping,
+    version::Version,
+}
+
+/// What a module says of itself.
+#[derive(Debug, Clone, Copy)]
+pub struct Description {
+    /// Its name.
+    pub name: &'static str,
+    /// The level from which it is announced.
+    pub since: Level,
+    /// The number and the name of each XEP that it implements.
+    pub xeps: &'static [(u16, &'static str)],
+    /// Its features in service discovery.
+    pub features: &'static [&'static str],
+}
+
+/// All modules, in order.
+pub fn descriptions() -> impl Iterator<Item = Description> {
+    each_module!(M => Description { name: M::NAME, since: M::ANNOUNCED, xeps: M::XEPS, features: M::FEATURES }).into_iter()
+}

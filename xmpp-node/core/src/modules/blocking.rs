@@ -1,0 +1,292 @@
+//! The blocklist of a user (XEP-0191).
+//!
+//! | Stanza | Outcome |
+//! |---|---|
+//! | a message or a request (IQ `get`, `set`) of a blocked JID | `service-unavailable`, as if there were no such user |
+//! | any other stanza of a blocked JID | discarded |
+//! | a stanza that the user sends to a blocked JID | `not-acceptable` with `<blocked/>` |
+//! | presence between the two that the server sends | is not sent |
+//! | what a room sends from a blocked JID: its own, or that of an occupant | is not sent |
+//!
+//! An entry of the list is a full JID, a bare JID, or a domain. A domain stands for all
+//! JIDs at it, and below [`Level::V0_3`] also at its subdomains. The user's own JID and the XMPP domain itself are never
+//! blocked, because a client needs both.
+//!
+//! # Bounds
+//! A user blocks at most [`BLOCKED`] JIDs, whose list takes at most [`LIST_BYTES`].
+
+use serde::{Deserialize, Serialize};
+
+use super::roster::{self, LIST_BYTES, OVERHEAD};
+use super::{muc, presence};
+use crate::error::StanzaCondition;
+use crate::jid::{BareJid, Jid};
+use crate::module::{Envelope, Iq, Module, NoCommand, Outcome, Stored, Target};
+use crate::ns;
+use crate::router::{ChecksummedMap, Effects, Level, Router, SessionId, Shared};
+use crate::stanza::Kind;
+use crate::xml::{Xml, element};
+
+/// JIDs that a user may block.
+pub(crate) const BLOCKED: usize = 1000;
+
+#[derive(Clone, Copy)]
+pub(crate) struct Blocking(());
+
+const THIS: Blocking = Blocking(());
+
+/// The JIDs that a user has blocked.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Blocklist(Shared<ChecksummedMap<String, ()>>);
+
+impl Blocklist {
+    /// Whether an entry stands for a normalised JID.
+    pub(super) fn matches(&self, jid: &str, level: Level) -> bool {
+        let Ok(jid) = Jid::from_normalized(jid) else {
+            return false;
+        };
+        let mut domains = std::iter::successors(Some(jid.domain()), |at| {
+            let (_, parent) = at.split_once('.').filter(|_| level < Level::V0_3)?;
+            Some(parent)
+        });
+        let has = |entry: &str| self.0.contains_key(entry);
+        has(jid.as_str()) || has(jid.bare_str()) || domains.any(has)
+    }
+
+    pub(super) fn entries(&self) -> impl Iterator<Item = &str> {
+        self.0.keys().map(String::as_str)
+    }
+
+    fn items(&self) -> Xml {
+        self.entries()
+            .map(|jid| element("item").attr("jid", jid).empty())
+            .collect()
+    }
+
+    fn without(&self, removed: &Self) -> Self {
+        self.entries()
+            .filter(|jid| !removed.0.contains_key(*jid))
+            .collect()
+    }
+}
+
+impl<T: Into<String>> FromIterator<T> for Blocklist {
+    fn from_iter<I: IntoIterator<Item = T>>(entries: I) -> Self {
+        let mut list = Self::default();
+        for entry in entries {
+            list.0.to_mut().insert(entry.into(), ());
+        }
+        list
+    }
+}
+
+impl Stored for Blocklist {
+    fn size(&self) -> u64 {
+        self.entries().map(|jid| jid.len() as u64 + OVERHEAD).sum()
+    }
+
+    fn checksum(&self) -> u64 {
+        self.0.checksum()
+    }
+}
+
+impl Module for Blocking {
+    const SINCE: Level = Level::DEVICES;
+    const FEATURES: &[&str] = &[ns::BLOCKING];
+    const XEPS: &[(u16, &str)] = &[(191, "Blocking Command")];
+    const HAS_BUDGET: bool = true;
+
+    type State = ();
+    type User = Blocklist;
+    /// Whether the client has requested the list, and therefore gets pushes.
+    type Session = bool;
+    type Command = NoCommand;
+
+    fn outbound(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
+        let stanza = envelope.stanza;
+        let client = cx
+            .session(envelope.sender)
+            .filter(|_| envelope.from_client && is_used(cx))?;
+        let leaves_room = || {
+            envelope.to_service
+                && stanza.kind == Kind::Presence
+                && stanza.stanza_type().as_deref() == Some("unavailable")
+                && cx.level() >= Level::GUARDS
+        };
+        let is_refused = has_blocked(cx, client.name.as_str(), &stanza.to()?) && !leaves_room();
+        is_refused.then(|| {
+            stanza
+                .blocked_reply()
+                .map_or(Outcome::Discarded, Outcome::Bounce)
+        })
+    }
+
+    fn inbound(
+        cx: &mut Effects<'_>,
+        envelope: &Envelope<'_>,
+        _: &Jid,
+        user: BareJid<'_>,
+    ) -> Option<Outcome> {
+        let stanza = envelope.stanza;
+        (is_used(cx) && has_blocked(cx, user.as_str(), &stanza.from()?)).then_some(
+            match stanza.kind {
+                Kind::Presence => Outcome::Discarded,
+                Kind::Message | Kind::Iq => Outcome::Error(StanzaCondition::ServiceUnavailable),
+            },
+        )
+    }
+
+    fn iq(cx: &mut Effects<'_>, iq: &Iq<'_>) -> Option<Outcome> {
+        let Target::Own(user) = iq.target else {
+            return None;
+        };
+        let request = iq
+            .stanza
+            .children()
+            .next()
+            .filter(|it| it.namespace() == Some(ns::BLOCKING))?;
+        let items = request.children().filter(|item| item.name == "item");
+        // `Stanza::normalise_contacts` normalised the JIDs before they entered the log.
+        let jids = items.map(|item| {
+            item.value("jid")
+                .filter(|it| Jid::from_normalized(it).is_ok())
+        });
+        let answer = match (
+            iq.request.0,
+            request.name,
+            jids.collect::<Option<Blocklist>>(),
+        ) {
+            ("get", "blocklist", _) => retrieve(cx, iq.sender, user),
+            ("set", "block", Some(jids)) if !jids.0.is_empty() => block(cx, user, &jids),
+            ("set", "unblock", Some(jids)) => Ok(unblock(cx, user, &jids)),
+            ("set", "block" | "unblock", _) => Err(StanzaCondition::BadRequest),
+            _ => return None,
+        };
+        Some(answer.into())
+    }
+}
+
+/// Whether anybody may have blocked anything. It spares most clusters a look-up for each stanza and each occupant.
+pub(super) fn is_used(router: &Router) -> bool {
+    router.budget(THIS).used > 0
+}
+
+/// Whether the user of the JID `owner` has blocked the JID `other`.
+pub(super) fn has_blocked(router: &Router, owner: &str, other: &str) -> bool {
+    let Some(owner) = BareJid::of(owner) else {
+        return false;
+    };
+    let list = router.user_state(THIS, owner).filter(|it| !it.0.is_empty());
+    list.is_some_and(|list| {
+        other != owner.domain()
+            && BareJid::of(other) != Some(owner)
+            && list.matches(other, router.level())
+    })
+}
+
+/// Whether one of two JIDs belongs to a user who has blocked the other.
+pub(super) fn are_apart(router: &Router, one: &str, other: &str) -> bool {
+    has_blocked(router, one, other) || has_blocked(router, other, one)
+}
+
+fn list_of(router: &Router, user: BareJid<'_>) -> Blocklist {
+    router.user_state(THIS, user).cloned().unwrap_or_default()
+}
+
+fn retrieve(
+    cx: &mut Effects<'_>,
+    sender: SessionId,
+    user: BareJid<'_>,
+) -> Result<Xml, StanzaCondition> {
+    let items = list_of(cx, user).items();
+    if !cx.has_space_for_reply(sender, items.len() as u64) {
+        return Err(StanzaCondition::ResourceConstraint);
+    }
+    cx.change_session(THIS, sender, |interested| *interested = true);
+    Ok(element("blocklist").ns(ns::BLOCKING).child(items))
+}
+
+fn block(
+    cx: &mut Effects<'_>,
+    user: BareJid<'_>,
+    jids: &Blocklist,
+) -> Result<Xml, StanzaCondition> {
+    if cx.is_anonymous(user) || jids.0.contains_key(user.as_str()) {
+        return Err(StanzaCondition::NotAllowed);
+    }
+    let old = list_of(cx, user);
+    let (new, all): (_, Blocklist) = (
+        jids.without(&old),
+        old.entries().chain(jids.entries()).collect(),
+    );
+    let fits = all.0.len() <= BLOCKED
+        && all.items().len() as u64 <= LIST_BYTES
+        && cx.budget(THIS).fits(new.size());
+    if !fits && !new.0.is_empty() {
+        return Err(StanzaCondition::ResourceConstraint);
+    }
+    // Unavailable presence must go out while it still may.
+    let level = cx.level();
+    presence::hide_from(cx, user, |jid| new.matches(jid, level));
+    muc::hide_blocked(cx, user, &new);
+    cx.change_user(THIS, user, |list| *list = all);
+    push(cx, user, "block", jids);
+    Ok(Xml::default())
+}
+
+/// Unblocks JIDs, or all of them if none is given.
+fn unblock(cx: &mut Effects<'_>, user: BareJid<'_>, jids: &Blocklist) -> Xml {
+    let (old, level) = (list_of(cx, user), cx.level());
+    let left = if jids.0.is_empty() {
+        Blocklist::default()
+    } else {
+        old.without(jids)
+    };
+    let unblocked = old.without(&left);
+    cx.change_user(THIS, user, |list| *list = left);
+    push(cx, user, "unblock", jids);
+    presence::exchange_with(cx, user, |jid| unblocked.matches(jid, level));
+    muc::show_unblocked(cx, user, &unblocked);
+    Xml::default()
+}
+
+/// Tells the clients that have requested the list of a change.
+fn push(cx: &mut Effects<'_>, user: BareJid<'_>, change: &'static str, jids: &Blocklist) {
+    let payload = element(change).ns(ns::BLOCKING).child(jids.items());
+    for id in cx.sessions_of(user) {
+        if cx.session_state(THIS, id) == Some(&true) {
+            roster::send_push(cx, id, &payload);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn xep_0191_2_an_entry_matches_the_address_and_what_is_below_it() {
+        for (entry, blocked, free) in [
+            (
+                "a@b.c/r",
+                &["a@b.c/r"][..],
+                &["a@b.c", "a@b.c/s", "b.c"][..],
+            ),
+            ("a@b.c", &["a@b.c", "a@b.c/r"], &["d@b.c", "b.c", "b.c/r"]),
+            ("b.c/r", &["b.c/r"], &["b.c", "a@b.c/r"]),
+            (
+                "b.c",
+                &["b.c", "b.c/r", "a@b.c"],
+                &["c", "xb.c", "a@x.b.c/r"],
+            ),
+        ] {
+            let list = Blocklist::from_iter([entry.to_owned()]);
+            let found = |jid: &&str| list.matches(jid, Level::NEWEST);
+            assert!(blocked.iter().all(found), "{entry}");
+            assert!(!free.iter().any(found), "{entry}");
+        }
+        let nobody = Blocklist::default();
+        assert!(!nobody.matches("a@b", Level::NEWEST));
+        assert_eq!((nobody.checksum(), nobody.size()), (0, 0));
+    }
+}

@@ -1,0 +1,182 @@
+//! Delivery to users (RFC 6121, 8.5).
+//!
+//! | `to` | Message | Presence | IQ |
+//! |---|---|---|---|
+//! | full address of a client | queued | queued | queued |
+//! | full address without a client | `chat`, `normal`: as to the bare address; `groupchat`: `service-unavailable`; others: discarded | discarded | `service-unavailable` |
+//! | bare address of a user | `chat`, `normal`: to the best resource, or waits for the user; `headline`: to all available resources, or discarded; `groupchat`: `service-unavailable` | to all available resources, or discarded | answered by a module, or `service-unavailable` |
+//! | unknown user | `service-unavailable` | discarded | `service-unavailable` |
+//!
+//! The best resource is the available one with the highest priority that is not negative. Among
+//! equals, one that is not away is preferred, then the one that sent its presence last. If a queue
+//! is full, the sender gets `resource-constraint`. An IQ does not reveal whether a user exists.
+//! Subscriptions are in `roster`, probes in `presence`.
+//!
+//! The ledger counts a stanza that goes to several resources once. The further copies count as
+//! stanzas of the server's own.
+//!
+//! # When a session ends
+//! Stanzas that its client has not confirmed are treated as if they were sent to a resource that does not exist (RFC 6121, 8.5.3.2;
+//! XEP-0198, 5):
+//!
+//! | Stanza | Outcome |
+//! |---|---|
+//! | a message of type `chat` or `normal` | goes to another available resource; if there is none, it is stored offline |
+//! | a request (IQ `get` or `set`), a `groupchat` message, any message through a room | is answered by an error |
+//! | a `headline`, a presence, a result, an error | is discarded |
+
+use super::offline::{self, Policy};
+use super::{carbons, presence};
+use crate::error::StanzaCondition;
+use crate::jid::{BareJid, Jid};
+use crate::module::{Envelope, Iq, Module, NoCommand, Outcome, Target};
+use crate::ns;
+use crate::router::{Effects, Item, Level, Router, SessionId};
+use crate::stanza::{Kind, Routed};
+use crate::xml::Xml;
+
+const UNAVAILABLE: StanzaCondition = StanzaCondition::ServiceUnavailable;
+
+#[derive(Clone, Copy)]
+pub(crate) struct Delivery;
+
+impl Module for Delivery {
+    const SINCE: Level = Level(0);
+
+    type State = ();
+    type User = ();
+    type Session = ();
+    type Command = NoCommand;
+
+    fn inbound(
+        cx: &mut Effects<'_>,
+        envelope: &Envelope<'_>,
+        to: &Jid,
+        user: BareJid<'_>,
+    ) -> Option<Outcome> {
+        let Envelope { sender, stanza, .. } = *envelope;
+        let account = cx.account(user);
+        let bound = account
+            .zip(to.resource())
+            .and_then(|(it, resource)| it.sessions.get(resource).copied());
+        if let Some(session) = bound {
+            return Some(to_client(cx, sender, session, stanza));
+        }
+        let known = account.is_some();
+        Some(match (stanza.kind, Policy::of_type(stanza)) {
+            (Kind::Iq, _) => return None,
+            (Kind::Message, Policy::Store) if known => match direct_recipient(cx, user) {
+                Some(best) => to_client(cx, sender, best, stanza),
+                None => offline::store(cx, user, stanza),
+            },
+            (Kind::Message, Policy::Discard) if to.is_bare() && stanza.answerable => {
+                to_all(cx, envelope, user, 0)
+            }
+            (Kind::Presence, _) if to.is_bare() => to_all(cx, envelope, user, i8::MIN),
+            (Kind::Message, Policy::Discard) | (Kind::Presence, _) => Outcome::Discarded,
+            (Kind::Message, Policy::Store | Policy::Bounce) => Outcome::Error(UNAVAILABLE),
+        })
+    }
+
+    /// Older clients establish a session (RFC 3921, 3), which has no effect.
+    fn iq(cx: &mut Effects<'_>, iq: &Iq<'_>) -> Option<Outcome> {
+        let is_served = match iq.target {
+            Target::Own(_) => true,
+            Target::Server => cx.level() >= Level::DEVICES,
+            Target::Other(_) => false,
+        };
+        (is_served && iq.request == ("set", "session", ns::SESSION))
+            .then(|| iq.result(&Xml::default()))?
+    }
+
+    fn redeliver(cx: &mut Effects<'_>, user: BareJid<'_>, items: &mut Vec<Item>) {
+        let mut stored = Vec::new();
+        for item in items.drain(..) {
+            // Behind a message that is stored, all are stored, so that the order is kept.
+            let best = direct_recipient(cx, user).filter(|_| stored.is_empty());
+            stored.extend(redirect(cx, user, best, item));
+        }
+        cx.store_again(user, stored);
+        offline::deliver(cx, user);
+    }
+}
+
+/// Queues a stanza for a client. A message is copied to the user's other clients.
+fn to_client(cx: &mut Effects<'_>, sender: SessionId, to: SessionId, stanza: &Routed) -> Outcome {
+    if stanza.kind != Kind::Message {
+        return cx.deliver(sender, to, stanza.clone());
+    }
+    if cx.is_half_full(to) && stanza.is_chat_state() {
+        return Outcome::Discarded;
+    }
+    let outcome = cx.deliver(sender, to, carbons::as_delivered(cx, stanza.clone()));
+    if matches!(outcome, Outcome::Queued) {
+        carbons::copy_received(cx, sender, to, stanza);
+    }
+    outcome
+}
+
+/// Sends a stanza to all available resources with at least this priority: the stanza itself to the first, copies to the others.
+fn to_all(
+    cx: &mut Effects<'_>,
+    envelope: &Envelope<'_>,
+    user: BareJid<'_>,
+    priority: i8,
+) -> Outcome {
+    let resources = presence::resources(cx, user).filter(|(_, it)| it.priority >= priority);
+    let sessions: Vec<SessionId> = resources.map(|(session, _)| session).collect();
+    let Some((first, others)) = sessions.split_first() else {
+        return Outcome::Discarded;
+    };
+    for other in others {
+        cx.copy(*other, envelope.stanza.clone());
+    }
+    cx.deliver(envelope.sender, *first, envelope.stanza.clone())
+}
+
+/// The best resource, unless offline messages must be delivered first.
+fn direct_recipient(router: &Router, user: BareJid<'_>) -> Option<SessionId> {
+    router.account(user).filter(|it| it.offline.is_empty())?;
+    best_resource(router, user)
+}
+
+/// See the module documentation.
+pub(super) fn best_resource(router: &Router, user: BareJid<'_>) -> Option<SessionId> {
+    // A detached client that gets carbons misses nothing if another one is chosen.
+    let sleeps = |id: SessionId| {
+        carbons::is_enabled(router, id)
+            && router.session(id).is_some_and(|it| it.attached.is_none())
+    };
+    presence::resources(router, user)
+        .filter(|(_, it)| it.priority >= 0)
+        .max_by_key(|(id, it)| (!sleeps(*id), *it))
+        .map(|(session, _)| session)
+}
+
+/// Gives an item of an ended session to the `best` resource, or ends it. Returns the item if it is to be stored offline.
+fn redirect(
+    cx: &mut Effects<'_>,
+    user: BareJid<'_>,
+    best: Option<SessionId>,
+    mut item: Item,
+) -> Option<Item> {
+    // A message for an occupant is not for the user. The occupant has left with its session.
+    let for_user =
+        item.stanza.to().is_none_or(|to| !cx.is_at_service(&to)) && cx.account(user).is_some();
+    let policy = match (item.stanza.kind, Policy::of_type(&item.stanza)) {
+        (Kind::Message, Policy::Store) if for_user => {
+            if let Some(best) = best {
+                item = cx.requeue(best, item.unpinned()).err()?;
+            }
+            Policy::of_content(cx, &item.stanza)
+        }
+        (Kind::Message, Policy::Discard) | (Kind::Presence, _) => Policy::Discard,
+        (Kind::Message | Kind::Iq, _) => Policy::Bounce,
+    };
+    match policy {
+        Policy::Store => return Some(item),
+        Policy::Bounce => cx.expire(&item, Some(UNAVAILABLE)),
+        Policy::Discard => cx.expire(&item, None),
+    }
+    None
+}

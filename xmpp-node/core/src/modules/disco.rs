@@ -1,0 +1,124 @@
+//! Service discovery (XEP-0030) of the domain and of a user's own bare JID, and the domain's capabilities (XEP-0115).
+
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
+use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
+
+use crate::module::{Iq, Module, NoCommand, Outcome, Target};
+use crate::ns;
+use crate::router::{Effects, Level, Router};
+use crate::xml::{Element, Xml, element};
+
+/// The name of the software, and of the identity of the domain.
+pub(super) const NAME: &str = "xmpp-node";
+/// The most components in an answer: a request of 100 bytes must not cause an answer of any length.
+const LISTED: usize = 256;
+
+#[derive(Clone, Copy)]
+pub(crate) struct Discovery;
+
+impl Module for Discovery {
+    const SINCE: Level = Level(0);
+    const FEATURES: &[&str] = &[ns::DISCO_INFO, ns::DISCO_ITEMS, ns::STANZA_ID];
+    const XEPS: &[(u16, &str)] = &[
+        (30, "Service Discovery"),
+        (115, "Entity Capabilities"),
+        (128, "Service Discovery Extensions"),
+    ];
+
+    type State = ();
+    type User = ();
+    type Session = ();
+    type Command = NoCommand;
+
+    fn iq(cx: &mut Effects<'_>, iq: &Iq<'_>) -> Option<Outcome> {
+        let ("get", "query", namespace @ (ns::DISCO_INFO | ns::DISCO_ITEMS)) = iq.request else {
+            return None;
+        };
+        let (query, node) = (
+            element("query").ns(namespace),
+            iq.stanza.payload_attribute("node"),
+        );
+        let answer = match (iq.target, namespace, node) {
+            (Target::Other(_), ..) => return None,
+            // Clients know only this node, from the features of their streams (XEP-0115, 6.2).
+            (Target::Server, ns::DISCO_INFO, Some(node))
+                if node != format!("{}#{}", ns::SOFTWARE, cx.capabilities()) =>
+            {
+                return iq.not_found();
+            }
+            (Target::Server, ns::DISCO_INFO, node) => {
+                describe_server(cx, query.attr_if("node", node))
+            }
+            (.., Some(_)) if cx.level() >= Level::DEVICES => return iq.not_found(),
+            (Target::Server, ..) => {
+                // A request to a bridge without a session could only be answered by an error.
+                let bridges = cx.bridges().filter(|(_, it)| it.session.is_some());
+                let components = cx.services().chain(bridges.map(|(domain, _)| domain));
+                query.children(
+                    components
+                        .take(LISTED)
+                        .map(|jid| element("item").attr("jid", jid).empty()),
+                )
+            }
+            (Target::Own(_), ns::DISCO_INFO, _) => {
+                let kind = if cx.is_temporary(iq.sender) {
+                    "anonymous"
+                } else {
+                    "registered"
+                };
+                let identity = element("identity")
+                    .attr("category", "account")
+                    .attr("type", kind);
+                // Clients trust a stanza id only if the JID that gave it announces them (XEP-0359).
+                let ids = (cx.level() >= Level::CONFORMANCE).then_some(ns::STANZA_ID);
+                query.children([
+                    identity.empty(),
+                    features([ns::DISCO_INFO].into_iter().chain(ids)),
+                ])
+            }
+            (Target::Own(_), ..) => query.empty(),
+        };
+        iq.result(&answer)
+    }
+}
+
+impl Router {
+    /// The verification string for the domain's answer in service discovery (XEP-0115, 5.1).
+    #[must_use]
+    pub fn capabilities(&self) -> String {
+        let mut forms: Vec<String> = self.server_info().map(|it| it.verification()).collect();
+        forms.sort();
+        let text = format!(
+            "server/im//{NAME}<{}<{}",
+            announced(self.level()).join("<"),
+            forms.concat()
+        );
+        BASE64_STANDARD.encode(digest(&SHA1_FOR_LEGACY_USE_ONLY, text.as_bytes()))
+    }
+}
+
+/// One element for each feature.
+pub(super) fn features<'a>(names: impl IntoIterator<Item = &'a str>) -> Xml {
+    names
+        .into_iter()
+        .map(|name| element("feature").attr("var", name).empty())
+        .collect()
+}
+
+fn describe_server(router: &Router, query: Element<'_>) -> Xml {
+    let identity = element("identity")
+        .attr("category", "server")
+        .attr("type", "im")
+        .attr("name", NAME);
+    let forms = router.server_info().map(|form| form.xml()).collect();
+    query.children([identity.empty(), features(announced(router.level())), forms])
+}
+
+/// The features of all modules, sorted by their bytes.
+fn announced(level: Level) -> Vec<&'static str> {
+    let modules = super::descriptions().filter(|it| it.since <= level);
+    let mut features: Vec<&str> = modules.flat_map(|it| it.features).copied().collect();
+    features.sort_unstable();
+    features
+}

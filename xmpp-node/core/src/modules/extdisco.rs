@@ -1,0 +1,39 @@
+//! External services (XEP-0215): the STUN and TURN servers that clients use for calls.
+//!
+//! Only the sender's node has their secrets and a clock, so it writes the answer into the request: see `stanza::relays`.
+
+use crate::module::{Iq, Module, NoCommand, Outcome, Target};
+use crate::ns;
+use crate::router::{Effects, Level};
+use crate::xml::Xml;
+
+#[derive(Clone, Copy)]
+pub(crate) struct ExternalServices;
+
+impl Module for ExternalServices {
+    const SINCE: Level = Level::RELAYS;
+    const FEATURES: &[&str] = &ns::RELAYS;
+    const XEPS: &[(u16, &str)] = &[(215, "External Service Discovery")];
+
+    type State = ();
+    type User = ();
+    type Session = ();
+    type Command = NoCommand;
+
+    fn iq(cx: &mut Effects<'_>, iq: &Iq<'_>) -> Option<Outcome> {
+        let (Target::Server, ("get", "services" | "credentials", namespace)) =
+            (iq.target, iq.request)
+        else {
+            return None;
+        };
+        let answer = iq
+            .stanza
+            .children()
+            .next()
+            .filter(|_| ns::RELAYS.contains(&namespace))?;
+        if cx.level() >= Level::V0_3 && answer.is_plain("credentials") {
+            return iq.not_found();
+        }
+        iq.result(&Xml::checked(answer.whole))
+    }
+}

@@ -1,0 +1,268 @@
+//! Chat rooms (XEP-0045), which outlive every node.
+//!
+//! The rooms have a domain of their own, which an administrator chooses; there are none until then. An occupant belongs
+//! to a *session*, and never to a connection. A node that dies changes no session, so nobody sees anybody leave. A
+//! session that ends leaves its rooms once, at the same place in the log of all nodes.
+//!
+//! A bridge may be in rooms too, with any of its addresses. These leave when its last session ends.
+//!
+//! | Module | Contents |
+//! |---|---|
+//! | `state`, `snapshot` | all rooms with their indices, and their stored form |
+//! | `room` | a room and its occupants; no side effects |
+//! | `ranks` | roles and affiliations, and who may change them |
+//! | `settings` | the settings of a room, and the form for them |
+//! | `history` | the last messages |
+//! | `presence` | leaving, and other changes of presence |
+//! | `entering` | who enters under which nick, and what a newcomer is told |
+//! | `shared_nicks` | several clients of a user under one nick |
+//! | `telling` | what occupants are told |
+//! | `blocking` | what they are not told, because they have blocked its sender |
+//! | `departures` | how occupants leave, also when their queue is full |
+//! | `departed` | departures of which a room is told later, because there are many |
+//! | `messages` | what is said in a room, or passes through it to one occupant |
+//! | `invitations` | invitations, and requests for the right to speak |
+//! | `lists` | roles and affiliations are read and changed |
+//! | `registration` | users become members, and reserve their nicks |
+//! | `owners` | rooms are configured and destroyed |
+//! | `administration` | an administrator creates and changes rooms |
+//! | `discovery` | what a room, and the domain of the rooms, say of themselves |
+//! | `guards` | what is refused to protect occupants and owners |
+//! | `refusals`, `errors` | errors that a room sends, and those that it gets |
+//! | `cost` | the limits, and how many stanzas a command causes |
+//!
+//! # One stanza for all
+//! A stanza to a room is one command in the log, whatever the number of occupants. Each queue gets a reference to the
+//! same text, which has no `to`: the node that delivers it writes the address of the recipient. Likewise, what passes
+//! through a room to one client keeps the address of the occupant as `to` while it waits. If the client does not return,
+//! the error therefore comes from that address, and reveals no other.
+//!
+//! The ledger counts the accepted stanza as delivered when it is told to the room. The copies are stanzas of the server's
+//! own. An occupant whose queue has no space leaves the room, so nobody misses a message without knowing it.
+//!
+//! # Bounds
+//! [`ROOMS`] rooms, and [`OCCUPANTS`] occupants of each. An address may be in [`ROOMS_OF_ONE`] rooms, or in
+//! [`ROOMS_OF_TEMPORARY`] if its user is temporary, unless it owns all rooms. A room has [`AFFILIATIONS`] affiliations of at
+//! most [`AFFILIATION_BYTES`], and a history as `history` says.
+
+mod administration;
+mod blocking;
+mod cost;
+pub(crate) mod departed;
+mod departures;
+mod discovery;
+mod entering;
+mod errors;
+mod guards;
+mod history;
+mod invitations;
+mod lists;
+mod messages;
+mod owners;
+mod presence;
+mod ranks;
+mod refusals;
+mod registration;
+mod room;
+mod settings;
+pub(crate) mod shared_nicks;
+pub(crate) mod snapshot;
+pub(crate) mod state;
+mod telling;
+
+use std::borrow::Cow;
+
+pub use self::administration::{Command, RoomChange};
+pub(crate) use self::administration::{destroy, serve};
+pub(super) use self::blocking::{hide_blocked, show_unblocked};
+pub use self::cost::ROOM_LIMITS;
+pub(crate) use self::departed::tell_departures;
+pub use self::ranks::{Affiliation, Role};
+pub use self::room::{Counted, Counts, Occupant, Room};
+pub use self::settings::RoomSettings;
+pub use self::state::RoomService;
+use self::state::Rooms;
+use crate::error::StanzaCondition;
+use crate::jid::{BareJid, Jid};
+use crate::module::{Envelope, Event, Module, Outcome};
+use crate::router::{ConfigureError, Digest, Effects, Item, Level, Router, SessionId};
+use crate::stanza::{Kind, Routed};
+
+/// Rooms in all.
+pub(crate) const ROOMS: usize = 10_000;
+/// Occupants of a room.
+pub(crate) const OCCUPANTS: u32 = 1000;
+/// Rooms in which one address may be at the same time.
+pub(crate) const ROOMS_OF_ONE: usize = 100;
+/// The same for a temporary user. All of them together must leave rooms for others.
+pub(crate) const ROOMS_OF_TEMPORARY: usize = 8;
+/// Affiliations that a room keeps.
+pub(crate) const AFFILIATIONS: usize = 1000;
+/// The bytes of all affiliations of a room, so that each list fits into one answer.
+pub(crate) const AFFILIATION_BYTES: u64 = 128 << 10;
+
+#[derive(Clone, Copy)]
+pub(crate) struct Muc(());
+
+const THIS: Muc = Muc(());
+
+impl Module for Muc {
+    const SINCE: Level = Level::ROOMS;
+    const XEPS: &[(u16, &str)] = &[
+        (4, "Data Forms"),
+        (45, "Multi-User Chat"),
+        (59, "Result Set Management"),
+        (410, "MUC Self-Ping"),
+        (421, "Occupant identifiers for semi-anonymous MUCs"),
+    ];
+    const HAS_BUDGET: bool = true;
+
+    type State = Rooms;
+    type User = ();
+    type Session = ();
+    type Command = Command;
+
+    fn outbound(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
+        cx.state(THIS)
+            .serves(envelope.domain)
+            .then(|| route(cx, envelope.sender, envelope.stanza))
+    }
+
+    fn reject(
+        router: &Router,
+        envelope: &Envelope<'_>,
+        condition: StanzaCondition,
+    ) -> Option<Outcome> {
+        let is_ours = router.level() >= Level::V0_3 && router.state(THIS).serves(envelope.domain);
+        is_ours.then(|| refusals::reject(envelope.stanza, condition))
+    }
+
+    fn on(cx: &mut Effects<'_>, event: Event<'_>) {
+        match event {
+            Event::Unavailable(session, presence) => {
+                if let Some(client) = cx.jid_of(session) {
+                    departures::leave_rooms(cx, &client, presence);
+                }
+            }
+            Event::BridgeGone(domain) => departures::leave_rooms_as_bridge(cx, domain),
+            Event::Bound(_) | Event::Deliverable(_) => {}
+        }
+    }
+
+    fn redeliver(cx: &mut Effects<'_>, user: BareJid<'_>, items: &mut Vec<Item>) {
+        items.retain(|item| !shared_nicks::hand_over(cx, user, item));
+    }
+
+    fn return_error(cx: &mut Effects<'_>, error: &Routed) -> Option<bool> {
+        Some(messages::return_to_occupant(cx, error))
+    }
+
+    fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
+        match command {
+            Command::Put { room, change } => administration::put_room(cx, &room, &change),
+        }
+    }
+
+    fn user_removed(cx: &mut Effects<'_>, user: BareJid<'_>, (): ()) {
+        cx.change_state(THIS, |rooms| rooms.forget_affiliations(user.as_str()));
+    }
+
+    fn domain(rooms: &Rooms) -> Option<&str> {
+        rooms.domain()
+    }
+
+    fn digest(rooms: &Rooms, level: Level, digest: &mut Digest) {
+        digest.add(&(&rooms.service, rooms.len()));
+        for (jid, room) in digest.part(rooms.len(), rooms.iter()) {
+            digest.add(&(jid.local(), room.checksum()));
+        }
+        if level >= Level::DEPARTURES {
+            digest.add(&rooms.departed.checksum());
+        }
+    }
+
+    fn digest_configuration(rooms: &Rooms, digest: &mut Digest) {
+        rooms.service.iter().for_each(|it| digest.add(it));
+    }
+}
+
+/// A stanza to the domain of the rooms.
+struct Visit<'a> {
+    sender: SessionId,
+    /// The real address of the sender.
+    from: Jid,
+    /// The JID of the room.
+    room: BareJid<'a>,
+    /// The addressed occupant.
+    nick: Option<&'a str>,
+    stanza: &'a Routed,
+}
+
+impl Visit<'_> {
+    /// The bare address of the sender.
+    fn bare(&self) -> &str {
+        self.from.bare_str()
+    }
+}
+
+/// Reads the bare address in a request of a client.
+///
+/// All nodes must read it alike, whatever version of Unicode they know. So only capitals of ASCII are changed, and other
+/// characters must be as they are in normalised addresses.
+fn bare_address(text: &str) -> Option<Jid> {
+    let bare = text.split('/').next()?;
+    Jid::from_normalized(&bare.to_ascii_lowercase()).ok()
+}
+
+/// Routes a stanza to a room, to one of its occupants, or to the domain of the rooms.
+fn route(cx: &mut Effects<'_>, sender: SessionId, stanza: &Routed) -> Outcome {
+    let jid = |text: Option<Cow<'_, str>>| Jid::from_normalized(&text?).ok();
+    let refuse = |condition| refusals::refuse(stanza, condition, None);
+    let (Some(from), Some(to)) = (jid(stanza.from()), jid(stanza.to())) else {
+        return refuse(StanzaCondition::JidMalformed);
+    };
+    let Some(room) = to.entity() else {
+        return discovery::request_to_room_service(cx, &from, stanza, cx.now())
+            .unwrap_or_else(refuse);
+    };
+    if !guards::may_know(cx, &from, room) {
+        return refuse(StanzaCondition::NotAllowed);
+    }
+    let visit = Visit {
+        sender,
+        from,
+        room,
+        nick: to.resource(),
+        stanza,
+    };
+    owners::unlock_when_due(cx, room);
+    let outcome = match stanza.kind {
+        Kind::Presence => presence::presence_to_room(cx, &visit),
+        Kind::Message => messages::message_to_room(cx, &visit),
+        Kind::Iq => messages::request_to_room(cx, &visit),
+    };
+    outcome.unwrap_or_else(|condition| {
+        refusals::refuse(
+            stanza,
+            condition,
+            refusals::refusal_text(cx, &visit, condition),
+        )
+    })
+}
+
+/// Whether something that a room keeps may be replaced.
+fn may_replace(router: &Router, old: u64, new: u64) -> Result<(), StanzaCondition> {
+    if new > old && router.budget(THIS).is_full() {
+        return Err(StanzaCondition::ResourceConstraint);
+    }
+    Ok(())
+}
+
+/// Changes a room, if it exists.
+fn change_room<T>(
+    cx: &mut Effects<'_>,
+    room: BareJid<'_>,
+    change: impl FnOnce(&mut Room) -> T,
+) -> Option<T> {
+    cx.change_state(THIS, |rooms| rooms.change(room, change))
+}

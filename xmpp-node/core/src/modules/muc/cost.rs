@@ -1,0 +1,148 @@
+//! What rooms cost: their limits, and the *fan-out* of a command, which is the number of stanzas that rooms queue for it.
+//!
+//! The size of a command says nothing about the time that it takes in a large room. So a node estimates the fan-out before it
+//! proposes the command. No decision of `apply` depends on these estimates.
+
+use super::history::{HISTORY, HISTORY_BYTES};
+use super::lists::CHANGES;
+use super::{
+    AFFILIATIONS, Affiliation, OCCUPANTS, Occupant, ROOMS, ROOMS_OF_ONE, Room, RoomService, THIS,
+};
+use crate::jid::Jid;
+use crate::modules::presence::PRESENCE_BYTES;
+use crate::router::{Router, SessionId};
+use crate::stanza::{Kind, Stanza};
+
+/// The fixed limits of rooms, by their names in metrics.
+pub const ROOM_LIMITS: [(&str, u64); 7] = [
+    ("rooms", ROOMS as u64),
+    ("rooms_per_address", ROOMS_OF_ONE as u64),
+    ("room_occupants", OCCUPANTS as u64),
+    ("room_affiliations", AFFILIATIONS as u64),
+    ("room_presence_bytes", PRESENCE_BYTES as u64),
+    ("room_history_messages", HISTORY as u64),
+    ("room_history_bytes", HISTORY_BYTES),
+];
+
+/// What the node may ask of the rooms.
+impl Router {
+    /// Where the rooms are; `None` if there are none.
+    #[must_use]
+    pub fn room_service(&self) -> Option<&RoomService> {
+        self.state(THIS).service.as_ref()
+    }
+
+    /// All rooms by their localparts, in order.
+    pub fn rooms(&self) -> impl Iterator<Item = (&str, &Room)> {
+        self.state(THIS)
+            .iter()
+            .map(|(jid, room)| (jid.local(), room))
+    }
+
+    /// A room by its localpart.
+    #[must_use]
+    pub fn room(&self, name: &str) -> Option<&Room> {
+        self.state(THIS)
+            .get(self.state(THIS).jid_named(name)?.entity()?)
+    }
+
+    /// The affiliation of a bare JID in a room, also if it comes from owning all rooms.
+    #[must_use]
+    pub fn affiliation(&self, room: &str, address: &str) -> Affiliation {
+        let jid = self.state(THIS).jid_named(room);
+        let room = jid.as_ref().and_then(Jid::entity);
+        room.map(|room| self.state(THIS).affiliation(room, address))
+            .unwrap_or_default()
+    }
+
+    /// The number of departures of which rooms have not been told yet.
+    #[must_use]
+    pub fn untold_departures(&self) -> usize {
+        self.state(THIS).departed.len()
+    }
+
+    /// The limits at which rooms refuse newcomers: the name of each, how much of it is used, and the limit. Empty if no rooms
+    /// are offered.
+    #[must_use]
+    pub fn room_usage(&self) -> Vec<(&'static str, u64, u64)> {
+        if self.state(THIS).service.is_none() {
+            return Vec::new();
+        }
+        let sizes = self.rooms().map(|(_, room)| room.occupants.len() as u64);
+        vec![
+            ("rooms", self.state(THIS).len() as u64, ROOMS as u64),
+            ("room_occupants", sizes.max().unwrap_or(0), OCCUPANTS.into()),
+            (
+                "kept_bytes",
+                self.budget(THIS).used,
+                self.budget(THIS).limit,
+            ),
+        ]
+    }
+
+    /// The estimated fan-out of a stanza; 0 if it concerns no room, or only one occupant.
+    #[must_use]
+    pub fn fan_out(&self, stanza: &Stanza) -> usize {
+        let (Some(_), Some(from)) = (&self.state(THIS).service, &stanza.from) else {
+            return 0;
+        };
+        let is = |wanted: &str| stanza.stanza_type().as_deref() == Some(wanted);
+        let to = stanza.to.as_ref();
+        let to = to.filter(|to| self.state(THIS).serves(to.domain()));
+        let Some((room, nick)) = to.and_then(|to| Some((to.entity()?, to.resource()))) else {
+            return match stanza.kind == Kind::Presence && is("unavailable") {
+                true => self.fan_out_of_leaving(from),
+                false => 0,
+            };
+        };
+        match (stanza.kind, nick) {
+            // A room that is empty now may be full when the newcomer enters.
+            (Kind::Presence, _) if self.state(THIS).nick(from, room).is_none() => {
+                OCCUPANTS as usize
+            }
+            (Kind::Presence, _) | (Kind::Message, None) => self.state(THIS).size_of_room(room),
+            (Kind::Iq, None) if is("set") => self.state(THIS).size_of_room(room) * CHANGES,
+            (Kind::Message | Kind::Iq, _) => 0,
+        }
+    }
+
+    /// The estimated fan-out if an address leaves all its rooms.
+    #[must_use]
+    pub fn fan_out_of_leaving(&self, address: &Jid) -> usize {
+        let places = self.state(THIS).places(address);
+        places
+            .map(|(room, _)| self.state(THIS).size_of_room(room))
+            .sum()
+    }
+
+    /// The room to all of whose occupants a stanza may go, unless its sender owns all rooms.
+    #[must_use]
+    pub fn audience<'a>(&self, stanza: &'a Stanza) -> Option<&'a str> {
+        let to = stanza
+            .to
+            .as_ref()
+            .filter(|to| self.state(THIS).serves(to.domain()))?;
+        let to_all = stanza.kind == Kind::Presence || to.is_bare();
+        let from = stanza.from.as_ref()?;
+        to.local()
+            .filter(|_| to_all && !self.state(THIS).owns_all(from.bare_str()))
+    }
+
+    /// How far the slowest reader of a room is behind, as a part of the limits of its queue. At 1.5 it must leave.  The
+    /// session `except` does not count.
+    #[must_use]
+    pub fn backlog(&self, room: &str, except: SessionId) -> f64 {
+        let occupants = self
+            .room(room)
+            .into_iter()
+            .flat_map(|room| room.occupants.values());
+        let of_bridge = |address: &Jid| self.bridge(address.domain())?.session;
+        occupants
+            .flat_map(Occupant::recipients)
+            .filter_map(|it| it.session.or_else(|| of_bridge(it.address)))
+            .filter(|id| *id != except)
+            .filter_map(|id| self.session(id))
+            .map(|session| self.server_load(session))
+            .fold(0.0, f64::max)
+    }
+}

@@ -1,0 +1,221 @@
+//! How occupants leave a room, and who is told.
+//!
+//! Occupants who leave together are not told of each other's departure. An occupant whose queue is
+//! full is told only of its own. Otherwise a thousand departures would cause a million stanzas at
+//! once.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use super::departed::{Departed, must_put_off, put_off};
+use super::messages::is_forged;
+use super::shared_nicks::take_client;
+use super::telling::{Notice, occupant_id, tell_finally, tell_notice, tell_presence};
+use super::{Occupant, Role, THIS, change_room};
+use crate::jid::{BareJid, Jid};
+use crate::modules::presence::PRESENCE_BYTES;
+use crate::router::{Effects, Level, Router, User};
+use crate::stanza::{Kind, Routed};
+use crate::tag::Child;
+
+/// How an occupant leaves a room.
+#[derive(Default)]
+pub(super) struct Departure {
+    pub(super) nick: String,
+    /// The client that leaves. `None` if all leave that share the nick.
+    pub(super) client: Option<Jid>,
+    /// The status code, if it does not leave of its own accord.
+    pub(super) code: Option<u16>,
+    pub(super) actor: String,
+    pub(super) reason: String,
+    /// The presence by which it leaves.
+    pub(super) said: Option<Routed>,
+    /// Whether its session is over, so that it need not be told.
+    pub(super) over: bool,
+}
+
+/// A departure that is still to be told.
+struct Gone {
+    departure: Departure,
+    occupant: Occupant,
+    /// Whether other clients keep the nick.
+    stays: bool,
+}
+
+/// An address leaves all rooms, because it is not available any more. `said` is the presence that says so; without
+/// one, its session is over.
+pub(super) fn leave_rooms(cx: &mut Effects<'_>, address: &Jid, said: Option<&Routed>) {
+    let places: Vec<_> = cx
+        .state(THIS)
+        .places(address)
+        .map(|(room, nick)| (room.to_jid(), nick.clone()))
+        .collect();
+    for (room, nick) in places {
+        let departure = Departure {
+            nick,
+            client: Some(address.clone()),
+            said: farewell(said),
+            over: said.is_none(),
+            ..Departure::default()
+        };
+        if let Some(room) = room.entity() {
+            remove_occupants(cx, room, vec![departure]);
+        }
+    }
+}
+
+/// All addresses of a bridge leave all rooms, because its last session is over.
+pub(super) fn leave_rooms_as_bridge(cx: &mut Effects<'_>, domain: &str) {
+    let mut leaving: BTreeMap<&str, (Jid, Vec<Departure>)> = BTreeMap::new();
+    for (room, nick) in cx.state(THIS).places_at(domain) {
+        let (_, together) = leaving
+            .entry(room.local())
+            .or_insert_with(|| (room.to_jid(), Vec::new()));
+        together.push(Departure {
+            nick: nick.clone(),
+            over: true,
+            ..Departure::default()
+        });
+    }
+    for (room, together) in leaving.into_values().collect::<Vec<_>>() {
+        if let Some(room) = room.entity() {
+            remove_occupants(cx, room, together);
+        }
+    }
+}
+
+/// Removes occupants that had no space for what was said.
+pub(super) fn remove_full(cx: &mut Effects<'_>, room: BareJid<'_>, full: Vec<Jid>) {
+    if !full.is_empty() {
+        let full = overflowed(cx, room, full);
+        remove_occupants(cx, room, full);
+    }
+}
+
+fn overflowed(router: &Router, room: BareJid<'_>, full: Vec<Jid>) -> Vec<Departure> {
+    let departure = |address: Jid| {
+        Some(Departure {
+            nick: router.state(THIS).nick(&address, room)?.to_owned(),
+            client: Some(address),
+            code: Some(333),
+            reason: "too much waits for this occupant".to_owned(),
+            ..Departure::default()
+        })
+    };
+    full.into_iter().filter_map(departure).collect()
+}
+
+/// Removes occupants, and tells them and all who stay. Whoever has no space for that leaves too. The room ends with
+/// its last occupant, unless it is persistent.
+pub(super) fn remove_occupants(cx: &mut Effects<'_>, room: BareJid<'_>, leaving: Vec<Departure>) {
+    let mut gone = take_occupants(cx, room, leaving);
+    while let Some(next) = gone.pop_front() {
+        let full = tell_departure(cx, room, &next);
+        let full = overflowed(cx, room, full);
+        gone.extend(take_occupants(cx, room, full));
+    }
+    end_if_empty(cx, room);
+}
+
+pub(super) fn end_if_empty(cx: &mut Effects<'_>, room: BareJid<'_>) {
+    let over = cx.state(THIS).get(room).is_some_and(|room| {
+        room.occupants.is_empty() && (room.locked || !room.settings.persistent)
+    });
+    if over {
+        cx.change_state(THIS, |rooms| rooms.remove(room));
+    }
+}
+
+/// Tells an occupant that it has left a room, and all others who are in it, now or later. Returns the real addresses of those who
+/// have no space for that.
+fn tell_departure(cx: &mut Effects<'_>, room: BareJid<'_>, gone: &Gone) -> Vec<Jid> {
+    let Gone {
+        departure,
+        occupant,
+        stays,
+    } = gone;
+    let nick = departure.nick.as_str();
+    let from = format!("{room}/{nick}");
+    let id = occupant_id(cx, room, occupant.address.bare_str());
+    // As in `presence_in_room`, only its token says who a temporary user is.
+    let user = BareJid::of(occupant.address.bare_str()).and_then(|it| cx.account(it));
+    let guest = cx.level() >= Level::CONFORMANCE && user.is_some_and(User::is_temporary);
+    let forged = |child: &Child<'_>| is_forged(cx, child) || guest && child.name == "identity";
+    let presence = match &departure.said {
+        Some(said) => said.passed_on(&from, None, &id, forged),
+        None => {
+            let attributes = [("from", from.as_str()), ("type", "unavailable")];
+            Routed::made(Kind::Presence, &attributes, &id)
+        }
+    };
+    let affiliation = cx
+        .state(THIS)
+        .affiliation(room, occupant.address.bare_str());
+    let notice = Notice {
+        role: Role::None,
+        presence: &presence,
+        actor: &departure.actor,
+        reason: &departure.reason,
+        codes: departure.code.as_slice(),
+        ..Notice::of(nick, occupant, affiliation)
+    };
+    if !departure.over {
+        let sees = cx.state(THIS).get(room);
+        let sees = sees.is_some_and(|room| room.shows_addresses_to(occupant.role));
+        tell_finally(cx, occupant, &notice.seen(sees, true));
+    }
+    if must_put_off(cx) {
+        if occupant.shown && !stays {
+            let forms = [false, true].map(|with_address| notice.seen(with_address, false));
+            put_off(cx, room, nick, Departed(forms));
+        }
+        return Vec::new();
+    }
+    cx.add_work(cx.state(THIS).size_of_room(room));
+    match stays {
+        true => tell_presence(cx, room, nick),
+        false => tell_notice(cx, room, &notice),
+    }
+}
+
+/// Takes those occupants out of a room, without a word, that are still in it.
+fn take_occupants(
+    cx: &mut Effects<'_>,
+    room: BareJid<'_>,
+    leaving: Vec<Departure>,
+) -> VecDeque<Gone> {
+    let taken = leaving.into_iter().filter_map(|departure| {
+        let mut client = None;
+        if let Some(address) = &departure.client {
+            // A client may be named twice, and must not take the others of its nick along.
+            cx.state(THIS).nick(address, room)?;
+            client = take_client(cx, room, &departure.nick, address);
+        }
+        Some(Gone {
+            stays: client.is_some(),
+            occupant: client.or_else(|| take_occupant(cx, room, &departure.nick))?,
+            departure,
+        })
+    });
+    taken.collect()
+}
+
+/// Takes an occupant out of a room without a word.
+pub(super) fn take_occupant(
+    cx: &mut Effects<'_>,
+    room: BareJid<'_>,
+    nick: &str,
+) -> Option<Occupant> {
+    let occupant = change_room(cx, room, |room| room.occupants.remove(nick))??;
+    cx.change_state(THIS, |rooms| {
+        occupant
+            .addresses()
+            .for_each(|it| rooms.remove_place(it, room))
+    });
+    Some(occupant)
+}
+
+/// The last presence of an occupant, if it is not longer than an available one may be.
+pub(super) fn farewell(said: Option<&Routed>) -> Option<Routed> {
+    said.filter(|said| said.bytes.len() <= PRESENCE_BYTES)
+        .cloned()
+}

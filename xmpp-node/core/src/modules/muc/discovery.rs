@@ -1,0 +1,266 @@
+//! What a room, and the domain of the rooms, say of themselves (XEP-0045, 6; XEP-0030).
+
+use std::ops::Range;
+
+use super::guards::{has_guards, may_know};
+use super::{Room, THIS, Visit};
+use crate::data_form::{DataForm, Field};
+use crate::error::StanzaCondition;
+use crate::jid::{BareJid, Jid};
+use crate::module::Outcome;
+use crate::modules::disco::features;
+use crate::ns;
+use crate::router::{Level, Router};
+use crate::stanza::{Kind, Routed};
+use crate::xml::{Xml, element};
+
+/// The most rooms or occupants in an answer.
+const LISTED: usize = 1000;
+/// The node by which a client asks for the nick that is reserved for it (XEP-0045, 7.12).
+const RESERVED_NICK: &str = "x-roomuser-item";
+
+/// Answers a request to the domain of the rooms.
+pub(super) fn request_to_room_service(
+    router: &Router,
+    from: &Jid,
+    stanza: &Routed,
+    now: u64,
+) -> Result<Outcome, StanzaCondition> {
+    let payload = stanza.payload();
+    let namespace = payload
+        .and_then(|(_, namespace)| namespace)
+        .unwrap_or_default();
+    if stanza.kind != Kind::Iq || stanza.stanza_type().as_deref() != Some("get") {
+        return Err(StanzaCondition::ServiceUnavailable);
+    }
+    let answer = match &*namespace {
+        ns::PING => Xml::default(),
+        ns::DISCO_INFO | ns::DISCO_ITEMS if names_node(router, stanza) => {
+            return Err(StanzaCondition::ItemNotFound);
+        }
+        ns::DISCO_INFO => {
+            let known = [ns::DISCO_INFO, ns::DISCO_ITEMS, ns::MUC, ns::PING];
+            let more = has_guards(router).then_some(ns::OCCUPANT_ID);
+            let pages = (router.level() >= Level::V0_3).then_some(ns::RESULT_SET);
+            let known = features(known.into_iter().chain(more).chain(pages));
+            element("query")
+                .ns(ns::DISCO_INFO)
+                .child(identity("Chat rooms") + known)
+        }
+        ns::DISCO_ITEMS => {
+            // Among guests, the name of a conference is often all that protects it.
+            let user = BareJid::of(from.bare_str()).and_then(|it| router.account(it));
+            let guest = has_guards(router) && user.is_some_and(|user| user.temporary.is_some());
+            // A hidden room is shown to those who are in it.
+            let shown = |name: BareJid<'_>, room: &Room| {
+                !guest && !room.is_locked(router.level(), now) && room.settings.public
+                    || router.state(THIS).nick(from, name).is_some()
+            };
+            let rooms = router
+                .state(THIS)
+                .iter()
+                .filter(|(jid, room)| may_know(router, from, *jid) && shown(*jid, room));
+            let rooms: Vec<_> = rooms.collect();
+            let names: Vec<&str> = rooms.iter().map(|(jid, _)| jid.local()).collect();
+            let (range, set) = match router.level() >= Level::V0_3 {
+                true => page(&names, stanza)?,
+                false => (0..names.len().min(LISTED), Xml::default()),
+            };
+            let items = rooms[range].iter().map(|(jid, room)| {
+                element("item")
+                    .attr("jid", jid)
+                    .attr("name", title(*jid, room))
+                    .empty()
+            });
+            element("query")
+                .ns(ns::DISCO_ITEMS)
+                .children(items.chain([set]))
+        }
+        _ => return Err(StanzaCondition::ServiceUnavailable),
+    };
+    Ok(Outcome::Result(answer))
+}
+
+/// Whether a request is about a node (XEP-0030, 3.2 and 4.2).
+fn names_node(router: &Router, stanza: &Routed) -> bool {
+    router.level() >= Level::CONFORMANCE && stanza.payload_attribute("node").is_some()
+}
+
+/// Says what kind of room this is.
+pub(super) fn describe_room(
+    router: &Router,
+    visit: &Visit<'_>,
+) -> Result<Outcome, StanzaCondition> {
+    let room = known_room(router, visit)?;
+    match visit.stanza.payload_attribute("node").as_deref() {
+        None => {}
+        Some(RESERVED_NICK) => {
+            let query = element("query")
+                .ns(ns::DISCO_INFO)
+                .attr("node", RESERVED_NICK);
+            return Ok(Outcome::Result(
+                query.children(room.nick_reserved_for(visit.bare()).map(identity)),
+            ));
+        }
+        Some(_) => return Err(StanzaCondition::ItemNotFound),
+    }
+    let settings = &room.settings;
+    let kinds = [
+        (settings.members_only, "muc_membersonly", "muc_open"),
+        (settings.moderated, "muc_moderated", "muc_unmoderated"),
+        (
+            settings.shows_addresses,
+            "muc_nonanonymous",
+            "muc_semianonymous",
+        ),
+        (
+            !settings.password.is_empty(),
+            "muc_passwordprotected",
+            "muc_unsecured",
+        ),
+        (settings.persistent, "muc_persistent", "muc_temporary"),
+        (settings.public, "muc_public", "muc_hidden"),
+    ];
+    let kinds = kinds.map(|(is, yes, no)| if is { yes } else { no });
+    let known = [
+        ns::DISCO_INFO,
+        ns::DISCO_ITEMS,
+        ns::MUC,
+        ns::MUC_STABLE_ID,
+        ns::MUC_REQUEST,
+        ns::REGISTER,
+        ns::OCCUPANT_ID,
+        ns::STANZA_ID,
+        ns::PING,
+    ];
+    let more = has_guards(router).then_some(ns::MUC_SELF_PING);
+    let features = features(known.into_iter().chain(more).chain(kinds));
+    // Only those who could enter the room may know what is spoken about.
+    let subject = room
+        .subject
+        .as_ref()
+        .filter(|_| may_look_into(router, visit, room));
+    let subject = subject.and_then(|said| said.stanza.child_text("subject"));
+    let text = |var: &str, label| Field::new(var, "text-single", label);
+    let kind = if router.level() >= Level::V0_3 {
+        "list-single"
+    } else {
+        "text-single"
+    };
+    let form = DataForm::result(ns::MUC_INFO).with([
+        text("muc#roominfo_description", "Description").value(&settings.description),
+        text("muc#roominfo_occupants", "Occupants").value(room.occupants.len()),
+        text("muc#roominfo_subject", "Subject").value(subject.unwrap_or_default()),
+        text("muc#roominfo_created_timestamp", "Created").value(room.created),
+        Field::new(
+            "muc#roomconfig_allowpm",
+            kind,
+            "Who may send private messages",
+        )
+        .value(settings.writers()),
+        Field::boolean(
+            "muc#roominfo_changesubject",
+            "All may change the subject",
+            settings.open_subject,
+        ),
+        Field::boolean(
+            "muc#roomconfig_allowinvites",
+            "All may invite others",
+            settings.open_invitations,
+        ),
+    ]);
+    let content = [identity(title(visit.room, room)), features, form.xml()];
+    Ok(Outcome::Result(
+        element("query").ns(ns::DISCO_INFO).children(content),
+    ))
+}
+
+/// Lists the occupants of a room to those who could enter it or are in it.
+pub(super) fn list_occupants(
+    router: &Router,
+    visit: &Visit<'_>,
+) -> Result<Outcome, StanzaCondition> {
+    let room = known_room(router, visit)?;
+    if names_node(router, visit.stanza) {
+        return Err(StanzaCondition::ItemNotFound);
+    }
+    let mut items = Xml::default();
+    if may_look_into(router, visit, room) {
+        let all = room.occupants.iter();
+        let shown = all.filter(|(_, one)| one.shown || !has_guards(router));
+        for (nick, _) in shown.take(LISTED) {
+            items += element("item")
+                .attr("jid", format_args!("{}/{nick}", visit.room))
+                .empty();
+        }
+    }
+    let answer = element("query").ns(ns::DISCO_ITEMS).child(items);
+    Ok(Outcome::Result(answer))
+}
+
+/// Whether the sender is in a room, or could enter it without being known there.
+fn may_look_into(router: &Router, visit: &Visit<'_>, room: &Room) -> bool {
+    let settings = &room.settings;
+    let open = settings.public && !settings.members_only && settings.password.is_empty();
+    open || router.state(THIS).nick(&visit.from, visit.room).is_some()
+}
+
+/// The addressed room, if it exists for the sender.
+pub(super) fn known_room<'a>(
+    router: &'a Router,
+    visit: &Visit<'_>,
+) -> Result<&'a Room, StanzaCondition> {
+    let inside = router.state(THIS).nick(&visit.from, visit.room).is_some();
+    let room = router
+        .state(THIS)
+        .get(visit.room)
+        .filter(|room| !room.locked || inside);
+    room.ok_or(StanzaCondition::ItemNotFound)
+}
+
+/// The part of a sorted list that a request asks for, and the element that says which part that is (XEP-0059). There is no
+/// such element if the whole list answers a plain request.
+fn page(names: &[&str], request: &Routed) -> Result<(Range<usize>, Xml), StanzaCondition> {
+    let query = request.children().next();
+    let set = query.and_then(|query| query.children().find(|it| it.is("set", ns::RESULT_SET)));
+    let text = |name: &str| set.as_ref()?.text_of(name);
+    let number = |name: &str| {
+        let number = text(name).map(|it| it.trim().parse::<usize>());
+        number.transpose().map_err(|_| StanzaCondition::BadRequest)
+    };
+    let (count, most) = (names.len(), number("max")?.unwrap_or(LISTED).min(LISTED));
+    let from = |start: usize| start..count.min(start + most);
+    let range = match (text("after"), text("before")) {
+        (Some(after), _) => from(names.partition_point(|it| *it <= after.as_str())),
+        (None, Some(before)) => {
+            let end = names.partition_point(|it| before.is_empty() || *it < before.as_str());
+            end.saturating_sub(most)..end
+        }
+        (None, None) => from(number("index")?.unwrap_or(0).min(count)),
+    };
+    if set.is_none() && range.len() == count {
+        return Ok((range, Xml::default()));
+    }
+    let listed = &names[range.clone()];
+    let ends = listed.first().zip(listed.last()).map(|(first, last)| {
+        element("first").attr("index", range.start).text(first) + element("last").text(last)
+    });
+    let content = ends.unwrap_or_default() + element("count").text(count);
+    Ok((range, element("set").ns(ns::RESULT_SET).child(content)))
+}
+
+fn identity(name: &str) -> Xml {
+    element("identity")
+        .attr("category", "conference")
+        .attr("type", "text")
+        .attr("name", name)
+        .empty()
+}
+
+/// The name of a room for people.
+fn title<'a>(jid: BareJid<'a>, room: &'a Room) -> &'a str {
+    match room.settings.name.as_str() {
+        "" => jid.local(),
+        title => title,
+    }
+}

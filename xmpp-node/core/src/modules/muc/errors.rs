@@ -1,0 +1,67 @@
+//! Errors with which occupants answer messages and presences.
+//!
+//! An occupant at a bridge stays in its rooms when the bridge restarts. If the bridge no longer knows that address, it answers
+//! with a delivery error, and the occupant is removed (XEP-0045, "Ghost Users"). From [`Level::V0_3`] on, so is a
+//! client that answers like that, or by an error without a condition. Other errors to a nick reach that occupant like a private message.
+
+use super::departures::{Departure, remove_occupants};
+use super::messages::pass_on;
+use super::{THIS, Visit};
+use crate::error::StanzaCondition;
+use crate::module::Outcome;
+use crate::router::{Effects, Level};
+use crate::stanza::Kind;
+use crate::tag::Child;
+
+/// The conditions that say that nobody is at an address.
+const UNDELIVERED: [&str; 6] = [
+    "gone",
+    "item-not-found",
+    "recipient-unavailable",
+    "redirect",
+    "remote-server-not-found",
+    "remote-server-timeout",
+];
+
+/// Handles a message or presence of the type `error`.
+pub(super) fn error_to_room(
+    cx: &mut Effects<'_>,
+    visit: &Visit<'_>,
+) -> Result<Outcome, StanzaCondition> {
+    let own = cx.state(THIS).nick(&visit.from, visit.room);
+    let Some(own) = own.filter(|_| cx.level() >= Level::CONFORMANCE) else {
+        return Ok(Outcome::Discarded);
+    };
+    let occupant = cx
+        .state(THIS)
+        .get(visit.room)
+        .and_then(|it| it.occupants.get(own));
+    let errors = visit.stanza.children().filter(|it| it.name == "error");
+    let mut conditions = errors.flat_map(|error| error.children());
+    let is_undelivered = |it: Child<'_>| UNDELIVERED.contains(&it.name);
+    let at_bridge = occupant.is_some_and(|it| it.session.is_none());
+    let is_ghost = match cx.level() >= Level::V0_3 {
+        true => {
+            conditions
+                .clone()
+                .all(|it| it.name == "undefined-condition")
+                || conditions.any(is_undelivered)
+        }
+        false => at_bridge && conditions.any(is_undelivered),
+    };
+    if is_ghost {
+        let departure = Departure {
+            nick: own.to_owned(),
+            client: Some(visit.from.clone()),
+            code: Some(333),
+            over: at_bridge,
+            ..Departure::default()
+        };
+        remove_occupants(cx, visit.room, vec![departure]);
+        return Ok(Outcome::Handled);
+    }
+    match (visit.stanza.kind, visit.nick) {
+        (Kind::Message, Some(nick)) => pass_on(cx, visit, nick),
+        _ => Ok(Outcome::Discarded),
+    }
+}

@@ -1,0 +1,142 @@
+//! What a room refuses so that nobody can harm its occupants, or take it from those who manage it.
+//!
+//! These rules are in force from [`Level::GUARDS`] on.
+
+use std::collections::BTreeSet;
+
+use super::lists::Change;
+use super::{Affiliation, Occupant, Role, Room, THIS, Visit};
+use crate::error::StanzaCondition;
+use crate::jid::{BareJid, Jid, percent_encoded};
+use crate::ns;
+use crate::router::{Level, Router};
+
+/// The longest reason for a kick, an invitation or the like. Escaped, it can be six times as long.
+const REASON_BYTES: usize = 1023;
+/// The most stanzas that one request to change lists may cause.
+const TOLD: usize = 128 * 1024;
+/// Somebody outside of a room may fill this part of an occupant's queue: a full one would push the occupant out.
+const OUTSIDERS_PART: u64 = 16;
+
+pub(super) fn has_guards(router: &Router) -> bool {
+    router.level() >= Level::GUARDS
+}
+
+/// Whether a room exists for an address. A temporary user may have been admitted for one room only, which a web app
+/// may spell with percent signs.
+pub(super) fn may_know(router: &Router, from: &Jid, room: BareJid<'_>) -> bool {
+    let user = BareJid::of(from.bare_str()).and_then(|it| router.account(it));
+    let only = user.and_then(|user| user.temporary.as_ref()?.room.as_deref());
+    only.is_none_or(|only| {
+            only == room.local()
+                // JavaScript writes a capital sigma at the end of a word as a final sigma.
+|| router.level() >= Level::V0_3 && percent_encoded(only) == room.local().replace("%cf%82", "%cf%83")
+        })
+}
+
+/// Whether an address is banned: itself, or its domain if it has no affiliation of its own (XEP-0045, 9.2).
+pub(super) fn is_banned(router: &Router, room: BareJid<'_>, address: &Jid) -> bool {
+    let own = match router.state(THIS).affiliation(room, address.bare_str()) {
+        Affiliation::None if has_guards(router) => {
+            router.state(THIS).affiliation(room, address.domain())
+        }
+        own => own,
+    };
+    own == Affiliation::Outcast
+}
+
+/// Checks a request to the room itself, which may also be a message.
+pub(super) fn guard_request(router: &Router, visit: &Visit<'_>) -> Result<(), StanzaCondition> {
+    if !has_guards(router) {
+        return Ok(());
+    }
+    if is_banned(router, visit.room, &visit.from) {
+        return Err(StanzaCondition::Forbidden);
+    }
+    let read = [ns::MUC_USER, ns::MUC_ADMIN, ns::MUC_OWNER].map(Some);
+    let payloads = visit.stanza.children();
+    let too_long = payloads
+        .filter(|payload| read.contains(&payload.namespace()))
+        .flat_map(|payload| payload.children())
+        .flat_map(|item| item.children())
+        .any(|it| matches!(it.name, "reason" | "password") && it.text().len() > REASON_BYTES);
+    match too_long {
+        true => Err(StanzaCondition::NotAcceptable),
+        false => Ok(()),
+    }
+}
+
+/// Checks all changes of one request together.
+pub(super) fn guard_changes(
+    router: &Router,
+    visit: &Visit<'_>,
+    changes: &[Change],
+) -> Result<(), StanzaCondition> {
+    let Some(room) = router
+        .state(THIS)
+        .get(visit.room)
+        .filter(|_| has_guards(router))
+    else {
+        return Ok(());
+    };
+    let lowers_owner_of_all = |change: &Change| match change {
+        Change::Role(nick, role) => {
+            let owns_all = |one: &Occupant| router.state(THIS).owns_all(one.address.bare_str());
+            *role < Role::Moderator && room.occupants.get(nick).is_some_and(owns_all)
+        }
+        Change::Affiliation(address, new) => {
+            *new < Affiliation::Owner && router.state(THIS).owns_all(address)
+        }
+    };
+    if changes.iter().any(lowers_owner_of_all) {
+        Err(StanzaCondition::NotAllowed)
+    } else if has_owner_after(room, &[]) && !has_owner_after(room, changes) {
+        Err(StanzaCondition::Conflict)
+    } else if fan_out(room, changes) > TOLD {
+        Err(StanzaCondition::ResourceConstraint)
+    } else {
+        Ok(())
+    }
+}
+
+/// Checks that an occupant has space to spare for a message from outside.
+pub(super) fn guard_queue(router: &Router, occupant: &Occupant) -> Result<(), StanzaCondition> {
+    let of_bridge = || router.bridge(occupant.address.domain())?.session;
+    let session = occupant.session.or_else(of_bridge);
+    let filled = session.and_then(|id| router.session(id)).is_some_and(|it| {
+        let (stanzas, bytes) = it.queue_limits(&router.limits());
+        it.queue.cost() > bytes / OUTSIDERS_PART || it.queue.len() as u64 > stanzas / OUTSIDERS_PART
+    });
+    match filled && has_guards(router) {
+        true => Err(StanzaCondition::ResourceConstraint),
+        false => Ok(()),
+    }
+}
+
+fn has_owner_after(room: &Room, changes: &[Change]) -> bool {
+    let new = changes.iter().filter_map(|change| match change {
+        Change::Affiliation(address, new) => Some((address, new)),
+        Change::Role(..) => None,
+    });
+    let mut owners = BTreeSet::new();
+    for (address, affiliation) in room.affiliations.iter().chain(new) {
+        match affiliation {
+            Affiliation::Owner => owners.insert(address),
+            _ => owners.remove(address),
+        };
+    }
+    !owners.is_empty()
+}
+
+/// One address can have many occupants, and everybody is told of each. Bans do not count, since departures can be put off.
+fn fan_out(room: &Room, changes: &[Change]) -> usize {
+    let changed = changes.iter().map(|change| match change {
+        Change::Role(..) => 1,
+        Change::Affiliation(_, Affiliation::Outcast) => 0,
+        Change::Affiliation(address, _) => {
+            let all = room.occupants.values();
+            all.filter(|one| one.address.bare_str() == address).count()
+        }
+    });
+    changed.sum::<usize>() * room.occupants.len()
+}

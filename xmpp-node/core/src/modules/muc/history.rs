@@ -1,0 +1,134 @@
+//! The last messages of a room, and which of them a newcomer wants to read (XEP-0045, 7.2.13 and 7.2.14).
+
+use std::collections::VecDeque;
+
+use jiff::Timestamp;
+
+use crate::jid::BareJid;
+use crate::ns;
+use crate::router::checksum_numbers;
+use crate::stanza::Routed;
+use crate::tag::Child;
+use crate::xml::element;
+
+/// The most messages that a room keeps.
+pub(crate) const HISTORY: usize = 50;
+/// The most bytes of them.
+pub(crate) const HISTORY_BYTES: u64 = 64 << 10;
+/// The bytes that a message counts for in addition to its text.
+const OVERHEAD: u64 = 96;
+
+/// A message that was said in a room, as its occupants got it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Said {
+    pub(crate) stanza: Routed,
+    /// When it was said, in milliseconds since 1970.
+    pub(crate) stamp: u64,
+    /// Its place in the log, which determines its text.
+    pub(crate) place: (u64, u32),
+}
+
+impl Said {
+    pub(super) fn cost(&self) -> u64 {
+        self.stanza.bytes.len() as u64 + OVERHEAD
+    }
+
+    pub(super) fn checksum(&self) -> u64 {
+        let (index, offset) = self.place;
+        checksum_numbers([index, u64::from(offset), self.stamp, self.cost()])
+    }
+
+    /// The message for somebody who was not there when it was said (XEP-0203).
+    pub(super) fn told_later(&self, room: BareJid<'_>) -> Routed {
+        let stamp = i64::try_from(self.stamp).ok();
+        let stamp = stamp.and_then(|stamp| Timestamp::from_millisecond(stamp).ok());
+        let delay = element("delay")
+            .ns(ns::DELAY)
+            .attr("from", room)
+            .attr("stamp", format_args!("{:.3}", stamp.unwrap_or_default()));
+        self.stanza.with(None, &delay.empty())
+    }
+}
+
+/// The last messages of a room, oldest first.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct History {
+    said: VecDeque<Said>,
+    bytes: u64,
+}
+
+impl History {
+    /// The bytes that all messages count for.
+    pub(super) fn bytes(&self) -> u64 {
+        self.bytes
+    }
+
+    pub(super) fn checksum(&self) -> u64 {
+        let sum = |sum: u64, said: &Said| checksum_numbers([sum, said.checksum()]);
+        self.said.iter().fold(0, sum)
+    }
+
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &Said> {
+        self.said.iter()
+    }
+
+    /// Adds a message. The oldest ones make place for it.
+    pub(crate) fn push(&mut self, said: Said) {
+        self.push_within(said, HISTORY_BYTES);
+    }
+
+    /// The same, within so many bytes.
+    pub(super) fn push_within(&mut self, said: Said, most: u64) {
+        if said.cost() > most {
+            return;
+        }
+        self.bytes += said.cost();
+        self.said.push_back(said);
+        while self.said.len() > HISTORY || self.bytes > most {
+            let oldest = self.said.pop_front();
+            self.bytes -= oldest.map_or(0, |oldest| oldest.cost());
+        }
+    }
+
+    /// The messages that a newcomer asked for.
+    pub(super) fn wanted(&self, by: &Wanted) -> impl Iterator<Item = &Said> {
+        let mut bytes = 0;
+        let newest = self.said.iter().rev().take(by.messages);
+        let recent = newest.take_while(|said| said.stamp >= by.since);
+        let fitting = recent.take_while(|said| {
+            bytes += said.stanza.bytes.len();
+            bytes <= by.characters
+        });
+        let skipped = self.said.len() - fitting.count();
+        self.said.range(skipped..)
+    }
+}
+
+/// What a newcomer wants to read of the history.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Wanted {
+    messages: usize,
+    /// Counted in bytes, so rather fewer than that.
+    characters: usize,
+    /// In milliseconds since 1970.
+    since: u64,
+}
+
+impl Wanted {
+    /// Reads `<x xmlns='http://jabber.org/protocol/muc'/>`. Without a request, or where one cannot be read, the newcomer
+    /// gets all that there is. `now` is in milliseconds since 1970.
+    pub(super) fn read(x: &Child<'_>, now: u64) -> Self {
+        let asked = x.child("history");
+        let attribute = |name: &str| asked.as_ref()?.value(name);
+        let number = |name: &str| attribute(name)?.parse::<usize>().ok();
+        let seconds = number("seconds").map(|seconds| (seconds as u64).saturating_mul(1000));
+        let seconds = seconds.map_or(0, |before| now.saturating_sub(before));
+        let since = attribute("since").and_then(|since| since.parse::<Timestamp>().ok());
+        let since = since.map_or(0, |since| since.as_millisecond().max(0).cast_unsigned());
+        Self {
+            messages: number("maxstanzas").unwrap_or(usize::MAX),
+            characters: number("maxchars").unwrap_or(usize::MAX),
+            since: seconds.max(since),
+        }
+    }
+}

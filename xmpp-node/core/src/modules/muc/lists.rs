@@ -1,0 +1,318 @@
+//! Occupants read and change roles and affiliations (XEP-0045, 8, 9 and 10.3 to 10.8): they kick and ban, and they choose
+//! members, moderators, admins and owners.
+//!
+//! A request changes either all that it names or nothing.
+
+use std::collections::BTreeMap;
+
+use super::departures::{Departure, remove_occupants};
+use super::guards::{guard_changes, has_guards, is_banned};
+use super::presence::change_occupant;
+use super::registration::may_reserve;
+use super::telling::tell_occupant;
+use super::{
+    AFFILIATION_BYTES, AFFILIATIONS, Affiliation, Role, THIS, Visit, bare_address, change_room,
+    may_replace,
+};
+use crate::error::StanzaCondition;
+use crate::jid::BareJid;
+use crate::module::Outcome;
+use crate::ns;
+use crate::router::{Effects, Level, Router};
+use crate::tag::Child;
+use crate::xml::{Xml, element};
+
+/// The most changes in one request.
+pub(super) const CHANGES: usize = 100;
+
+/// A change that somebody asks for.
+pub(super) enum Change {
+    /// An occupant, by its nick, gets another role.
+    Role(String, Role),
+    /// A bare address gets another affiliation.
+    Affiliation(String, Affiliation),
+}
+
+/// Answers who has a role or an affiliation.
+pub(super) fn show_list(router: &Router, visit: &Visit<'_>) -> Result<Outcome, StanzaCondition> {
+    let bad = StanzaCondition::BadRequest;
+    let room = router.state(THIS).get(visit.room);
+    let room = room.ok_or(StanzaCondition::ItemNotFound)?;
+    let query = visit.stanza.children().next();
+    let item = query.and_then(|query| query.child("item")).ok_or(bad)?;
+    let nick = router.state(THIS).nick(&visit.from, visit.room);
+    let occupant = nick.and_then(|nick| room.occupants.get(nick));
+    let own = router.state(THIS).affiliation(visit.room, visit.bare());
+    let mut items = Xml::default();
+    if let Some(wanted) = item.value("affiliation") {
+        let wanted = Affiliation::from_name(&wanted).ok_or(bad)?;
+        let nicks: BTreeMap<&String, &String> = room
+            .reserved_nicks
+            .iter()
+            .map(|(nick, owner)| (owner, nick))
+            .collect();
+        // Who may enter a members-only room is no secret among its members, unless it hides real addresses from them
+        // (XEP-0045, 9.5).
+        let open = room.settings.members_only
+            && wanted >= Affiliation::Member
+            && (room.settings.shows_addresses || router.level() < Level::V0_3);
+        if own < Affiliation::Admin && !(open && own >= Affiliation::Member) {
+            return Err(StanzaCondition::Forbidden);
+        }
+        let listed = room.affiliations.iter();
+        for (address, _) in listed.filter(|(_, affiliation)| **affiliation == wanted) {
+            items += element("item")
+                .attr("affiliation", wanted.as_str())
+                .attr("jid", address)
+                .attr_if("nick", nicks.get(address))
+                .empty();
+        }
+    } else {
+        let wanted = item.value("role").and_then(|role| Role::from_name(&role));
+        let wanted = wanted.ok_or(bad)?;
+        if occupant.is_none_or(|occupant| occupant.role < Role::Moderator) {
+            return Err(StanzaCondition::Forbidden);
+        }
+        let listed = room.occupants.iter();
+        for (nick, occupant) in listed.filter(|(_, occupant)| occupant.role == wanted) {
+            let affiliation = router
+                .state(THIS)
+                .affiliation(visit.room, occupant.address.bare_str());
+            items += element("item")
+                .attr("affiliation", affiliation.as_str())
+                .attr("role", wanted.as_str())
+                .attr("nick", nick)
+                .attr("jid", &occupant.address)
+                .empty();
+        }
+    }
+    let answer = element("query").ns(ns::MUC_ADMIN).child(items);
+    Ok(Outcome::Result(answer))
+}
+
+/// Changes roles and affiliations.
+pub(super) fn change_lists(
+    cx: &mut Effects<'_>,
+    visit: &Visit<'_>,
+) -> Result<Outcome, StanzaCondition> {
+    let query = visit.stanza.children().next();
+    let query = query.ok_or(StanzaCondition::BadRequest)?;
+    let items: Vec<Child<'_>> = query.children().filter(|it| it.name == "item").collect();
+    if items.is_empty() || items.len() > CHANGES {
+        return Err(StanzaCondition::BadRequest);
+    }
+    let changes: Result<Vec<Change>, StanzaCondition> = items
+        .iter()
+        .map(|item| permitted(cx, visit, item))
+        .collect();
+    let changes = changes?;
+    guard_changes(cx, visit, &changes)?;
+    let nicks = nicks_to_reserve(cx, visit, &changes, &items)?;
+    let actor = cx
+        .state(THIS)
+        .nick(&visit.from, visit.room)
+        .unwrap_or_default()
+        .to_owned();
+    for (change, item) in changes.into_iter().zip(items) {
+        let reason = item.text_of("reason").unwrap_or_default();
+        let why = (actor.as_str(), reason.as_str());
+        match change {
+            Change::Role(nick, role) => {
+                change_role(cx, visit.room, &nick, role, why);
+            }
+            Change::Affiliation(address, affiliation) => {
+                change_affiliation(cx, visit.room, &address, affiliation, why);
+            }
+        }
+    }
+    change_room(cx, visit.room, |room| {
+        for (nick, address) in nicks {
+            if room.affiliations.get(&address) >= Some(&Affiliation::Member) {
+                room.reserve(&nick, &address);
+            }
+        }
+    });
+    Ok(Outcome::Result(Xml::default()))
+}
+
+/// The nicks that items name beside an address, with these addresses (XEP-0045, 9.3 and 9.5).
+fn nicks_to_reserve(
+    router: &Router,
+    visit: &Visit<'_>,
+    changes: &[Change],
+    items: &[Child<'_>],
+) -> Result<Vec<(String, String)>, StanzaCondition> {
+    let mut nicks: Vec<(String, String)> = Vec::new();
+    let Some(room) = router
+        .state(THIS)
+        .get(visit.room)
+        .filter(|_| router.level() >= Level::V0_3)
+    else {
+        return Ok(nicks);
+    };
+    for (change, item) in changes.iter().zip(items) {
+        if let Change::Affiliation(address, new) = change
+            && let Some(nick) = item.value("nick")
+            && *new >= Affiliation::Member
+            && item.attribute("jid").is_some()
+        {
+            if !nick.is_empty() {
+                may_reserve(router, room, &nick, address)?;
+                may_replace(router, 0, nick.len() as u64)?;
+                if nicks.iter().any(|(other, _)| *other == nick) {
+                    return Err(StanzaCondition::Conflict);
+                }
+            }
+            nicks.push((nick.into_owned(), address.clone()));
+        }
+    }
+    Ok(nicks)
+}
+
+/// Reads one change, if the sender may make it.
+fn permitted(
+    router: &Router,
+    visit: &Visit<'_>,
+    item: &Child<'_>,
+) -> Result<Change, StanzaCondition> {
+    let bad = StanzaCondition::BadRequest;
+    let room = router.state(THIS).get(visit.room);
+    let room = room.ok_or(StanzaCondition::ItemNotFound)?;
+    let own = router.state(THIS).affiliation(visit.room, visit.bare());
+    let nick = item.value("nick");
+    let target = nick.as_deref().and_then(|nick| room.occupants.get(nick));
+    if let Some(role) = item.value("role") {
+        let interop = router.level() >= Level::V0_3;
+        // An item changes either a role or an affiliation (XEP-0045, 17.4).
+        let is_clear = !interop || item.attribute("affiliation").is_none();
+        let role = Role::from_name(&role).filter(|_| is_clear).ok_or(bad)?;
+        let actor = router.state(THIS).nick(&visit.from, visit.room);
+        let actor = actor.and_then(|actor| room.occupants.get(actor));
+        if actor.is_none_or(|actor| actor.role < Role::Moderator) {
+            return Err(StanzaCondition::Forbidden);
+        }
+        let target = target.ok_or(StanzaCondition::ItemNotFound)?;
+        let theirs = router
+            .state(THIS)
+            .affiliation(visit.room, target.address.bare_str());
+        own.may_change_role(theirs, target.role, role)?;
+        // Nobody takes the voice of an equal (XEP-0045, 8.4).
+        if interop && role == Role::Visitor && theirs >= own {
+            return Err(StanzaCondition::NotAllowed);
+        }
+        return Ok(Change::Role(nick.unwrap_or_default().into_owned(), role));
+    }
+    let affiliation = item.value("affiliation");
+    let new = affiliation
+        .and_then(|name| Affiliation::from_name(&name))
+        .ok_or(bad)?;
+    let address = match item.value("jid") {
+        Some(jid) => bare_address(&jid).ok_or(bad)?,
+        None => target.ok_or(StanzaCondition::ItemNotFound)?.address.bare(),
+    };
+    let address = address.as_str();
+    let old = router.state(THIS).affiliation(visit.room, address);
+    own.may_change(old, new)?;
+    if new == Affiliation::Outcast && address == visit.bare() {
+        return Err(StanzaCondition::Conflict);
+    }
+    let owners = room
+        .affiliations
+        .values()
+        .filter(|one| **one == Affiliation::Owner)
+        .count();
+    if old == Affiliation::Owner && new < old && owners <= 1 {
+        return Err(StanzaCondition::Conflict);
+    }
+    check_space_for_affiliation(router, visit.room, address, new)?;
+    Ok(Change::Affiliation(address.to_owned(), new))
+}
+
+/// Whether a room can remember one more affiliation.
+pub(super) fn check_space_for_affiliation(
+    router: &Router,
+    room: BareJid<'_>,
+    address: &str,
+    new: Affiliation,
+) -> Result<(), StanzaCondition> {
+    let known = router.state(THIS).get(room).map(|room| &room.affiliations);
+    let fits = known.is_none_or(|known| {
+        let space = known.len() < AFFILIATIONS && known.bytes() < AFFILIATION_BYTES;
+        new == Affiliation::None
+            || known.contains_key(address)
+            || space && !router.budget(THIS).is_full()
+    });
+    match fits {
+        true => Ok(()),
+        false => Err(StanzaCondition::ResourceConstraint),
+    }
+}
+
+/// Gives an occupant another role, and tells everybody. `why` is who did it, and the reason.
+pub(super) fn change_role(
+    cx: &mut Effects<'_>,
+    room: BareJid<'_>,
+    nick: &str,
+    role: Role,
+    why: (&str, &str),
+) {
+    if role == Role::None {
+        let kicked = removed(nick, 307, why);
+        return remove_occupants(cx, room, vec![kicked]);
+    }
+    change_occupant(cx, room, nick, |occupant| occupant.role = role);
+    tell_occupant(cx, room, nick, why);
+}
+
+/// Gives an address another affiliation. Its occupants get the role that goes with it, or leave.
+pub(super) fn change_affiliation(
+    cx: &mut Effects<'_>,
+    name: BareJid<'_>,
+    address: &str,
+    new: Affiliation,
+    why: (&str, &str),
+) {
+    let old = cx.state(THIS).affiliation(name, address);
+    cx.change_state(THIS, |rooms| rooms.affiliate(name, address, new));
+    let Some(room) = cx.state(THIS).get(name) else {
+        return;
+    };
+    let (moderated, members_only) = (room.settings.moderated, room.settings.members_only);
+    let occupants = room.occupants.iter();
+    let theirs = occupants.filter(|(_, one)| {
+        let of_domain = has_guards(cx) && one.address.domain() == address;
+        one.address.bare_str() == address || of_domain && is_banned(cx, name, &one.address)
+    });
+    let theirs: Vec<(String, Role, bool)> = theirs
+        .map(|(nick, one)| (nick.clone(), one.role, is_banned(cx, name, &one.address)))
+        .collect();
+    for (nick, role, banned) in theirs {
+        let code = match new {
+            Affiliation::Outcast => Some(301),
+            Affiliation::None if banned => Some(301),
+            Affiliation::None if members_only => Some(321),
+            _ => None,
+        };
+        if let Some(code) = code {
+            remove_occupants(cx, name, vec![removed(&nick, code, why)]);
+            continue;
+        }
+        let first = new.first_role(moderated);
+        let role = match old.max(new) >= Affiliation::Admin {
+            true => first,
+            false => role.max(first),
+        };
+        change_role(cx, name, &nick, role, why);
+    }
+}
+
+/// An occupant that others remove.
+pub(super) fn removed(nick: &str, code: u16, (actor, reason): (&str, &str)) -> Departure {
+    Departure {
+        nick: nick.to_owned(),
+        code: Some(code),
+        actor: actor.to_owned(),
+        reason: reason.to_owned(),
+        ..Departure::default()
+    }
+}

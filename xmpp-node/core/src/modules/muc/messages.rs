@@ -1,0 +1,261 @@
+//! Messages to all occupants, and messages and requests that pass through a room to one of them (XEP-0045, 7.4 and 7.5).
+//!
+//! A request reaches its recipient from the sender's address in the room, so the answer returns
+//! through the room like any other stanza.
+
+use std::borrow::Cow;
+
+use super::departures::remove_full;
+use super::discovery::{describe_room, list_occupants};
+use super::errors::error_to_room;
+use super::guards::{guard_request, has_guards};
+use super::history::Said;
+use super::invitations::ask_room;
+use super::lists::{change_lists, show_list};
+use super::owners::{own_room, show_settings};
+use super::presence::is_ours;
+use super::registration::{register, show_registration};
+use super::shared_nicks::copy_private;
+use super::telling::{occupant_id, tell_each, tell_one_finally};
+use super::{Occupant, Role, THIS, Visit, bare_address, change_room, may_replace};
+use crate::error::StanzaCondition;
+use crate::jid::Jid;
+use crate::module::Outcome;
+use crate::modules::blocking as blocklists;
+use crate::modules::presence::PRESENCE_BYTES;
+use crate::ns;
+use crate::router::{Effects, Level, Position, Router, SessionId};
+use crate::stanza::{Kind, Routed};
+use crate::tag::Child;
+use crate::xml::{Xml, element};
+
+/// Handles a message that is sent to a room.
+pub(super) fn message_to_room(
+    cx: &mut Effects<'_>,
+    visit: &Visit<'_>,
+) -> Result<Outcome, StanzaCondition> {
+    match (visit.stanza.stanza_type().as_deref(), visit.nick) {
+        (Some("error"), _) => error_to_room(cx, visit),
+        (Some("groupchat"), None) => say(cx, visit),
+        (Some("groupchat"), Some(_)) => Err(StanzaCondition::BadRequest),
+        (_, Some(nick)) => pass_on(cx, visit, nick),
+        (_, None) => ask_room(cx, visit),
+    }
+}
+
+/// Handles a request that is sent to a room, or an answer to one.
+pub(super) fn request_to_room(
+    cx: &mut Effects<'_>,
+    visit: &Visit<'_>,
+) -> Result<Outcome, StanzaCondition> {
+    let stanza = visit.stanza;
+    let payload = stanza.payload();
+    let namespace = payload
+        .and_then(|(_, namespace)| namespace)
+        .unwrap_or_default();
+    let Some(nick) = visit.nick else {
+        guard_request(cx, visit)?;
+        return match (stanza.stanza_type().as_deref(), &*namespace) {
+            (Some("get"), ns::PING) => Ok(Outcome::Result(Xml::default())),
+            (Some("get"), ns::DISCO_INFO) => describe_room(cx, visit),
+            (Some("get"), ns::DISCO_ITEMS) => list_occupants(cx, visit),
+            (Some("get"), ns::MUC_ADMIN) => show_list(cx, visit),
+            (Some("set"), ns::MUC_ADMIN) => change_lists(cx, visit),
+            (Some("get"), ns::MUC_OWNER) => show_settings(cx, visit),
+            (Some("set"), ns::MUC_OWNER) => own_room(cx, visit),
+            (Some("get"), ns::REGISTER) => show_registration(cx, visit),
+            (Some("set"), ns::REGISTER) => register(cx, visit),
+            _ => Err(StanzaCondition::ServiceUnavailable),
+        };
+    };
+    match cx.state(THIS).nick(&visit.from, visit.room) {
+        // The client wants to know whether it is still in the room (XEP-0410).
+        Some(own) if own == nick && stanza.answerable && namespace == ns::PING => {
+            Ok(Outcome::Result(Xml::default()))
+        }
+        None if matches!(&*namespace, ns::DISCO_INFO | ns::DISCO_ITEMS) => {
+            Err(StanzaCondition::BadRequest)
+        }
+        _ => pass_on(cx, visit, nick),
+    }
+}
+
+/// Tells a message to all occupants.
+fn say(cx: &mut Effects<'_>, visit: &Visit<'_>) -> Result<Outcome, StanzaCondition> {
+    let nick = cx.state(THIS).nick(&visit.from, visit.room);
+    let nick = nick.ok_or(StanzaCondition::NotAcceptable)?;
+    let room = cx.state(THIS).get(visit.room);
+    let room = room.ok_or(StanzaCondition::ItemNotFound)?;
+    let role = room
+        .occupants
+        .get(nick)
+        .map_or(Role::None, |occupant| occupant.role);
+    let body = visit.stanza.has_plain_child("body");
+    let interop = cx.level() >= Level::V0_3;
+    // A subject with a thread is that of the thread (XEP-0045, 8.1).
+    let changes_subject = !body
+        && visit.stanza.has_plain_child("subject")
+        && !(interop && visit.stanza.has_plain_child("thread"));
+    let hint = |name: &str| interop && visit.stanza.has_child(name, ns::HINTS);
+    let kept = (body || hint("store")) && !hint("no-store") && !hint("no-permanent-store");
+    let least = match changes_subject && !room.settings.open_subject {
+        true => Role::Moderator,
+        false => Role::Participant,
+    };
+    if role < least {
+        return Err(StanzaCondition::Forbidden);
+    }
+    if changes_subject && visit.stanza.bytes.len() > PRESENCE_BYTES {
+        return Err(StanzaCondition::NotAcceptable);
+    }
+    let said = Said {
+        stanza: said_by(cx, visit, nick, cx.position()),
+        stamp: cx.now(),
+        place: cx.position(),
+    };
+    let stanza = said.stanza.clone();
+    if changes_subject {
+        may_replace(cx, room.subject.as_ref().map_or(0, Said::cost), said.cost())?;
+        change_room(cx, visit.room, |room| room.subject = Some(said));
+    } else if kept
+        && cx.level() >= Level::CONFORMANCE
+        && cx.budget(THIS).used >= cx.budget(THIS).limit / 2
+    {
+        // Histories do not age, so they must never take the space that occupants and contacts need.
+        let before = room.history.bytes();
+        change_room(cx, visit.room, |room| {
+            room.history.push_within(said, before)
+        });
+    } else if kept && !cx.budget(THIS).is_full() {
+        change_room(cx, visit.room, |room| room.history.push(said));
+    }
+    let full = tell_each(cx, visit.room, |_, _, _| Some((0, stanza.clone())));
+    remove_full(cx, visit.room, full);
+    Ok(Outcome::Handled)
+}
+
+/// Whether an occupant speaks for the room by this child of a stanza.
+pub(super) fn is_forged(router: &Router, child: &Child<'_>) -> bool {
+    match child.namespace() {
+        Some(ns::DELAY) => {
+            let from = child.value("from").and_then(|from| bare_address(&from));
+            from.is_some_and(|from| match from.domain().strip_suffix('.') {
+                Some(domain) if router.level() >= Level::CONFORMANCE => {
+                    router.state(THIS).serves(domain)
+                }
+                _ => router.state(THIS).serves(from.domain()),
+            })
+        }
+        _ => is_ours(router, child),
+    }
+}
+
+/// A message as all occupants get it.
+fn said_by(router: &Router, visit: &Visit<'_>, nick: &str, (index, offset): Position) -> Routed {
+    let room = visit.room;
+    let id = element("stanza-id")
+        .ns(ns::STANZA_ID)
+        .attr("id", router.stanza_id(index, offset))
+        .attr("by", room);
+    let insert = id.empty() + occupant_id(router, room, visit.bare());
+    let forged = |child: &Child<'_>| is_forged(router, child);
+    let from = format!("{room}/{nick}");
+    visit.stanza.passed_on(&from, None, &insert, forged)
+}
+
+/// Passes a stanza on to one occupant. It counts as delivered when that occupant has confirmed it.
+pub(super) fn pass_on(
+    cx: &mut Effects<'_>,
+    visit: &Visit<'_>,
+    nick: &str,
+) -> Result<Outcome, StanzaCondition> {
+    let own = cx.state(THIS).nick(&visit.from, visit.room);
+    let own = own.ok_or(StanzaCondition::NotAcceptable)?.to_owned();
+    let room = visit.room;
+    let from = format!("{room}/{own}");
+    let found = cx.state(THIS).get(visit.room);
+    let found = found.ok_or(StanzaCondition::ItemNotFound)?;
+    let message = visit.stanza.kind == Kind::Message;
+    let role = found.occupants.get(&own).map(|occupant| occupant.role);
+    let may_write = |least| role.unwrap_or_default() >= least;
+    if message && !found.settings.private_messages.is_some_and(may_write) {
+        return Err(StanzaCondition::Forbidden);
+    }
+    let target = found.occupants.get(nick).cloned();
+    let target = target.ok_or(StanzaCondition::ItemNotFound)?;
+    if has_guards(cx) && blocklists::has_blocked(cx, target.address.as_str(), &from) {
+        return Err(StanzaCondition::ServiceUnavailable);
+    }
+    // An IQ has exactly one child (RFC 6120, 8.2.3).
+    let insert = match message {
+        true => element("x").ns(ns::MUC_USER).empty() + occupant_id(cx, room, visit.bare()),
+        false => Xml::default(),
+    };
+    let in_room = format!("{room}/{nick}");
+    let to = match target.session {
+        Some(_) => in_room.as_str(),
+        None => target.address.as_str(),
+    };
+    let forged = |child: &Child<'_>| message && is_forged(cx, child);
+    let passed = visit.stanza.passed_on(&from, Some(to), &insert, forged);
+    queue_passed(cx, &target, &passed)?;
+    if message && own != nick {
+        copy_private(cx, visit, &own);
+    }
+    cx.await_answer(visit.sender, visit.stanza);
+    Ok(Outcome::Queued)
+}
+
+/// Queues a stanza for one client of an occupant, if possible for one with a stream. The others get copies of a
+/// message, and of an answer, since the room does not know which of them has asked.
+fn queue_passed(
+    cx: &mut Effects<'_>,
+    target: &Occupant,
+    passed: &Routed,
+) -> Result<(), StanzaCondition> {
+    let mut sessions: Vec<SessionId> = match target.session {
+        Some(_) => target.recipients().filter_map(|it| it.session).collect(),
+        None => cx.session_of(&target.address, passed).into_iter().collect(),
+    };
+    if sessions.is_empty() {
+        return Err(StanzaCondition::RecipientUnavailable);
+    }
+    sessions.sort_by_key(|id| cx.session(*id).is_none_or(|it| it.attached.is_none()));
+    let takes = |id: &SessionId| cx.forward(*id, passed);
+    let first = sessions.iter().copied().find(takes);
+    let first = first.ok_or(StanzaCondition::ResourceConstraint)?;
+
+    if passed.kind == Kind::Message || !passed.answerable {
+        for other in sessions {
+            if other != first && !cx.is_half_full(other) {
+                cx.copy(other, passed.clone());
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Brings an error back to the occupant that sent what it answers. Returns false if that is not in the room any more.
+pub(super) fn return_to_occupant(cx: &mut Effects<'_>, error: &Routed) -> bool {
+    let address = |text: Option<Cow<'_, str>>| Jid::from_normalized(&text?).ok();
+    let (Some(from), Some(to)) = (address(error.from()), address(error.to())) else {
+        return false;
+    };
+    let Some((room, nick)) = to.entity().zip(to.resource()) else {
+        return false;
+    };
+    let found = cx.state(THIS).get(room);
+    let Some(asker) = found.and_then(|room| room.occupants.get(nick)).cloned() else {
+        return false;
+    };
+    // An address at a bridge stands in its queue as it is. Others must not learn it.
+    let from = match cx.state(THIS).nick(&from, room) {
+        Some(nick) => format!("{}/{nick}", room),
+        None if cx.state(THIS).serves(from.domain()) => from.as_str().to_owned(),
+        None => return false,
+    };
+    for to in asker.recipients() {
+        tell_one_finally(cx, to, &error.readdressed(&from, to.address.as_str()));
+    }
+    true
+}

@@ -1,0 +1,171 @@
+//! Owners configure and destroy their rooms (XEP-0045, 10.1, 10.2 and 10.9).
+
+use super::departures::{end_if_empty, remove_full, remove_occupants, take_occupant};
+use super::guards::has_guards;
+use super::lists::removed;
+use super::telling::{Notice, statuses, tell_each, tell_finally};
+use super::{Affiliation, Role, RoomSettings, THIS, Visit, bare_address, change_room, may_replace};
+use crate::error::StanzaCondition;
+use crate::jid::{BareJid, Jid};
+use crate::module::Outcome;
+use crate::ns;
+use crate::router::{Effects, Router};
+use crate::stanza::{Kind, Routed};
+use crate::xml::{Xml, element};
+
+/// Answers with the form that configures a room.
+pub(super) fn show_settings(
+    router: &Router,
+    visit: &Visit<'_>,
+) -> Result<Outcome, StanzaCondition> {
+    let settings = settings_of_own(router, visit)?;
+    let form = settings.form(router.level());
+    let answer = element("query").ns(ns::MUC_OWNER).child(form.xml());
+    Ok(Outcome::Result(answer))
+}
+
+/// Configures or destroys a room.
+pub(super) fn own_room(
+    cx: &mut Effects<'_>,
+    visit: &Visit<'_>,
+) -> Result<Outcome, StanzaCondition> {
+    let old = settings_of_own(cx, visit)?.clone();
+    let query = visit.stanza.children().next();
+    let query = query.ok_or(StanzaCondition::BadRequest)?;
+    if let Some(end) = query.child("destroy") {
+        let venue = end.value("jid").filter(|it| !it.is_empty());
+        let venue = venue.map(|it| bare_address(&it).ok_or(StanzaCondition::JidMalformed));
+        let texts = ["reason", "password"]
+            .into_iter()
+            .filter_map(|name| Some(element(name).text(end.text_of(name)?)));
+        let destroy = element("destroy")
+            .attr_if("jid", venue.transpose()?)
+            .children(texts);
+        destroy_room(cx, visit.room, destroy);
+        return Ok(Outcome::Result(Xml::default()));
+    }
+    let form = query.children().find(|child| child.is("x", ns::FORM));
+    let form = form.ok_or(StanzaCondition::BadRequest)?;
+    match form.value("type").as_deref() {
+        Some("submit") => {
+            let new = old.changed(&form)?;
+            // Its owner ends with its session, and nobody else could end the room.
+            if new.persistent && !old.persistent && cx.is_temporary(visit.sender) {
+                return Err(StanzaCondition::NotAllowed);
+            }
+            may_replace(cx, old.cost(), new.cost())?;
+            configure_room(cx, visit.room, &old, new);
+        }
+        // A room whose creator does not want it ends.
+        Some("cancel") => {
+            let locked = cx
+                .state(THIS)
+                .get(visit.room)
+                .is_some_and(|room| room.locked);
+            if locked {
+                destroy_room(cx, visit.room, element("destroy").empty());
+            }
+        }
+        _ => return Err(StanzaCondition::BadRequest),
+    }
+    Ok(Outcome::Result(Xml::default()))
+}
+
+/// The settings of a room that the sender owns.
+fn settings_of_own<'a>(
+    router: &'a Router,
+    visit: &Visit<'_>,
+) -> Result<&'a RoomSettings, StanzaCondition> {
+    let room = router.state(THIS).get(visit.room);
+    let room = room.ok_or(StanzaCondition::ItemNotFound)?;
+    match router.state(THIS).affiliation(visit.room, visit.bare()) {
+        Affiliation::Owner => Ok(&room.settings),
+        _ => Err(StanzaCondition::Forbidden),
+    }
+}
+
+/// Opens a room whose creator has had its time to configure it.
+pub(super) fn unlock_when_due(cx: &mut Effects<'_>, name: BareJid<'_>) {
+    let room = cx.state(THIS).get(name);
+    if room.is_some_and(|room| room.locked && !room.is_locked(cx.level(), cx.now())) {
+        change_room(cx, name, |room| room.locked = false);
+    }
+}
+
+pub(super) fn configure_room(
+    cx: &mut Effects<'_>,
+    name: BareJid<'_>,
+    old: &RoomSettings,
+    new: RoomSettings,
+) {
+    let codes = old.codes_of_change(&new);
+    let closes = new.members_only && !old.members_only;
+    let locked = change_room(cx, name, |room| {
+        room.settings = new;
+        std::mem::take(&mut room.locked)
+    });
+    if closes {
+        let occupants = cx
+            .state(THIS)
+            .get(name)
+            .into_iter()
+            .flat_map(|it| it.occupants.iter());
+        let strangers = occupants.filter(|(_, it)| {
+            cx.state(THIS).affiliation(name, it.address.bare_str()) < Affiliation::Member
+        });
+        let strangers = strangers
+            .map(|(nick, _)| removed(nick, 322, ("", "")))
+            .collect();
+        remove_occupants(cx, name, strangers);
+    }
+    if has_guards(cx) {
+        end_if_empty(cx, name);
+    }
+    // The first configuration is no change.
+    if locked == Some(false) && !codes.is_empty() {
+        let payload = element("x").ns(ns::MUC_USER).child(statuses(&codes));
+        let attributes = [("from", name.as_str()), ("type", "groupchat")];
+        let message = Routed::made(Kind::Message, &attributes, &payload);
+        let full = tell_each(cx, name, |_, _, _| Some((0, message.clone())));
+        remove_full(cx, name, full);
+    }
+}
+
+/// Destroys a room, and tells each occupant. `destroy` is the element that says why (XEP-0045, 10.9).
+pub(super) fn destroy_room(cx: &mut Effects<'_>, name: BareJid<'_>, destroy: Xml) {
+    end_room(cx, name, Some(&destroy), &[]);
+}
+
+/// Ends all rooms, because there are none any more at their domain.
+pub(super) fn end_rooms(cx: &mut Effects<'_>) {
+    let rooms: Vec<Jid> = cx.state(THIS).iter().map(|(jid, _)| jid.to_jid()).collect();
+    for name in rooms.iter().filter_map(Jid::entity) {
+        end_room(cx, name, None, &[332]);
+    }
+}
+
+fn end_room(cx: &mut Effects<'_>, name: BareJid<'_>, destroy: Option<&Xml>, codes: &[u16]) {
+    let nicks = cx
+        .state(THIS)
+        .get(name)
+        .map(|room| room.occupants.keys().cloned().collect());
+    let nicks: Vec<String> = nicks.unwrap_or_default();
+    let address = name;
+    for nick in nicks {
+        let Some(occupant) = take_occupant(cx, name, &nick) else {
+            continue;
+        };
+        let from = format!("{address}/{nick}");
+        let attributes = [("from", from.as_str()), ("type", "unavailable")];
+        let presence = Routed::made(Kind::Presence, &attributes, "");
+        let notice = Notice {
+            role: Role::None,
+            presence: &presence,
+            codes,
+            ending: destroy,
+            ..Notice::of(&nick, &occupant, Affiliation::None)
+        };
+        tell_finally(cx, &occupant, &notice.seen(false, true));
+    }
+    cx.change_state(THIS, |rooms| rooms.remove(name));
+}

@@ -1,0 +1,121 @@
+//! Users register with a room and reserve a nick there (XEP-0045, 7.10 and 7.12; XEP-0077).
+//!
+//! Nobody else can use a reserved nick. A user who registers becomes a member, if the room is open
+//! to everybody; in other rooms a user can reserve a nick only after an admin has made that user a
+//! member. A nick stays reserved as long as the affiliation lasts. Temporary users reserve none.
+
+use super::discovery::known_room;
+use super::guards::has_guards;
+use super::lists::{change_affiliation, check_space_for_affiliation};
+use super::refusals::is_blank;
+use super::{Affiliation, Room, THIS, Visit, change_room, may_replace};
+use crate::data_form::{DataForm, Field};
+use crate::error::StanzaCondition;
+use crate::jid::MAX_PART_BYTES;
+use crate::module::Outcome;
+use crate::ns;
+use crate::router::{Effects, Router};
+use crate::xml::{Xml, element};
+
+const NICK: &str = "muc#register_roomnick";
+
+/// Answers with the reserved nick of the sender, or with the form for one.
+pub(super) fn show_registration(
+    router: &Router,
+    visit: &Visit<'_>,
+) -> Result<Outcome, StanzaCondition> {
+    let room = room_for_registration(router, visit)?;
+    let content = match room.nick_reserved_for(visit.bare()) {
+        Some(nick) => element("registered").empty() + element("username").text(nick),
+        None => {
+            let form = DataForm::form(ns::MUC_REGISTER, "Registration").with([Field::new(
+                NICK,
+                "text-single",
+                "Nick",
+            )
+            .required()]);
+            element("instructions").text("Choose a nick that nobody else can use in this room.")
+                + form.xml()
+        }
+    };
+    Ok(Outcome::Result(
+        element("query").ns(ns::REGISTER).child(content),
+    ))
+}
+
+/// Reserves a nick for the sender, or gives it back.
+pub(super) fn register(
+    cx: &mut Effects<'_>,
+    visit: &Visit<'_>,
+) -> Result<Outcome, StanzaCondition> {
+    let room = room_for_registration(cx, visit)?;
+    let query = visit.stanza.children().next();
+    let query = query.ok_or(StanzaCondition::BadRequest)?;
+    let old = room.nick_reserved_for(visit.bare()).map(str::to_owned);
+    if query.child("remove").is_some() {
+        let old = old.ok_or(StanzaCondition::ItemNotFound)?;
+        change_room(cx, visit.room, |room| room.reserved_nicks.remove(&old));
+        return Ok(Outcome::Result(Xml::default()));
+    }
+    let form = query.children().find(|child| child.is("x", ns::FORM));
+    if form
+        .as_ref()
+        .is_some_and(|form| form.value("type").as_deref() == Some("cancel"))
+    {
+        return Ok(Outcome::Result(Xml::default()));
+    }
+    let nick = match form {
+        Some(form) => DataForm::read(&form).value(NICK).map(str::to_owned),
+        None => query.text_of("username"),
+    };
+    let nick = nick.unwrap_or_default();
+    may_reserve(cx, room, &nick, visit.bare())?;
+    let own = cx.state(THIS).affiliation(visit.room, visit.bare());
+    let new = own.max(Affiliation::Member);
+    check_space_for_affiliation(cx, visit.room, visit.bare(), new)?;
+    may_replace(
+        cx,
+        old.as_ref().map_or(0, String::len) as u64,
+        nick.len() as u64,
+    )?;
+    change_room(cx, visit.room, |room| room.reserve(&nick, visit.bare()));
+    if new != own {
+        change_affiliation(cx, visit.room, visit.bare(), new, ("", ""));
+    }
+    Ok(Outcome::Result(Xml::default()))
+}
+
+/// Whether a nick can be reserved for a bare address.
+pub(super) fn may_reserve(
+    router: &Router,
+    room: &Room,
+    nick: &str,
+    address: &str,
+) -> Result<(), StanzaCondition> {
+    if !(1..=MAX_PART_BYTES).contains(&nick.len()) || is_blank(router, nick) {
+        return Err(StanzaCondition::NotAcceptable);
+    }
+    let occupant = room.occupants.get(nick);
+    let taken = occupant.is_some_and(|one| one.address.bare_str() != address);
+    match taken || room.keeps_nick_from(nick, address) {
+        true => Err(StanzaCondition::Conflict),
+        false => Ok(()),
+    }
+}
+
+/// The addressed room, if the sender may register with it.
+fn room_for_registration<'a>(
+    router: &'a Router,
+    visit: &Visit<'_>,
+) -> Result<&'a Room, StanzaCondition> {
+    let room = known_room(router, visit)?;
+    let open = !room.settings.members_only && !room.settings.moderated;
+    let inside = router.state(THIS).nick(&visit.from, visit.room).is_some();
+    let lacks_password = has_guards(router) && !inside && !room.settings.password.is_empty();
+    match router.state(THIS).affiliation(visit.room, visit.bare()) {
+        Affiliation::Outcast => Err(StanzaCondition::Forbidden),
+        _ if router.is_temporary(visit.sender) => Err(StanzaCondition::NotAllowed),
+        Affiliation::None if !open || lacks_password => Err(StanzaCondition::NotAllowed),
+        _ => Ok(room),
+    }
+}

@@ -1,0 +1,338 @@
+//! A room and its occupants. Has no side effects.
+
+use std::collections::BTreeMap;
+use std::ops::Deref;
+use std::sync::OnceLock;
+
+use super::history::{History, Said};
+use super::shared_nicks::Client;
+use super::{Affiliation, OCCUPANTS, Role, RoomSettings};
+use crate::error::StanzaCondition;
+use crate::jid::Jid;
+use crate::router::{
+    ChecksumHasher, ChecksumInput, Checksummed, ChecksummedMap, Level, SessionId, checksum,
+    checksum_numbers,
+};
+use crate::stanza::Routed;
+
+/// A room opens with its default settings if its creator has not configured it within this time, in milliseconds. Some
+/// clients never do.
+const LOCKED_MS: u64 = 60_000;
+/// Admins and owners who may enter beyond the most occupants.
+const RESERVED: usize = 20;
+/// The bytes that a room counts for in addition to its content.
+const ROOM_OVERHEAD: u64 = 512;
+/// The bytes that an entry of a list counts for in addition to its text.
+const ENTRY_OVERHEAD: u64 = 96;
+
+/// A chat room.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Room {
+    /// What owners can change.
+    pub settings: RoomSettings,
+    /// Whether its creator has not configured it yet. Only owners may enter until then (XEP-0045, 10.1), but see
+    /// [`Self::is_locked`].
+    pub locked: bool,
+    /// When it was created, in milliseconds since 1970.
+    pub created: u64,
+    /// The occupants by their nicks.
+    pub occupants: Counted<Occupant>,
+    /// The affiliations by bare addresses. Owners of all rooms are not among them.
+    pub affiliations: Counted<Affiliation>,
+    /// The bare addresses for which nicks are reserved, by these nicks. Each has an affiliation.
+    pub reserved_nicks: Counted<String>,
+    pub(crate) subject: Option<Said>,
+    pub(crate) history: History,
+}
+
+/// Somebody who is in a room. Of several clients that share the nick, `address`, `session` and `presence` are those of
+/// the one that sent its presence last.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Occupant {
+    /// The real address.
+    pub address: Jid,
+    /// The session of the client. `None` for an address at a bridge, whose sessions come and go.
+    pub session: Option<SessionId>,
+    /// What it may do.
+    pub role: Role,
+    /// Whether the others were told of it. If not, its role is one whose presences they do not get.
+    pub shown: bool,
+    /// Its last presence: from its address in the room, to nobody, without extended information.
+    pub(crate) presence: Checksummed<Routed>,
+    pub(crate) introduction: Introduction,
+    /// The other clients that share the nick, in the order of their last presences.
+    pub(crate) others: Vec<Client>,
+}
+
+/// What newcomers are told of an occupant.
+///
+/// All of them share its texts. Otherwise a thousand occupants who enter at once would need a million texts.
+#[derive(Debug, Clone)]
+pub(crate) struct Introduction {
+    /// The place in the log of the text without the real address. The next place is that of the text with it.
+    pub(crate) place: (u64, u32),
+    /// The affiliation that everybody was told.
+    pub(crate) affiliation: Affiliation,
+    /// Both texts, once somebody needed them. They follow from the occupant.
+    texts: [OnceLock<Routed>; 2],
+}
+
+impl Introduction {
+    /// An introduction whose texts are made when they are needed.
+    pub(crate) fn new(place: (u64, u32), affiliation: Affiliation) -> Self {
+        Self {
+            place,
+            affiliation,
+            texts: [const { OnceLock::new() }; 2],
+        }
+    }
+
+    /// The text with or without the real address, and its place in the log.
+    pub(super) fn text(
+        &self,
+        with_address: bool,
+        make: impl FnOnce() -> Routed,
+    ) -> (&Routed, (u64, u32)) {
+        let (index, offset) = self.place;
+        let text = &self.texts[usize::from(with_address)];
+        (
+            text.get_or_init(make),
+            (index, offset + u32::from(with_address)),
+        )
+    }
+}
+
+impl PartialEq for Introduction {
+    fn eq(&self, other: &Self) -> bool {
+        (self.place, self.affiliation) == (other.place, other.affiliation)
+    }
+}
+
+impl Eq for Introduction {}
+
+/// What is kept in a list of a room.
+pub trait Counts {
+    /// The bytes of an entry beside its key.
+    fn bytes(&self) -> usize;
+}
+
+impl Counts for Occupant {
+    fn bytes(&self) -> usize {
+        // The address is also in the index of all places.
+        let bytes =
+            |address: &Jid, presence: &Routed| 2 * address.as_str().len() + presence.bytes.len();
+        let others = self
+            .others
+            .iter()
+            .map(|it| bytes(&it.address, &it.presence));
+        bytes(&self.address, &self.presence) + others.sum::<usize>()
+    }
+}
+
+impl Counts for Affiliation {
+    fn bytes(&self) -> usize {
+        0
+    }
+}
+
+impl Counts for String {
+    fn bytes(&self) -> usize {
+        self.len()
+    }
+}
+
+impl ChecksumInput for Occupant {
+    fn feed(&self, hasher: &mut ChecksumHasher) {
+        let Self {
+            address,
+            session,
+            role,
+            shown,
+            presence,
+            introduction,
+            others,
+        } = self;
+        hasher.bytes(address.as_str().as_bytes());
+        session.unwrap_or(SessionId(0)).feed(hasher);
+        hasher.number((*role as u64) << 1 | u64::from(*shown));
+        hasher.number(presence.checksum());
+        introduction.place.feed(hasher);
+        introduction.affiliation.feed(hasher);
+        others.iter().for_each(|client| client.feed(hasher));
+    }
+}
+
+/// A list that knows how many bytes it counts for.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Counted<V> {
+    map: ChecksummedMap<String, V>,
+    bytes: u64,
+}
+
+impl<V> Default for Counted<V> {
+    fn default() -> Self {
+        Self {
+            map: ChecksummedMap::default(),
+            bytes: 0,
+        }
+    }
+}
+
+impl<V: Counts + ChecksumInput> Counted<V> {
+    /// The bytes that all entries count for.
+    pub(crate) fn bytes(&self) -> u64 {
+        self.bytes
+    }
+
+    pub(crate) fn checksum(&self) -> u64 {
+        self.map.checksum()
+    }
+
+    pub(crate) fn insert(&mut self, key: &str, value: V) {
+        self.remove(key);
+        self.bytes += cost(key, &value);
+        self.map.insert(key.to_owned(), value);
+    }
+
+    pub(crate) fn remove(&mut self, key: &str) -> Option<V> {
+        let old = self.map.remove(key)?;
+        self.bytes -= cost(key, &old);
+        Some(old)
+    }
+}
+
+fn cost(key: &str, value: &impl Counts) -> u64 {
+    (key.len() + value.bytes()) as u64 + ENTRY_OVERHEAD
+}
+
+impl<V> Deref for Counted<V> {
+    type Target = BTreeMap<String, V>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.map
+    }
+}
+
+impl<V: Counts + ChecksumInput> FromIterator<(String, V)> for Counted<V> {
+    fn from_iter<I: IntoIterator<Item = (String, V)>>(entries: I) -> Self {
+        let mut new = Self::default();
+        for (key, value) in entries {
+            new.insert(&key, value);
+        }
+        new
+    }
+}
+
+impl Room {
+    /// Whether only owners may enter at the time `now`, in milliseconds since 1970.
+    #[must_use]
+    pub fn is_locked(&self, level: Level, now: u64) -> bool {
+        self.locked && (level < Level::V0_3 || now < self.created.saturating_add(LOCKED_MS))
+    }
+
+    /// The bytes that the room counts for.
+    pub(crate) fn bytes(&self) -> u64 {
+        let subject = self.subject.as_ref().map_or(0, Said::cost);
+        let people =
+            self.occupants.bytes() + self.affiliations.bytes() + self.reserved_nicks.bytes();
+        self.settings.cost() + subject + people + self.history.bytes() + ROOM_OVERHEAD
+    }
+
+    /// Stands for the room in the digest.
+    pub(crate) fn checksum(&self) -> u64 {
+        let Self {
+            settings,
+            locked,
+            created,
+            occupants,
+            affiliations,
+            reserved_nicks,
+            subject,
+            history,
+        } = self;
+        checksum_numbers([
+            checksum(settings),
+            u64::from(*locked),
+            *created,
+            occupants.checksum(),
+            affiliations.checksum(),
+            reserved_nicks.checksum(),
+            subject.as_ref().map_or(0, Said::checksum),
+            history.checksum(),
+        ])
+    }
+
+    /// The nick that is reserved for a bare address.
+    pub(super) fn nick_reserved_for(&self, address: &str) -> Option<&str> {
+        let mut reserved = self.reserved_nicks.iter();
+        let found = reserved.find(|(_, owner)| *owner == address);
+        found.map(|(nick, _)| nick.as_str())
+    }
+
+    /// Whether a nick is reserved for somebody else.
+    pub(super) fn keeps_nick_from(&self, nick: &str, address: &str) -> bool {
+        let owner = self.reserved_nicks.get(nick);
+        owner.is_some_and(|owner| owner != address)
+    }
+
+    /// Changes an affiliation. Without one, an address has no reserved nick either.
+    pub(super) fn affiliate(&mut self, address: &str, new: Affiliation) {
+        self.affiliations.remove(address);
+        if new != Affiliation::None {
+            self.affiliations.insert(address, new);
+        }
+        if new <= Affiliation::None {
+            self.reserve("", address);
+        }
+    }
+
+    /// Reserves a nick for a bare address in place of its former one. An empty nick reserves none.
+    pub(super) fn reserve(&mut self, nick: &str, address: &str) {
+        if let Some(old) = self.nick_reserved_for(address).map(str::to_owned) {
+            self.reserved_nicks.remove(&old);
+        }
+        if !nick.is_empty() {
+            self.reserved_nicks.insert(nick, address.to_owned());
+        }
+    }
+
+    /// Whether somebody may enter who has this affiliation and says this password (XEP-0045, 7.2.5 to 7.2.10).
+    pub(super) fn admits(
+        &self,
+        affiliation: Affiliation,
+        password: Option<&str>,
+    ) -> Result<(), StanzaCondition> {
+        let settings = &self.settings;
+        if affiliation == Affiliation::Outcast {
+            return Err(StanzaCondition::Forbidden);
+        }
+        // A program that starts again before it has configured its room must get back in.
+        if self.locked && affiliation < Affiliation::Owner {
+            return Err(StanzaCondition::ItemNotFound);
+        }
+        if settings.members_only && affiliation < Affiliation::Member {
+            return Err(StanzaCondition::RegistrationRequired);
+        }
+        // An owner can read the password, so asking for it would only keep a program out that has just started again.
+        let known = settings.password.is_empty() || password == Some(&settings.password);
+        if !known && affiliation < Affiliation::Owner {
+            return Err(StanzaCondition::NotAuthorized);
+        }
+        Ok(())
+    }
+
+    /// Whether one more occupant of this affiliation fits into the room (XEP-0045, 7.2.9).
+    pub(super) fn has_place_for(&self, affiliation: Affiliation) -> bool {
+        let most = self.settings.most_occupants.min(OCCUPANTS) as usize;
+        let most = match affiliation >= Affiliation::Admin {
+            true => most + RESERVED,
+            false => most,
+        };
+        self.occupants.len() < most
+    }
+
+    /// Whether an occupant sees the real addresses of others.
+    pub(super) fn shows_addresses_to(&self, role: Role) -> bool {
+        self.settings.shows_addresses || role == Role::Moderator
+    }
+}

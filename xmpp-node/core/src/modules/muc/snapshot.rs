@@ -1,0 +1,251 @@
+//! The chat rooms, as the snapshot contains them from version 7 on.
+//!
+//! Every later build reads these bytes, so neither the types below nor those of their fields may change.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+use super::departed::Departed;
+use super::history::{History, Said};
+use super::room::Introduction;
+use super::shared_nicks::Client;
+use super::{Affiliation, Occupant, Role, Room, RoomService, RoomSettings, Rooms};
+use crate::jid::Jid;
+use crate::router::SessionId;
+use crate::stanza::{Kind, Routed};
+
+impl Serialize for Rooms {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        (
+            RoomsOutline::new(self),
+            DepartedOutline::new(self),
+            SharedNicksOutline::new(self),
+        )
+            .serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for Rooms {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        Deserialize::deserialize(deserializer)
+            .map(|(rooms, departed, shared)| RoomsOutline::restored(rooms, departed, shared))
+    }
+}
+
+/// All rooms.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(crate) struct RoomsOutline {
+    service: Option<RoomService>,
+    rooms: Vec<(String, RoomOutline)>,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+struct RoomOutline {
+    settings: RoomSettings,
+    locked: bool,
+    created: u64,
+    occupants: Vec<(String, OccupantOutline)>,
+    affiliations: Vec<(String, Affiliation)>,
+    reserved_nicks: Vec<(String, String)>,
+    subject: Option<SaidOutline>,
+    history: Vec<SaidOutline>,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+struct OccupantOutline {
+    address: Jid,
+    session: Option<SessionId>,
+    role: Role,
+    shown: bool,
+    presence: Text,
+    /// The place in the log and the affiliation that newcomers are told.
+    introduction: ((u64, u32), Affiliation),
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+struct SaidOutline {
+    message: Text,
+    stamp: u64,
+    place: (u64, u32),
+}
+
+/// The departures that were put off, from version 8 on.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(crate) struct DepartedOutline(Vec<(String, [Text; 2])>);
+
+impl DepartedOutline {
+    pub(crate) fn new(rooms: &Rooms) -> Self {
+        let one = |(key, it): (&String, &Departed)| (key.clone(), it.0.each_ref().map(Text::new));
+        Self(rooms.departed.iter().map(one).collect())
+    }
+}
+
+/// The further clients of occupants, by room and nick, from version 9 on.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(crate) struct SharedNicksOutline(BTreeMap<(String, String), Vec<ClientOutline>>);
+
+/// The real address, the session and the presence.
+#[derive(Debug, Serialize, Deserialize)]
+struct ClientOutline(Jid, SessionId, Text);
+
+impl SharedNicksOutline {
+    pub(crate) fn new(rooms: &Rooms) -> Self {
+        let client =
+            |it: &Client| ClientOutline(it.address.clone(), it.session, Text::new(&it.presence));
+        let all = rooms.iter().flat_map(|(name, room)| {
+            let shared = room
+                .occupants
+                .iter()
+                .filter(|(_, it)| !it.others.is_empty());
+            shared.map(move |(nick, it)| {
+                (
+                    (name.local().to_owned(), nick.clone()),
+                    it.others.iter().map(client).collect(),
+                )
+            })
+        });
+        Self(all.collect())
+    }
+
+    fn take(&mut self, room: &str, nick: &str) -> Vec<Client> {
+        let clients = self.0.remove(&(room.to_owned(), nick.to_owned()));
+        let client = |ClientOutline(address, session, presence)| Client {
+            address,
+            session,
+            presence: presence.restored(Kind::Presence).into(),
+        };
+        clients.into_iter().flatten().map(client).collect()
+    }
+}
+
+/// A stanza: the length of its start tag, and all bytes.
+#[derive(Debug, Serialize, Deserialize)]
+struct Text(u32, Vec<u8>);
+
+impl Text {
+    fn new(stanza: &Routed) -> Self {
+        Self(stanza.tag_len, stanza.bytes.to_vec())
+    }
+
+    fn restored(self, kind: Kind) -> Routed {
+        Routed::restored(kind, self.0, self.1)
+    }
+}
+
+impl SaidOutline {
+    fn new(said: &Said) -> Self {
+        Self {
+            message: Text::new(&said.stanza),
+            stamp: said.stamp,
+            place: said.place,
+        }
+    }
+
+    fn restored(self) -> Said {
+        Said {
+            stanza: self.message.restored(Kind::Message),
+            stamp: self.stamp,
+            place: self.place,
+        }
+    }
+}
+
+impl RoomsOutline {
+    pub(crate) fn new(rooms: &Rooms) -> Self {
+        let occupant = |(nick, occupant): (&String, &Occupant)| {
+            let outline = OccupantOutline {
+                address: occupant.address.clone(),
+                session: occupant.session,
+                role: occupant.role,
+                shown: occupant.shown,
+                presence: Text::new(&occupant.presence),
+                introduction: (
+                    occupant.introduction.place,
+                    occupant.introduction.affiliation,
+                ),
+            };
+            (nick.clone(), outline)
+        };
+        let room = |room: &Room| RoomOutline {
+            settings: room.settings.clone(),
+            locked: room.locked,
+            created: room.created,
+            occupants: room.occupants.iter().map(occupant).collect(),
+            affiliations: room
+                .affiliations
+                .iter()
+                .map(|(address, one)| (address.clone(), *one))
+                .collect(),
+            reserved_nicks: room
+                .reserved_nicks
+                .iter()
+                .map(|(nick, address)| (nick.clone(), address.clone()))
+                .collect(),
+            subject: room.subject.as_ref().map(SaidOutline::new),
+            history: room.history.iter().map(SaidOutline::new).collect(),
+        };
+        let all = rooms.iter();
+        Self {
+            service: rooms.service.clone(),
+            rooms: all
+                .map(|(name, it)| (name.local().to_owned(), room(it)))
+                .collect(),
+        }
+    }
+
+    pub(crate) fn restored(
+        self,
+        departed: DepartedOutline,
+        mut shared: SharedNicksOutline,
+    ) -> Rooms {
+        let mut occupant = |room: &str, (nick, outline): (String, OccupantOutline)| {
+            let occupant = Occupant {
+                address: outline.address,
+                session: outline.session,
+                role: outline.role,
+                shown: outline.shown,
+                presence: outline.presence.restored(Kind::Presence).into(),
+                introduction: {
+                    let (place, affiliation) = outline.introduction;
+                    Introduction::new(place, affiliation)
+                },
+                others: shared.take(room, &nick),
+            };
+            (nick, occupant)
+        };
+        let room = |(name, outline): (String, RoomOutline)| {
+            let mut history = History::default();
+            let said = outline.history.into_iter().map(SaidOutline::restored);
+            said.for_each(|said| history.push(said));
+            let room = Room {
+                settings: outline.settings,
+                locked: outline.locked,
+                created: outline.created,
+                occupants: outline
+                    .occupants
+                    .into_iter()
+                    .map(|it| occupant(&name, it))
+                    .collect(),
+                affiliations: outline.affiliations.into_iter().collect(),
+                reserved_nicks: outline.reserved_nicks.into_iter().collect(),
+                subject: outline.subject.map(SaidOutline::restored),
+                history,
+            };
+            (name, room)
+        };
+        let presence = |text: Text| text.restored(Kind::Presence);
+        let departed = departed.0.into_iter();
+        let departed = departed.map(|(key, forms)| (key, Departed(forms.map(presence))));
+        let mut rooms = Rooms::default();
+        (rooms.service, rooms.departed) = (self.service, departed.collect());
+        for (name, room) in self.rooms.into_iter().map(room) {
+            if let Some(jid) = rooms.jid_named(&name)
+                && let Some(jid) = jid.entity()
+            {
+                rooms.insert(jid, room);
+            }
+        }
+        rooms
+    }
+}

@@ -1,0 +1,323 @@
+//! What the occupants of a room are told, and who is removed.
+//!
+//! Everybody gets the same event as one stanza, of which there are at most three forms: one with the real address of its
+//! occupant, one without, and the occupant's own with the code 110.
+//!
+//! An occupant whose queue has no space leaves the room with the code 333. The presence that tells
+//! it so uses the space that queues reserve for replies.
+
+use ring::digest::{SHA256, digest};
+
+use super::blocking::is_blocked_by;
+use super::departures::remove_full;
+use super::presence::change_occupant;
+use super::shared_nicks::Recipient;
+use super::{Affiliation, Occupant, Role, Room, THIS, change_room};
+use crate::jid::{BareJid, Jid};
+use crate::ns;
+use crate::router::{Effects, Position, Router};
+use crate::stanza::{Kind, Routed};
+use crate::xml::{Xml, element};
+
+/// The most forms of one event.
+const FORMS: u32 = 3;
+
+/// Who gets a notice.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Audience {
+    /// Everybody in the room.
+    All,
+    /// Only the occupant itself.
+    Itself,
+    /// Everybody but the occupant.
+    Others,
+}
+
+/// The presence of an occupant, with what the room says of it (XEP-0045, 7.2.2).
+pub(super) struct Notice<'a> {
+    pub(super) nick: &'a str,
+    pub(super) address: &'a Jid,
+    pub(super) affiliation: Affiliation,
+    pub(super) role: Role,
+    pub(super) audience: Audience,
+    /// From the address in the room, and to nobody.
+    pub(super) presence: &'a Routed,
+    /// The nick that the occupant has from now on.
+    pub(super) new_nick: Option<&'a str>,
+    /// The nick of who caused the change.
+    pub(super) actor: &'a str,
+    pub(super) reason: &'a str,
+    /// The element that says that the room ends.
+    pub(super) ending: Option<&'a Xml>,
+    /// Status codes for everybody.
+    pub(super) codes: &'a [u16],
+    /// Status codes for the occupant itself, beside 110.
+    pub(super) own_codes: &'a [u16],
+}
+
+impl<'a> Notice<'a> {
+    /// The present state of an occupant.
+    pub(super) fn of(nick: &'a str, occupant: &'a Occupant, affiliation: Affiliation) -> Self {
+        Self {
+            nick,
+            address: &occupant.address,
+            affiliation,
+            role: occupant.role,
+            audience: match occupant.shown {
+                true => Audience::All,
+                false => Audience::Itself,
+            },
+            presence: &occupant.presence,
+            new_nick: None,
+            actor: "",
+            reason: "",
+            ending: None,
+            codes: &[],
+            own_codes: &[],
+        }
+    }
+
+    /// The presence for one of its recipients.
+    pub(super) fn seen(&self, with_address: bool, own: bool) -> Routed {
+        let item = element("item")
+            .attr("affiliation", self.affiliation.as_str())
+            .attr("role", self.role.as_str())
+            .attr_if("jid", with_address.then_some(self.address))
+            .attr_if("nick", self.new_nick);
+        let actor =
+            (!self.actor.is_empty()).then(|| element("actor").attr("nick", self.actor).empty());
+        let reason = (!self.reason.is_empty()).then(|| element("reason").text(self.reason));
+        let own_codes = [110].iter().chain(self.own_codes).filter(|_| own);
+        let content = [
+            item.children(actor.into_iter().chain(reason)),
+            self.ending.cloned().unwrap_or_default(),
+            statuses(own_codes.chain(self.codes)),
+        ];
+        self.presence
+            .with(None, &element("x").ns(ns::MUC_USER).children(content))
+    }
+}
+
+/// The presence that says that nobody is at this address in a room.
+pub(super) fn absent(address: &str, codes: &[u16]) -> Routed {
+    let item = element("item")
+        .attr("affiliation", "none")
+        .attr("role", "none");
+    let x = element("x")
+        .ns(ns::MUC_USER)
+        .children([item.empty(), statuses(codes)]);
+    Routed::made(
+        Kind::Presence,
+        &[("from", address), ("type", "unavailable")],
+        &x,
+    )
+}
+
+/// One element for each status code.
+pub(super) fn statuses<'a>(codes: impl IntoIterator<Item = &'a u16>) -> Xml {
+    codes
+        .into_iter()
+        .map(|code| element("status").attr("code", code).empty())
+        .collect()
+}
+
+/// Queues a stanza for a recipient. Clients share it by its `position`. Returns false if there is no space for it.
+pub(super) fn tell(
+    cx: &mut Effects<'_>,
+    to: Recipient<'_>,
+    stanza: &Routed,
+    position: Position,
+) -> bool {
+    match to.session {
+        Some(session) => is_blocked_by(cx, to, stanza) || cx.broadcast(session, stanza, position),
+        None => cx.broadcast_to_bridge(to.address, stanza),
+    }
+}
+
+/// Tells a newcomer who is in the room. Returns false if there is no space for it.
+pub(super) fn tell_of(
+    cx: &mut Effects<'_>,
+    newcomer: Recipient<'_>,
+    (nick, occupant): (&str, &Occupant),
+    with_address: bool,
+) -> bool {
+    let introduction = &occupant.introduction;
+    let make = || Notice::of(nick, occupant, introduction.affiliation).seen(with_address, false);
+    let (text, place) = introduction.text(with_address, make);
+    tell(cx, newcomer, text, place)
+}
+
+/// Tells an occupant for the last time, for which there is more space.
+pub(super) fn tell_finally(cx: &mut Effects<'_>, occupant: &Occupant, stanza: &Routed) {
+    for to in occupant.recipients() {
+        tell_one_finally(cx, to, stanza);
+    }
+}
+
+/// The same for one of those that share its nick.
+pub(super) fn tell_one_finally(cx: &mut Effects<'_>, to: Recipient<'_>, stanza: &Routed) {
+    match to.session {
+        // A presence is the occupant's own, which it must get whatever it has blocked.
+        Some(_) if stanza.kind != Kind::Presence && is_blocked_by(cx, to, stanza) => {}
+        Some(session) => {
+            cx.send(session, stanza.clone());
+        }
+        None => {
+            let to = to.address.as_str();
+            crate::modules::presence::send_to(cx, to, &stanza.with(Some(to), ""));
+        }
+    }
+}
+
+/// Tells everybody the presence of an occupant. Returns the real addresses of those who have no space for it.
+#[must_use]
+pub(super) fn tell_presence(cx: &mut Effects<'_>, room: BareJid<'_>, nick: &str) -> Vec<Jid> {
+    let Some(occupant) = cx
+        .state(THIS)
+        .get(room)
+        .and_then(|it| it.occupants.get(nick))
+        .cloned()
+    else {
+        return Vec::new();
+    };
+    let affiliation = cx
+        .state(THIS)
+        .affiliation(room, occupant.address.bare_str());
+    tell_notice(cx, room, &Notice::of(nick, &occupant, affiliation))
+}
+
+/// Tells a notice to its audience. Returns the real addresses of those who have no space for it.
+#[must_use]
+pub(super) fn tell_notice(
+    cx: &mut Effects<'_>,
+    room: BareJid<'_>,
+    notice: &Notice<'_>,
+) -> Vec<Jid> {
+    let (mut hidden, mut open) = (None, None);
+    tell_each(cx, room, |room, nick, occupant| {
+        let own = nick == notice.nick;
+        match notice.audience {
+            Audience::Itself if !own => return None,
+            Audience::Others if own => return None,
+            Audience::All | Audience::Itself | Audience::Others => {}
+        }
+        let with_address = room.shows_addresses_to(occupant.role);
+        if own {
+            return Some((2, notice.seen(with_address, true)));
+        }
+        let (number, form) = match with_address {
+            true => (1, &mut open),
+            false => (0, &mut hidden),
+        };
+        let form = form.get_or_insert_with(|| notice.seen(with_address, false));
+        Some((number, form.clone()))
+    })
+}
+
+/// Tells each occupant what `choose` returns for it, if anything: one of several texts, with its number below
+/// [`FORMS`]. Returns the real addresses of those who have no space for it.
+#[must_use]
+pub(super) fn tell_each(
+    cx: &mut Effects<'_>,
+    room: BareJid<'_>,
+    mut choose: impl FnMut(&Room, &str, &Occupant) -> Option<(u32, Routed)>,
+) -> Vec<Jid> {
+    let Some(room) = cx.state(THIS).handle(room) else {
+        return Vec::new();
+    };
+    let mut full = Vec::new();
+    let (index, first) = cx.reserve(FORMS);
+    for (nick, occupant) in room.occupants.iter() {
+        let Some((number, stanza)) = choose(&room, nick, occupant) else {
+            continue;
+        };
+
+        for to in occupant.recipients() {
+            if !tell(cx, to, &stanza, (index, first + number)) {
+                full.push(to.address.clone());
+            }
+        }
+    }
+
+    full
+}
+
+/// Tells all occupants the present state of one of them. If its role is one whose presences others do not get, they see
+/// it leave.
+pub(super) fn tell_occupant(
+    cx: &mut Effects<'_>,
+    room: BareJid<'_>,
+    nick: &str,
+    (actor, reason): (&str, &str),
+) {
+    let Some(found) = cx.state(THIS).get(room) else {
+        return;
+    };
+    let Some(mut occupant) = found.occupants.get(nick).cloned() else {
+        return;
+    };
+    let (shows, was_shown) = (found.settings.shows(occupant.role), occupant.shown);
+    let affiliation = cx
+        .state(THIS)
+        .affiliation(room, occupant.address.bare_str());
+    let mut full = Vec::new();
+    if shows != was_shown {
+        occupant.shown = shows;
+        change_occupant(cx, room, nick, |occupant| occupant.shown = shows);
+    }
+    if was_shown && !shows {
+        let from = format!("{}/{nick}", room);
+        let attributes = [("from", from.as_str()), ("type", "unavailable")];
+        let id = occupant_id(cx, room, occupant.address.bare_str());
+        let gone = Routed::made(Kind::Presence, &attributes, &id);
+        let notice = Notice {
+            role: Role::None,
+            audience: Audience::Others,
+            presence: &gone,
+            ..Notice::of(nick, &occupant, affiliation)
+        };
+        full = tell_notice(cx, room, &notice);
+    }
+    let notice = Notice {
+        actor,
+        reason,
+        ..Notice::of(nick, &occupant, affiliation)
+    };
+    full.extend(tell_notice(cx, room, &notice));
+    remove_full(cx, room, full);
+}
+
+/// Puts an occupant into a room without a word.
+pub(super) fn put_occupant(
+    cx: &mut Effects<'_>,
+    room: BareJid<'_>,
+    nick: &str,
+    occupant: Occupant,
+) {
+    cx.change_state(THIS, |rooms| rooms.put_place(&occupant.address, room, nick));
+    change_room(cx, room, |room| room.occupants.insert(nick, occupant));
+}
+
+/// The element that tells occupants apart who use the same nick one after the other (XEP-0421). Nobody can compute
+/// the address from it.
+pub(super) fn occupant_id(router: &Router, room: BareJid<'_>, bare: &str) -> Xml {
+    let salt = router
+        .state(THIS)
+        .service
+        .as_ref()
+        .map_or(0, |service| service.salt);
+    let mut text = salt.to_be_bytes().to_vec();
+    // A slash occurs in neither of the two.
+    text.extend_from_slice(format!("{}/{bare}", room.local()).as_bytes());
+    let digest = digest(&SHA256, &text);
+    let id: String = digest
+        .as_ref()
+        .iter()
+        .take(16)
+        .map(|byte| format!("{byte:02x}"))
+        .collect();
+    element("occupant-id")
+        .ns(ns::OCCUPANT_ID)
+        .attr("id", id)
+        .empty()
+}

@@ -1,0 +1,371 @@
+//! Presence: who is told when a client comes, changes or goes (RFC 6121, 4).
+//!
+//! | A client | Who gets the presence |
+//! |---|---|
+//! | sends available presence | subscribed contacts, and all available clients of the user including itself |
+//! | sends it for the first time | the same; the client then gets what waited for the user, the presence of contacts, and pending subscription requests |
+//! | sends presence to a JID (directed presence) | that JID; it also gets unavailable presence when the client goes |
+//! | sends unavailable presence, or its session ends | subscribed contacts, the other clients of the user, and JIDs that got directed presence; also the client itself if it said so |
+//!
+//! A session that waits to be resumed keeps its presence. The server asks bridges for the presence
+//! of contacts by probes, and bridges may ask for the presence of users in the same way.
+//!
+//! # Bounds
+//! [`PRESENCE_BYTES`] of a stored presence, and [`DIRECTED`] JIDs of directed presence a
+//! session, or [`DIRECTED_BY_ANONYMOUS`] if its user is anonymous. If the budget is used up,
+//! only the fact that the client is available is stored.
+
+mod state;
+
+pub(super) use self::state::Availability;
+use self::state::State;
+use super::{blocking, roster};
+use crate::error::StanzaCondition;
+use crate::jid::{BareJid, Jid};
+use crate::module::{Envelope, Event, Module, NoCommand, Outcome};
+use crate::router::{Effects, Level, Router, SessionId};
+use crate::stanza::{Kind, Routed};
+
+/// The longest presence that is accepted and stored, in bytes.
+pub(crate) const PRESENCE_BYTES: usize = 16 << 10;
+/// The number of JIDs without a subscription to which a client may send available presence.
+pub(crate) const DIRECTED: usize = 128;
+/// [`DIRECTED`] for an anonymous user. All of them together must not take the space of others.
+pub(crate) const DIRECTED_BY_ANONYMOUS: usize = 8;
+
+#[derive(Clone, Copy)]
+pub(crate) struct Presence(());
+
+const THIS: Presence = Presence(());
+
+impl Module for Presence {
+    const SINCE: Level = Level(0);
+    const HAS_BUDGET: bool = true;
+
+    type State = ();
+    type User = ();
+    type Session = State;
+    type Command = NoCommand;
+
+    fn outbound(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
+        let Envelope { sender, stanza, .. } = *envelope;
+        if !envelope.from_client || stanza.kind != Kind::Presence {
+            return None;
+        }
+        let client = cx.jid_of(sender)?;
+        match stanza.to() {
+            Some(to) => direct(cx, (sender, &client), &to, stanza)
+                .err()
+                .map(Outcome::Error),
+            None => Some(update(cx, (sender, &client), stanza)),
+        }
+    }
+
+    /// Answers the probe of a bridge.
+    fn inbound(
+        cx: &mut Effects<'_>,
+        envelope: &Envelope<'_>,
+        _: &Jid,
+        user: BareJid<'_>,
+    ) -> Option<Outcome> {
+        let Envelope { sender, stanza, .. } = *envelope;
+        if stanza.kind != Kind::Presence || stanza.stanza_type()? != "probe" {
+            return None;
+        }
+        let from = Jid::from_normalized(&stanza.from()?).ok()?;
+        if !roster::is_subscribed(cx, from.bare_str(), user) {
+            cx.send(
+                sender,
+                of_type("unsubscribed", user.as_str(), from.bare_str()),
+            );
+        } else if is_available(cx, user) {
+            send_all(cx, user, (sender, &from), None);
+        } else {
+            cx.send(sender, of_type("unavailable", user.as_str(), from.as_str()));
+        }
+        Some(Outcome::Handled)
+    }
+
+    fn on(cx: &mut Effects<'_>, event: Event<'_>) {
+        if let Event::Unavailable(session, farewell) = event
+            && let Some(client) = cx.jid_of(session)
+        {
+            end(cx, (session, &client), farewell);
+        }
+    }
+}
+
+/// A session, and its JID.
+type Client<'a> = (SessionId, &'a Jid);
+
+/// The available resources of a user.
+pub(super) fn resources<'a>(
+    router: &'a Router,
+    user: BareJid<'_>,
+) -> impl Iterator<Item = (SessionId, Availability)> + use<'a> {
+    let sessions = router
+        .account(user)
+        .into_iter()
+        .flat_map(|it| it.sessions.values());
+    sessions.filter_map(|id| Some((*id, availability(router, *id)?)))
+}
+
+pub(super) fn availability(router: &Router, session: SessionId) -> Option<Availability> {
+    router.session_state(THIS, session)?.availability
+}
+
+pub(super) fn is_available(router: &Router, user: BareJid<'_>) -> bool {
+    resources(router, user).next().is_some()
+}
+
+/// A presence without content.
+pub(super) fn of_type(kind: &str, from: &str, to: &str) -> Routed {
+    Routed::made(
+        Kind::Presence,
+        &[("from", from), ("to", to), ("type", kind)],
+        "",
+    )
+}
+
+/// Sends a stanza of the server's own to a JID: to the client with that full JID, to all available clients of a user, or to a
+/// bridge. Only subscriptions pass between a user and a JID that the user has blocked.
+pub(super) fn send_to(cx: &mut Effects<'_>, to: &str, stanza: &Routed) {
+    let is_blocked = || blocking::are_apart(cx, &stanza.from().unwrap_or_default(), to);
+    let Ok(to) = Jid::from_normalized(to) else {
+        return;
+    };
+    if roster::Subscription::of(stanza).is_none() && is_blocked() {
+        return;
+    }
+    match local_user(cx, to.as_str()).filter(|_| to.is_bare()) {
+        Some(user) => {
+            for (session, _) in clients(cx, user) {
+                cx.send(session, stanza.clone());
+            }
+        }
+        None => cx.send_to(&to, stanza),
+    }
+}
+
+/// Sends the presence of a user to a contact that may see it from now on.
+pub(super) fn show(cx: &mut Effects<'_>, user: BareJid<'_>, contact: &str) {
+    for (session, client) in clients(cx, user) {
+        if let Some(presence) = stored(cx, (session, &client), contact) {
+            send_to(cx, contact, &presence);
+        }
+    }
+}
+
+/// Sends unavailable presence to a contact that may not see the user any more.
+pub(super) fn hide(cx: &mut Effects<'_>, user: BareJid<'_>, contact: &str) {
+    for (_, client) in clients(cx, user) {
+        send_to(
+            cx,
+            contact,
+            &of_type("unavailable", client.as_str(), contact),
+        );
+    }
+}
+
+/// Shows a user as unavailable to these JIDs, as far as they have seen the user.
+pub(super) fn hide_from(cx: &mut Effects<'_>, user: BareJid<'_>, chosen: impl Fn(&str) -> bool) {
+    for contact in roster::contacts(cx, user, |jid, it| it.from && chosen(jid)) {
+        hide(cx, user, &contact);
+    }
+    for session in cx.sessions_of(user) {
+        let told = cx.change_session(THIS, session, |state| state.take_directed(&chosen));
+        let Some((client, told)) = cx.jid_of(session).zip(told) else {
+            continue;
+        };
+        for to in told {
+            send_to(cx, &to, &of_type("unavailable", client.as_str(), &to));
+        }
+    }
+}
+
+/// Shows a user and these JIDs to each other, as far as they are subscribed.
+pub(super) fn exchange_with(
+    cx: &mut Effects<'_>,
+    user: BareJid<'_>,
+    chosen: impl Fn(&str) -> bool,
+) {
+    for contact in roster::contacts(cx, user, |jid, it| it.from && chosen(jid)) {
+        show(cx, user, &contact);
+    }
+    for contact in roster::contacts(cx, user, |jid, it| it.to && chosen(jid)) {
+        for (session, client) in clients(cx, user) {
+            if is_offline(cx, &contact) {
+                // A contact that has gone meanwhile still seems to be there.
+                cx.send(session, of_type("unavailable", &contact, client.as_str()));
+            } else {
+                probe(cx, &contact, (session, &client));
+            }
+        }
+    }
+}
+
+/// Records a directed presence (RFC 6121, 4.6), which is then routed like other stanzas.
+fn direct(
+    cx: &mut Effects<'_>,
+    (session, client): Client<'_>,
+    to: &str,
+    stanza: &Routed,
+) -> Result<(), StanzaCondition> {
+    let Some((user, state)) = client.entity().zip(cx.session_state(THIS, session)) else {
+        return Ok(());
+    };
+    let most = if cx.is_anonymous(user) {
+        DIRECTED_BY_ANONYMOUS
+    } else {
+        DIRECTED
+    };
+    // While the client itself is not available, only JIDs that got directed presence are told when it goes (RFC 6121, 4.6.3).
+    let bare = to.split('/').next().unwrap_or_default();
+    let covered = state.availability.is_some() && roster::is_subscribed(cx, bare, user);
+    match stanza.stanza_type().as_deref() {
+        None if covered || state.directed.contains_key(to) => {}
+        None if state.directed.len() >= most || cx.budget(THIS).is_full() => {
+            return Err(StanzaCondition::ResourceConstraint);
+        }
+        None => drop(cx.change_session(THIS, session, |it| it.directed.insert(to.to_owned(), ()))),
+        Some("unavailable") => drop(cx.change_session(THIS, session, |it| it.directed.remove(to))),
+        Some("error") => {}
+        // Probes are sent by servers, not by clients (RFC 6121, 4.3).
+        Some(_) => return Err(StanzaCondition::BadRequest),
+    }
+    Ok(())
+}
+
+/// Handles a presence without `to`, by which a client says whether it is available.
+fn update(cx: &mut Effects<'_>, (session, client): Client<'_>, stanza: &Routed) -> Outcome {
+    let (full, was_available) = (client.as_str(), availability(cx, session).is_some());
+    match stanza.stanza_type().as_deref() {
+        None if stanza.bytes.len() > PRESENCE_BYTES => {
+            return Outcome::Error(StanzaCondition::NotAcceptable);
+        }
+        None => {
+            let availability = Availability::new(stanza, cx.position());
+            cx.change_session(THIS, session, |it| {
+                (it.availability, it.presence) = (Some(availability), None)
+            });
+            // The copy does not keep its batch in memory.
+            let kept = if cx.budget(THIS).is_full() {
+                Routed::made(Kind::Presence, &[("from", full), ("to", full)], "")
+            } else {
+                stanza.readdressed(full, full)
+            };
+            cx.change_session(THIS, session, |it| it.presence = Some(kept.into()));
+            // Offline messages come first, because they were sent earlier.
+            cx.emit(Event::Deliverable(session));
+            broadcast(cx, client, stanza);
+            if !was_available {
+                catch_up(cx, (session, client));
+            }
+        }
+        Some("unavailable") => {
+            cx.emit(Event::Unavailable(session, Some(stanza)));
+            if was_available && cx.level() >= Level::DEVICES {
+                // The client was among the available ones when it sent this (RFC 6121, 4.5.2).
+                cx.send(session, stanza.readdressed(full, full));
+            }
+            cx.emit(Event::Deliverable(session));
+        }
+        Some(_) => return Outcome::Error(StanzaCondition::BadRequest),
+    }
+    Outcome::Handled
+}
+
+/// Sends unavailable presence to all who were told that a client is available.
+fn end(cx: &mut Effects<'_>, (session, client): Client<'_>, farewell: Option<&Routed>) {
+    let Some((user, old)) = client
+        .entity()
+        .zip(cx.change_session(THIS, session, std::mem::take))
+    else {
+        return;
+    };
+    let (full, was_broadcast) = (client.as_str(), old.presence.is_some());
+    let farewell = farewell.filter(|it| it.bytes.len() <= PRESENCE_BYTES);
+    let gone = farewell.map_or_else(|| of_type("unavailable", full, full), Routed::clone);
+    if was_broadcast {
+        broadcast(cx, client, &gone);
+    }
+    for to in old.directed.keys() {
+        if !(was_broadcast && roster::is_subscribed(cx, to, user)) {
+            send_to(cx, to, &gone.readdressed(full, to));
+        }
+    }
+}
+
+/// Sends a presence to the subscribed contacts, and to the user's own available clients.
+fn broadcast(cx: &mut Effects<'_>, from: &Jid, stanza: &Routed) {
+    let Some(user) = from.entity() else { return };
+    for contact in roster::contacts(cx, user, |jid, it| it.from && !is_offline(cx, jid)) {
+        send_to(cx, &contact, &stanza.readdressed(from.as_str(), &contact));
+    }
+    for (session, client) in clients(cx, user) {
+        cx.send(session, stanza.readdressed(from.as_str(), client.as_str()));
+    }
+}
+
+/// Answers an initial presence by the presences and subscription requests that the client has missed.
+fn catch_up(cx: &mut Effects<'_>, (session, client): Client<'_>) {
+    let Some(user) = client.entity() else { return };
+    for contact in roster::contacts(cx, user, |_, it| it.to) {
+        probe(cx, &contact, (session, client));
+    }
+    for request in roster::pending_requests(cx, user) {
+        cx.send(session, request);
+    }
+    send_all(cx, user, (session, client), Some(session));
+}
+
+/// Sends the presence of a contact to a client. A bridge is asked for it.
+fn probe(cx: &mut Effects<'_>, contact: &str, (session, client): Client<'_>) {
+    let own = client.bare_str();
+    match local_user(cx, contact) {
+        Some(other) => {
+            if roster::is_subscribed(cx, own, other) && !blocking::are_apart(cx, own, contact) {
+                send_all(cx, other, (session, client), None);
+            }
+        }
+        None => send_to(cx, contact, &of_type("probe", client.as_str(), contact)),
+    }
+}
+
+/// Sends the presences of all clients of a user to one session.
+fn send_all(
+    cx: &mut Effects<'_>,
+    user: BareJid<'_>,
+    (session, to): Client<'_>,
+    except: Option<SessionId>,
+) {
+    for (shown, client) in clients(cx, user) {
+        if Some(shown) != except
+            && let Some(presence) = stored(cx, (shown, &client), to.as_str())
+        {
+            cx.send(session, presence);
+        }
+    }
+}
+
+/// The last presence of a client, addressed to `to`.
+fn stored(router: &Router, (session, client): Client<'_>, to: &str) -> Option<Routed> {
+    let presence = router.session_state(THIS, session)?.presence.as_ref()?;
+    Some(presence.readdressed(client.as_str(), to))
+}
+
+/// The available clients of a user, with their full JIDs.
+fn clients(router: &Router, user: BareJid<'_>) -> Vec<(SessionId, Jid)> {
+    resources(router, user)
+        .filter_map(|(id, _)| Some((id, router.jid_of(id)?)))
+        .collect()
+}
+
+/// The user that a JID at the XMPP domain names, whether or not it exists.
+pub(super) fn local_user<'a>(router: &Router, jid: &'a str) -> Option<BareJid<'a>> {
+    BareJid::of(jid).filter(|it| it.domain() == router.domain())
+}
+
+fn is_offline(router: &Router, contact: &str) -> bool {
+    local_user(router, contact).is_some_and(|user| !is_available(router, user))
+}

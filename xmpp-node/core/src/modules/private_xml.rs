@@ -1,0 +1,126 @@
+//! Private XML storage (XEP-0049), where clients keep such things as their bookmarks (XEP-0048).
+//!
+//! The server keeps each element as it was sent, by its name and namespace, and never looks into it.
+//!
+//! # Bounds
+//! A user stores at most [`ELEMENTS`] elements of [`STORED_BYTES`] together. An anonymous user stores none.
+
+use serde::{Deserialize, Serialize};
+
+use crate::error::StanzaCondition;
+use crate::jid::BareJid;
+use crate::module::{Iq, Module, NoCommand, Outcome, Stored, Target};
+use crate::ns;
+use crate::router::{ChecksummedMap, Effects, Level, Router, SessionId, Shared};
+use crate::tag::Child;
+use crate::xml::{Element, Xml, element};
+
+const ELEMENTS: usize = 100;
+const STORED_BYTES: u64 = 128 << 10;
+/// The bytes that an element counts for in addition to its text.
+const OVERHEAD: u64 = 128;
+
+#[derive(Clone, Copy)]
+pub(crate) struct PrivateXml(());
+
+const THIS: PrivateXml = PrivateXml(());
+
+/// The elements of a user, by their names and namespaces.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Storage(Shared<ChecksummedMap<String, String>>);
+
+impl Stored for Storage {
+    fn size(&self) -> u64 {
+        self.0
+            .iter()
+            .map(|(key, element)| (key.len() + element.len()) as u64 + OVERHEAD)
+            .sum()
+    }
+
+    fn checksum(&self) -> u64 {
+        self.0.checksum()
+    }
+}
+
+impl Module for PrivateXml {
+    const SINCE: Level = Level::DEVICES;
+    const FEATURES: &[&str] = &[ns::PRIVATE];
+    const XEPS: &[(u16, &str)] = &[(49, "Private XML Storage")];
+    const HAS_BUDGET: bool = true;
+
+    type State = ();
+    type User = Storage;
+    type Session = ();
+    type Command = NoCommand;
+
+    fn iq(cx: &mut Effects<'_>, iq: &Iq<'_>) -> Option<Outcome> {
+        let Target::Own(user) = iq.target else {
+            return None;
+        };
+        let query = iq
+            .stanza
+            .children()
+            .next()
+            .filter(|it| it.is("query", ns::PRIVATE))?;
+        let answer = match iq.request {
+            ("get", ..) => retrieve(cx, iq.sender, user, &query),
+            _ if iq.stanza.declares_prefix() => Err(StanzaCondition::BadRequest),
+            _ => store(cx, user, &query),
+        };
+        Some(answer.into())
+    }
+}
+
+fn retrieve(
+    router: &Router,
+    sender: SessionId,
+    user: BareJid<'_>,
+    query: &Child<'_>,
+) -> Result<Xml, StanzaCondition> {
+    let wanted = query.children().next().ok_or(StanzaCondition::BadRequest)?;
+    let key = key(&wanted).ok_or(StanzaCondition::BadRequest)?;
+    let found = match router.user_state(THIS, user).and_then(|it| it.0.get(&key)) {
+        Some(stored) => Xml::checked(stored),
+        // XEP-0049, 2.2: what was never stored is empty.
+        None => Element::like(&wanted).empty(),
+    };
+    if !router.has_space_for_reply(sender, found.len() as u64) {
+        return Err(StanzaCondition::ResourceConstraint);
+    }
+    Ok(element("query").ns(ns::PRIVATE).child(found))
+}
+
+fn store(
+    cx: &mut Effects<'_>,
+    user: BareJid<'_>,
+    query: &Child<'_>,
+) -> Result<Xml, StanzaCondition> {
+    let old = cx
+        .user_state(THIS, user)
+        .ok_or(StanzaCondition::ItemNotFound)?;
+    if cx.is_anonymous(user) {
+        return Err(StanzaCondition::NotAllowed);
+    }
+    // What stands outside of an element is not stored with it, so it must not need a prefix from there.
+    if query.declares_prefix() || query.children().next().is_none() {
+        return Err(StanzaCondition::BadRequest);
+    }
+    let mut new = old.clone();
+    for element in query.children() {
+        let key = key(&element).ok_or(StanzaCondition::BadRequest)?;
+        new.0.to_mut().insert(key, element.whole.to_owned());
+    }
+    let growth = new.size().saturating_sub(old.size());
+    let fits = new.size() <= STORED_BYTES && cx.budget(THIS).fits(growth);
+    if new.0.len() > ELEMENTS || growth > 0 && !fits {
+        return Err(StanzaCondition::ResourceConstraint);
+    }
+    cx.change_user(THIS, user, |stored| *stored = new);
+    Ok(Xml::default())
+}
+
+/// The name and the namespace of an element; `None` if it has no namespace of its own.
+fn key(element: &Child<'_>) -> Option<String> {
+    let namespace = element.namespace().filter(|it| *it != ns::PRIVATE)?;
+    Some(format!("{{{namespace}}}{}", element.name))
+}

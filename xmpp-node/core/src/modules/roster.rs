@@ -1,0 +1,149 @@
+//! Rosters and presence subscriptions (RFC 6121, 2 and 3).
+//!
+//! A contact is a user at the XMPP domain, or a JID at the domain of a bridge.
+//!
+//! | Module | Contents |
+//! |---|---|
+//! | `items` | the roster itself, its bounds, and how subscriptions change it; no side effects |
+//! | `requests` | roster sets |
+//! | `versions` | roster gets and pushes, and versioning |
+//! | `subscriptions` | users subscribe to the presence of others, and approve or cancel subscriptions |
+//!
+//! If a change by the user would exceed a bound or the budget, the client gets `resource-constraint`. Subscription requests of others
+//! are ignored in that case.
+
+pub(crate) mod items;
+mod requests;
+mod subscriptions;
+pub(crate) mod versions;
+
+use self::items::{CONTACTS, Contact, Effect, Roster, RosterSet};
+pub(super) use self::items::{LIST_BYTES, OVERHEAD, Subscription};
+pub(super) use self::subscriptions::pending_requests;
+pub(super) use self::versions::send_push;
+use crate::error::StanzaCondition;
+use crate::jid::{BareJid, Jid};
+use crate::module::{Envelope, Iq, Module, NoCommand, Outcome, Target};
+use crate::ns;
+use crate::router::{Effects, Level, Position, Router};
+
+#[derive(Clone, Copy)]
+pub(crate) struct Rosters(());
+
+const THIS: Rosters = Rosters(());
+
+impl Module for Rosters {
+    const SINCE: Level = Level(0);
+    const HAS_BUDGET: bool = true;
+
+    type State = ();
+    type User = Roster;
+    /// Whether the client has requested the roster, and therefore gets pushes (an *interested resource*, RFC 6121, 2.2).
+    type Session = bool;
+    type Command = NoCommand;
+
+    fn outbound(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
+        let what = Subscription::of(envelope.stanza)
+            .filter(|_| envelope.from_client && !envelope.to_service)?;
+        let (client, to) = (
+            cx.jid_of(envelope.sender)?,
+            Jid::from_normalized(&envelope.stanza.to()?).ok()?,
+        );
+        let sent = subscriptions::send(cx, client.entity()?, &to, what, envelope.stanza);
+        Some(sent.map_or_else(Outcome::Error, |()| Outcome::Handled))
+    }
+
+    fn inbound(
+        cx: &mut Effects<'_>,
+        envelope: &Envelope<'_>,
+        _: &Jid,
+        user: BareJid<'_>,
+    ) -> Option<Outcome> {
+        let what = Subscription::of(envelope.stanza)?;
+        let from = Jid::from_normalized(&envelope.stanza.from()?).ok()?;
+        let stanza = envelope.stanza.readdressed(from.bare_str(), user.as_str());
+        subscriptions::receive(cx, from.bare_str(), user, what, &stanza);
+        Some(Outcome::Handled)
+    }
+
+    fn iq(cx: &mut Effects<'_>, iq: &Iq<'_>) -> Option<Outcome> {
+        match (iq.target, iq.request) {
+            (Target::Own(user), ("get", "query", ns::ROSTER)) => versions::get(cx, iq, user),
+            (Target::Own(user), (_, "query", ns::ROSTER)) => Some(
+                RosterSet::read(iq.stanza)
+                    .and_then(|it| requests::set(cx, user, &it))
+                    .into(),
+            ),
+            _ => None,
+        }
+    }
+
+    /// A former user of the same name had other rosters, so no old version may match.
+    fn new_user(position: Position) -> Roster {
+        Roster::new(position)
+    }
+
+    /// Ends the subscriptions. Otherwise the next user of this name would see the presence of these contacts.
+    fn user_removed(cx: &mut Effects<'_>, user: BareJid<'_>, roster: Roster) {
+        for (jid, contact) in roster.iter() {
+            subscriptions::cancel(cx, user, jid, contact);
+        }
+    }
+}
+
+/// Whether the owner of the bare JID `contact` may see the presence of a user.
+pub(super) fn is_subscribed(router: &Router, contact: &str, user: BareJid<'_>) -> bool {
+    let contact = router.user_state(THIS, user).and_then(|it| it.get(contact));
+    contact.is_some_and(|it| it.from)
+}
+
+/// The JIDs of the chosen contacts of a user.
+pub(super) fn contacts(
+    router: &Router,
+    user: BareJid<'_>,
+    chosen: impl Fn(&str, &Contact) -> bool,
+) -> Vec<String> {
+    let all = router
+        .user_state(THIS, user)
+        .into_iter()
+        .flat_map(|it| it.iter());
+    all.filter(|(jid, contact)| chosen(jid, contact))
+        .map(|(jid, _)| jid.clone())
+        .collect()
+}
+
+/// Changes a contact. The contact is added if it did not exist, and removed if there is nothing left to store.
+///
+/// # Errors
+/// `resource-constraint` if the roster would become longer than it may be, and longer than it was. Nothing is changed then.
+fn change_contact(
+    cx: &mut Effects<'_>,
+    user: BareJid<'_>,
+    jid: &str,
+    change: impl FnOnce(&mut Contact) -> Effect,
+) -> Result<Effect, StanzaCondition> {
+    let Some(roster) = cx.user_state(THIS, user) else {
+        return Ok(Effect::default());
+    };
+    let mut contact = roster.get(jid).cloned().unwrap_or_default();
+    let before = contact.item_bytes(jid);
+    let effect = change(&mut contact);
+    if !contact.pending_in {
+        contact.request = None;
+    }
+    let after = contact.item_bytes(jid);
+    if after > before && roster.item_bytes() - before + after > LIST_BYTES {
+        return Err(StanzaCondition::ResourceConstraint);
+    }
+    cx.change_user(THIS, user, |roster| roster.put(jid, contact));
+    Ok(effect)
+}
+
+/// Whether there is space for this contact. An existing contact may always change, because it must always be possible to end a
+/// subscription.
+fn has_space_for(router: &Router, user: BareJid<'_>, jid: &str) -> bool {
+    let roster = router.user_state(THIS, user);
+    roster.is_none_or(|it| {
+        it.contains_key(jid) || it.len() < CONTACTS && !router.budget(THIS).is_full()
+    })
+}

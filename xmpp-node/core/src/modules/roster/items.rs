@@ -1,0 +1,382 @@
+//! The roster of a user (RFC 6121, 2), and how subscriptions change it (RFC 6121, appendix
+//! A). Has no side effects.
+//!
+//! If the user sends a subscription stanza to a contact ([`Contact::apply_outbound`]):
+//!
+//! | Type | Change | Forwarded to the contact | The contact then gets |
+//! |---|---|---|---|
+//! | `subscribe` | the user's request is pending, unless the user is subscribed | yes | |
+//! | `unsubscribe` | the user is not subscribed, and has no pending request | yes | |
+//! | `subscribed` | the contact is subscribed if its request was pending; if not, and it is not subscribed, it is approved in advance (RFC 6121, 3.4) | if its request was pending | the user's presence |
+//! | `unsubscribed` | the contact is neither subscribed nor approved | if it was subscribed, or its request was pending | unavailable presence |
+//!
+//! If a contact sends a subscription stanza to the user ([`Contact::apply_inbound`]):
+//!
+//! | Type | Change | Shown to the user | The contact then gets |
+//! |---|---|---|---|
+//! | `subscribe` | the contact's request is pending; if it was approved, it is subscribed at once | if the request is new | `subscribed` if it is subscribed, and the user's presence if that is new |
+//! | `unsubscribe` | the contact is not subscribed | if it was subscribed, or its request was pending | unavailable presence |
+//! | `subscribed` | the user is subscribed if the user's request was pending | if that was so | |
+//! | `unsubscribed` | the user is not subscribed | if the user was subscribed, or had a pending request | |
+//!
+//! # Bounds
+//! A user has at most [`CONTACTS`] contacts. At most [`STRANGERS`] of them may be addresses that
+//! are not in the list and only sent a subscription request. The list as clients get it has at most
+//! [`LIST_BYTES`]. A contact has at most [`GROUPS`] groups. The name of a contact or group has at
+//! most [`TEXT_BYTES`], and a stored request [`REQUEST_BYTES`].
+
+use std::collections::BTreeMap;
+use std::ops::Deref;
+
+use serde::{Deserialize, Serialize};
+
+use super::versions::Version;
+use crate::module::Stored;
+use crate::router::{
+    ChecksumHasher, ChecksumInput, ChecksummedMap, Position, Shared, checksum, checksum_numbers,
+};
+use crate::stanza::{Kind, Routed};
+use crate::xml::{Xml, element};
+pub(crate) use set::RosterSet;
+
+/// Contacts of a user, including strangers.
+pub(crate) const CONTACTS: usize = 1000;
+/// Contacts that are not in the list and only sent a subscription request.
+pub(crate) const STRANGERS: usize = 250;
+/// The bytes of the list as clients get it in one stanza. Every node builds that stanza whenever a
+/// client requests the list. This is half of what a stanza of a client may have by default.
+pub(crate) const LIST_BYTES: u64 = 128 << 10;
+/// Groups of a contact.
+pub(crate) const GROUPS: usize = 32;
+/// The longest name of a contact or group, in bytes (RFC 6121, 2.1.2.3, 2.1.2.6).
+pub(crate) const TEXT_BYTES: usize = 1023;
+/// The longest subscription request that is stored as it was sent, in bytes. Of a longer one, only
+/// its existence is stored.
+pub(crate) const REQUEST_BYTES: usize = 2048;
+/// The bytes that a contact counts for in addition to its text.
+pub(crate) const OVERHEAD: u64 = 128;
+
+/// The roster of a user, by bare JIDs. Contacts are replaced and never changed in place, so the roster always knows its sizes.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "(Contacts, Version, Version)")]
+pub(crate) struct Roster {
+    contacts: Contacts,
+    pub(crate) version: Version,
+    /// The version at which a contact was last removed.
+    pub(crate) last_removal: Version,
+    #[serde(skip)]
+    item_bytes: u64,
+    #[serde(skip)]
+    size: u64,
+}
+
+type Contacts = Shared<ChecksummedMap<String, Contact>>;
+
+impl Roster {
+    pub(super) fn new(position: Position) -> Self {
+        (Contacts::default(), Version(position), Version(position)).into()
+    }
+
+    /// The bytes of all items that the user gets, as [`Contact::item_bytes`] counts them. More than
+    /// [`LIST_BYTES`] only if an older snapshot had so many.
+    pub(crate) fn item_bytes(&self) -> u64 {
+        self.item_bytes
+    }
+
+    /// The checksums of the contacts and of the versions.
+    pub(crate) fn checksums(&self) -> (u64, u64) {
+        (
+            self.contacts.checksum(),
+            checksum(&(&self.version, &self.last_removal)),
+        )
+    }
+
+    /// Adds or replaces a contact, or removes it if it holds nothing.
+    pub(crate) fn put(&mut self, jid: &str, contact: Contact) {
+        if self.contains_key(jid)
+            && let Some(old) = self.contacts.to_mut().remove(jid)
+        {
+            self.item_bytes -= old.item_bytes(jid);
+            self.size -= old.cost(jid);
+        }
+        if contact.is_kept() {
+            self.insert(jid, contact);
+        }
+    }
+
+    pub(crate) fn insert(&mut self, jid: &str, contact: Contact) {
+        self.item_bytes += contact.item_bytes(jid);
+        self.size += contact.cost(jid);
+        self.contacts.to_mut().insert(jid.to_owned(), contact);
+    }
+}
+
+impl Stored for Roster {
+    fn size(&self) -> u64 {
+        self.size
+    }
+
+    fn checksum(&self) -> u64 {
+        if self.version == Version::default() && self.is_empty() {
+            0
+        } else {
+            checksum_numbers(self.checksums().into())
+        }
+    }
+}
+
+impl Deref for Roster {
+    type Target = BTreeMap<String, Contact>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.contacts
+    }
+}
+
+impl From<(Contacts, Version, Version)> for Roster {
+    fn from((contacts, version, last_removal): (Contacts, Version, Version)) -> Self {
+        let sum =
+            |size: fn(&Contact, &str) -> u64| contacts.iter().map(|(jid, it)| size(it, jid)).sum();
+        Self {
+            item_bytes: sum(Contact::item_bytes),
+            size: sum(Contact::cost),
+            contacts,
+            version,
+            last_removal,
+        }
+    }
+}
+
+/// A contact.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Contact {
+    /// The name that the user gave it; empty if it has none.
+    pub(crate) name: String,
+    /// The groups that the user put it into.
+    pub(crate) groups: Vec<String>,
+    /// Whether it is in the list that the user sees. If not, it only sent a subscription request.
+    pub(crate) listed: bool,
+    /// Whether the user is subscribed to the presence of the contact.
+    pub(crate) to: bool,
+    /// Whether the contact is subscribed to the presence of the user.
+    pub(crate) from: bool,
+    /// Whether a subscription request of the user is pending ("Pending Out" in RFC 6121, appendix
+    /// A).
+    pub(crate) pending_out: bool,
+    /// Whether a subscription request of the contact is pending ("Pending In" in RFC 6121, appendix
+    /// A).
+    pub(crate) pending_in: bool,
+    /// The pending request of the contact, unless it is too long: the length of its start tag, and
+    /// all its bytes.
+    pub(crate) request: Option<(u32, Vec<u8>)>,
+    /// Whether a subscription request of the contact is approved in advance (RFC 6121, 3.4).
+    pub(crate) approved: bool,
+    /// The version of the list at which this contact changed last.
+    pub(crate) changed: Version,
+}
+
+impl ChecksumInput for Contact {
+    fn feed(&self, hasher: &mut ChecksumHasher) {
+        let Self {
+            name,
+            groups,
+            listed,
+            to,
+            from,
+            pending_out,
+            pending_in,
+            request,
+            approved,
+            changed,
+        } = self;
+        name.feed(hasher);
+        hasher.number(groups.len() as u64);
+        groups.iter().for_each(|group| group.feed(hasher));
+        for flag in [listed, to, from, pending_out, pending_in, approved] {
+            hasher.number(u64::from(*flag));
+        }
+        // A start tag always has a length above 0, so 0 can stand for "no request".
+        let (tag_len, bytes) = request
+            .as_ref()
+            .map_or((0, &[][..]), |(len, bytes)| (*len, bytes));
+        hasher.number(u64::from(tag_len));
+        hasher.bytes(bytes);
+        changed.feed(hasher);
+    }
+}
+
+/// The types of presence stanzas that manage subscriptions.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Subscription {
+    /// Requests a subscription.
+    Subscribe,
+    /// Cancels the sender's own subscription.
+    Unsubscribe,
+    /// Approves a subscription.
+    Subscribed,
+    /// Denies a subscription, or cancels it.
+    Unsubscribed,
+}
+
+impl Subscription {
+    /// The subscription type of a stanza; `None` if the stanza does not concern subscriptions.
+    pub(crate) fn of(stanza: &Routed) -> Option<Self> {
+        let text = (stanza.kind == Kind::Presence).then(|| stanza.stanza_type())??;
+        [
+            Self::Subscribe,
+            Self::Unsubscribe,
+            Self::Subscribed,
+            Self::Unsubscribed,
+        ]
+        .into_iter()
+        .find(|one| one.as_str() == text)
+    }
+
+    /// The value of the attribute `type`.
+    pub(crate) const fn as_str(self) -> &'static str {
+        match self {
+            Self::Subscribe => "subscribe",
+            Self::Unsubscribe => "unsubscribe",
+            Self::Subscribed => "subscribed",
+            Self::Unsubscribed => "unsubscribed",
+        }
+    }
+}
+
+/// The actions that a subscription stanza requires of the server.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct Effect {
+    /// Send the changed item to the user's clients (roster push).
+    pub(crate) push: bool,
+    /// Forward the stanza to its recipient.
+    pub(crate) forward: bool,
+    /// Send the user's presence to the contact, which is subscribed from now on.
+    pub(crate) show_presence: bool,
+    /// Send unavailable presence to the contact, which is not subscribed any more.
+    pub(crate) hide_presence: bool,
+    /// Answer the contact's request with `subscribed`, because the contact is subscribed already.
+    pub(crate) confirm: bool,
+}
+
+impl Contact {
+    /// Applies a subscription stanza that the user sends to the contact.
+    pub(crate) fn apply_outbound(&mut self, what: Subscription) -> Effect {
+        let before = self.clone();
+        let mut effect = Effect::default();
+        match what {
+            Subscription::Subscribe => {
+                self.pending_out |= !self.to;
+                self.listed = true;
+                effect.forward = true;
+            }
+            Subscription::Unsubscribe => {
+                (self.to, self.pending_out) = (false, false);
+                effect.forward = true;
+            }
+            Subscription::Subscribed => {
+                effect.forward = self.pending_in;
+                effect.show_presence = self.pending_in;
+                self.approved |= !self.pending_in && !self.from;
+                self.listed |= self.pending_in || self.approved;
+                self.from |= self.pending_in;
+                self.pending_in = false;
+            }
+            Subscription::Unsubscribed => {
+                effect.forward = self.from || self.pending_in;
+                effect.hide_presence = self.from;
+                (self.from, self.pending_in, self.approved) = (false, false, false);
+            }
+        }
+        effect.push = self.item_differs(&before);
+        effect
+    }
+
+    /// Applies a subscription stanza that the contact sends to the user.
+    pub(crate) fn apply_inbound(&mut self, what: Subscription) -> Effect {
+        let before = self.clone();
+        let mut effect = Effect::default();
+        match what {
+            Subscription::Subscribe => {
+                effect.show_presence = self.approved && !self.from;
+                self.from |= self.approved;
+                effect.confirm = self.from;
+                effect.forward = !self.from && !self.pending_in;
+                self.pending_in = !self.from;
+            }
+            Subscription::Unsubscribe => {
+                effect.forward = self.from || self.pending_in;
+                effect.hide_presence = self.from;
+                (self.from, self.pending_in) = (false, false);
+            }
+            Subscription::Subscribed => {
+                effect.forward = self.pending_out;
+                self.to |= self.pending_out;
+                self.pending_out = false;
+            }
+            Subscription::Unsubscribed => {
+                effect.forward = self.to || self.pending_out;
+                (self.to, self.pending_out) = (false, false);
+            }
+        }
+        effect.push = self.item_differs(&before);
+        effect
+    }
+
+    /// Stores the subscription request of the contact. The user's clients get it until the user
+    /// answers (RFC 6121, 3.1.3).
+    pub(crate) fn keep_request(&mut self, stanza: &Routed) {
+        let fits = stanza.bytes.len() <= REQUEST_BYTES;
+        self.request = fits.then(|| (stanza.tag_len, stanza.bytes.to_vec()));
+    }
+
+    /// Whether the contact holds anything that must be stored.
+    pub(crate) fn is_kept(&self) -> bool {
+        self.listed || self.pending_in
+    }
+
+    /// The bytes that the contact counts for in the state.
+    pub(crate) fn cost(&self, jid: &str) -> u64 {
+        let groups: usize = self.groups.iter().map(String::len).sum();
+        let request = self.request.as_ref().map_or(0, |(_, bytes)| bytes.len());
+        (jid.len() + self.name.len() + groups + request) as u64 + OVERHEAD
+    }
+
+    /// The bytes of [`Self::item`], calculated with the longest value of `subscription`, so that
+    /// nothing the contact does makes the item longer. 0 if the user does not see the contact.
+    pub(crate) fn item_bytes(&self, jid: &str) -> u64 {
+        if !self.listed {
+            return 0;
+        }
+        let reserve = "both".len() - self.subscription().len();
+        (self.item(jid).len() + reserve) as u64
+    }
+
+    fn subscription(&self) -> &'static str {
+        match (self.to, self.from) {
+            (true, true) => "both",
+            (true, false) => "to",
+            (false, true) => "from",
+            (false, false) => "none",
+        }
+    }
+
+    fn item_differs(&self, before: &Self) -> bool {
+        let seen = |one: &Self| (one.listed, one.to, one.from, one.pending_out, one.approved);
+        self.listed && seen(self) != seen(before)
+    }
+
+    /// The item as the user's clients get it.
+    pub(crate) fn item(&self, jid: &str) -> Xml {
+        element("item")
+            .attr("jid", jid)
+            .attr("subscription", self.subscription())
+            .attr_if("ask", self.pending_out.then_some("subscribe"))
+            .attr_if("approved", self.approved.then_some(true))
+            .attr_if("name", Some(&self.name).filter(|it| !it.is_empty()))
+            .children(self.groups.iter().map(|it| element("group").text(it)))
+    }
+}
+
+mod set;
+#[cfg(test)]
+mod tests;

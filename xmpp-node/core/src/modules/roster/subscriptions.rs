@@ -1,0 +1,148 @@
+//! Presence subscriptions between users, and between users and JIDs at bridges (RFC 6121, 3).
+//!
+//! A subscription request to a bridge without a session cannot be delivered. It stays pending in the roster.
+
+use super::items::{Contact, Effect, STRANGERS, Subscription};
+use super::{THIS, change_contact, has_space_for, versions};
+use crate::error::StanzaCondition;
+use crate::jid::{BareJid, Jid};
+use crate::modules::{blocking, presence};
+use crate::router::{Effects, Router};
+use crate::stanza::{Kind, Routed};
+
+/// Handles a subscription stanza that a client sends.
+pub(super) fn send(
+    cx: &mut Effects<'_>,
+    user: BareJid<'_>,
+    to: &Jid,
+    what: Subscription,
+    stanza: &Routed,
+) -> Result<(), StanzaCondition> {
+    let jid = to.bare_str();
+    // The domain itself has no presence and would never answer.
+    if jid == user.as_str() || jid == user.domain() || cx.is_anonymous(user) {
+        return Err(StanzaCondition::NotAllowed);
+    }
+    if to.domain() != cx.domain() && cx.bridge(to.domain()).is_none() {
+        return Err(StanzaCondition::RemoteServerNotFound);
+    }
+    if !has_space_for(cx, user, jid) {
+        return Err(StanzaCondition::ResourceConstraint);
+    }
+    let effect = change_contact(cx, user, jid, |contact| contact.apply_outbound(what))?;
+    if effect.push {
+        versions::push(cx, user, jid);
+    }
+    if effect.forward {
+        forward(cx, user, jid, what, &stanza.readdressed(user.as_str(), jid));
+    }
+    update_presence(cx, user, jid, effect);
+    Ok(())
+}
+
+/// Handles a subscription stanza for a user. `from` is the bare JID of the sender.
+pub(super) fn receive(
+    cx: &mut Effects<'_>,
+    from: &str,
+    user: BareJid<'_>,
+    what: Subscription,
+    stanza: &Routed,
+) {
+    if blocking::has_blocked(cx, user.as_str(), from) {
+        return;
+    }
+    if cx.account(user).is_none_or(|it| it.is_temporary()) {
+        // A user who does not exist, or not for long, cannot approve the request (RFC 6121, 3.1.3).
+        if what == Subscription::Subscribe {
+            send_for(cx, user, from, Subscription::Unsubscribed);
+        }
+        return;
+    }
+    if !has_space_for(cx, user, from) || !may_ask(cx, user, from) {
+        return;
+    }
+    let keeps_text = what == Subscription::Subscribe && !cx.budget(THIS).is_full();
+    let changed = change_contact(cx, user, from, |contact| {
+        let effect = contact.apply_inbound(what);
+        if effect.forward && keeps_text {
+            contact.keep_request(stanza);
+        }
+        effect
+    });
+    let Ok(effect) = changed else { return };
+    for session in cx.sessions_of(user).into_iter().filter(|_| effect.forward) {
+        if cx.session_state(THIS, session) == Some(&true)
+            || presence::availability(cx, session).is_some()
+        {
+            cx.send(session, stanza.clone());
+        }
+    }
+    if effect.push {
+        versions::push(cx, user, from);
+    }
+    if effect.confirm {
+        send_for(cx, user, from, Subscription::Subscribed);
+    }
+    update_presence(cx, user, from, effect);
+}
+
+/// Ends all subscriptions between a user and a contact that was removed from the roster (RFC 6121, 2.5.2).
+pub(super) fn cancel(cx: &mut Effects<'_>, user: BareJid<'_>, jid: &str, old: &Contact) {
+    if old.to || old.pending_out {
+        send_for(cx, user, jid, Subscription::Unsubscribe);
+    }
+    if old.from || old.pending_in {
+        send_for(cx, user, jid, Subscription::Unsubscribed);
+    }
+}
+
+/// The subscription requests that a user has neither answered nor blocked.
+pub(in crate::modules) fn pending_requests(router: &Router, user: BareJid<'_>) -> Vec<Routed> {
+    let all = router
+        .user_state(THIS, user)
+        .into_iter()
+        .flat_map(|it| it.iter());
+    let pending =
+        all.filter(|(jid, it)| it.pending_in && !blocking::has_blocked(router, user.as_str(), jid));
+    let requests = pending.map(|(jid, contact)| match contact.request.clone() {
+        Some((tag_len, bytes)) => Routed::restored(Kind::Presence, tag_len, bytes),
+        None => presence::of_type(Subscription::Subscribe.as_str(), jid, user.as_str()),
+    });
+    requests.collect()
+}
+
+/// Whether one more JID may ask the user for a subscription. Requests of strangers must not take the space of contacts.
+fn may_ask(router: &Router, user: BareJid<'_>, jid: &str) -> bool {
+    router.user_state(THIS, user).is_none_or(|roster| {
+        roster.len() < STRANGERS
+            || roster.contains_key(jid)
+            || roster.values().filter(|it| !it.listed).count() < STRANGERS
+    })
+}
+
+/// Sends a subscription stanza on behalf of a user.
+fn send_for(cx: &mut Effects<'_>, user: BareJid<'_>, to: &str, what: Subscription) {
+    forward(
+        cx,
+        user,
+        to,
+        what,
+        &presence::of_type(what.as_str(), user.as_str(), to),
+    );
+}
+
+fn forward(cx: &mut Effects<'_>, from: BareJid<'_>, to: &str, what: Subscription, stanza: &Routed) {
+    match presence::local_user(cx, to) {
+        Some(user) => receive(cx, from.as_str(), user, what, stanza),
+        None => presence::send_to(cx, to, stanza),
+    }
+}
+
+fn update_presence(cx: &mut Effects<'_>, user: BareJid<'_>, contact: &str, effect: Effect) {
+    if effect.show_presence {
+        presence::show(cx, user, contact);
+    }
+    if effect.hide_presence {
+        presence::hide(cx, user, contact);
+    }
+}

@@ -1,0 +1,102 @@
+//! Calls the hooks of the modules, in the order of their list.
+
+use serde::{Deserialize, Serialize};
+
+use super::{Command, ConfigureError, Context, Level, Router, SessionId};
+use crate::data_form::DataForm;
+use crate::jid::BareJid;
+use crate::module::{Event, Listed, Module};
+use crate::modules::{States, each_module};
+
+/// Returns the first `Some` that a hook gives, of the modules that are in force.
+macro_rules! first {
+    ($router:expr, $module:ident => $hook:expr) => {
+        'first: {
+            let level = $router.level;
+            $crate::modules::each_module!($module => {
+                if level >= $module::SINCE && let found @ Some(_) = $hook {
+                    break 'first found;
+                }
+            });
+            None
+        }
+    };
+}
+pub(super) use first;
+
+/// A command for one module, which knows its encoding. Each module has a conversion from its own commands into [`Command`].
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ModuleCommand {
+    module: String,
+    encoded: Vec<u8>,
+}
+
+impl ModuleCommand {
+    pub(crate) fn wrap<M: Listed>(command: &M::Command) -> Command<'static> {
+        Command::Module(Box::new(Self {
+            module: M::NAME.to_owned(),
+            encoded: postcard::to_stdvec(command).unwrap_or_default(),
+        }))
+    }
+
+    /// Whether this build knows the module and the command.
+    pub(super) fn is_known(&self) -> bool {
+        each_module!(M => self.decode::<M>().is_some()).contains(&true)
+    }
+
+    fn decode<M: Listed>(&self) -> Option<M::Command> {
+        (self.module == M::NAME).then(|| postcard::from_bytes(&self.encoded).ok())?
+    }
+}
+
+impl Router {
+    pub(super) fn emit(&mut self, event: Event<'_>, context: &mut Context) {
+        each_module!(M => if self.level >= M::SINCE { M::on(&mut self.effects(context), event) });
+    }
+
+    /// Tells the modules that a client can take more stanzas.
+    pub(super) fn emit_deliverable(&mut self, id: SessionId, context: &mut Context) {
+        if self.sessions.get(&id).is_some_and(|it| it.is_client()) {
+            self.emit(Event::Deliverable(id), context);
+        }
+    }
+
+    pub(super) fn module_command(
+        &mut self,
+        command: &ModuleCommand,
+        context: &mut Context,
+    ) -> Result<(), ConfigureError> {
+        let done = first!(self, M => {
+        let decoded = command.decode::<M>().filter(|_| self.level >= Level::V0_3);
+        decoded.map(|decoded| M::command(&mut self.effects(context), decoded))
+        });
+        done.unwrap_or(Err(ConfigureError::LevelTooLow))
+    }
+
+    /// The domains of the services that modules run.
+    pub(crate) fn services(&self) -> impl Iterator<Item = &str> {
+        services(&self.modules)
+    }
+
+    pub(crate) fn is_at_service(&self, jid: &str) -> bool {
+        is_at_service(&self.modules, jid)
+    }
+
+    /// The forms that extend the domain's answer in service discovery.
+    pub(crate) fn server_info(&self) -> impl Iterator<Item = DataForm> {
+        each_module!(M => M::server_info(&M::entry(&self.modules).state))
+            .into_iter()
+            .flatten()
+    }
+}
+
+fn services(modules: &States) -> impl Iterator<Item = &str> {
+    each_module!(M => M::domain(&M::entry(modules).state))
+        .into_iter()
+        .flatten()
+}
+
+/// Whether a JID has a localpart, and belongs to a service that a module runs.
+pub(super) fn is_at_service(modules: &States, jid: &str) -> bool {
+    BareJid::of(jid).is_some_and(|jid| services(modules).any(|domain| domain == jid.domain()))
+}

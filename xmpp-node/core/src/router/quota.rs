@@ -1,0 +1,315 @@
+//! Quotas: how much may wait in a queue, for one user, and in all queues together, and how much each module may store.
+//!
+//! | Stanzas | In a queue, times its limits | In all queues, times `state_bytes` |
+//! |---|---|---|
+//! | accepted ones | 1 | 1, without what rooms send |
+//! | accepted ones that a room passes on | 1, beside the others | with the others |
+//! | what rooms send | 1.5, without the accepted ones | 0.75 for these alone |
+//! | other stanzas of the server | 2, without the accepted ones | 2 |
+//!
+//! So no talk in a room takes the space of a personal message, and no personal message pushes an occupant out of its
+//! rooms. Below [`Level::V0_3`], each limit counts all stanzas, and rooms may fill `state_bytes`.
+//!
+//! Each module has a [`Budget`]. Below that level, all modules share one.
+
+use serde::{Deserialize, Serialize};
+
+use super::sessions::item::cost_of;
+use super::sessions::queue::{Gone, Load};
+use super::{
+    ConfigureError, Item, Level, Limits, Position, Queue, Router, Session, SessionId, User,
+};
+use crate::jid::BareJid;
+use crate::module::{Listed, Module};
+use crate::modules::each_module;
+use crate::stanza::Routed;
+
+/// One user may fill this part of the free space, all sessions together. However many users take as
+/// much as they may, some space remains for the next one.
+const USER_SHARE: u64 = 4;
+/// The default budget of a module is this part of [`Limits::state_bytes`].
+const BUDGET_SHARE: u64 = 4;
+
+/// The bytes that a module stores, and may store. Beyond its limit, a module refuses what would make its state grow.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Budget {
+    /// The bytes in use.
+    pub used: u64,
+    /// The limit.
+    pub limit: u64,
+}
+
+impl Budget {
+    pub(crate) const fn is_full(self) -> bool {
+        self.used >= self.limit
+    }
+
+    pub(crate) const fn fits(self, more: u64) -> bool {
+        self.used + more <= self.limit
+    }
+}
+
+/// New values for limits and budgets. Those that are absent stay. A lower value removes nothing that is stored or queued.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LimitChange {
+    /// See [`Limits::queue_stanzas`].
+    pub queue_stanzas: Option<u32>,
+    /// See [`Limits::queue_bytes`].
+    pub queue_bytes: Option<u64>,
+    /// See [`Limits::state_bytes`].
+    pub state_bytes: Option<u64>,
+    /// Budgets by the names of their modules; `None` restores the default.
+    pub budgets: Vec<(String, Option<u64>)>,
+}
+
+impl Router {
+    /// The budget of each module that stores something of variable size, by its name.
+    #[must_use]
+    pub fn budgets(&self) -> Vec<(&'static str, Budget)> {
+        each_module!(M => M::HAS_BUDGET.then(|| (M::NAME, self.budget_of::<M>())))
+            .into_iter()
+            .flatten()
+            .collect()
+    }
+
+    pub(crate) fn budget<M: Listed>(&self, _: M) -> Budget {
+        self.budget_of::<M>()
+    }
+
+    fn budget_of<M: Listed>(&self) -> Budget {
+        let entry = M::entry(&self.modules);
+        Budget {
+            used: if self.level < Level::V0_3 {
+                self.persistent_bytes
+            } else {
+                entry.used
+            },
+            limit: entry
+                .budget
+                .unwrap_or(self.limits.state_bytes / BUDGET_SHARE),
+        }
+    }
+
+    /// The budgets that administrators have set.
+    pub(super) fn budgets_set(&self) -> Vec<(String, Option<u64>)> {
+        let all = each_module!(M => M::entry(&self.modules).budget.map(|it| (M::NAME.to_owned(), Some(it))));
+        all.into_iter().flatten().collect()
+    }
+
+    /// Accounts for a change in the size of a module's state.
+    pub(super) fn charge<M: Listed>(&mut self, (before, after): (u64, u64)) {
+        let entry = M::entry_mut(&mut self.modules);
+        entry.used = entry.used + after - before;
+        self.persistent_bytes = self.persistent_bytes + after - before;
+    }
+
+    /// The value of `persistent_bytes` up to which shared bridges remember requests. They have a default budget of their own.
+    pub(super) fn most_persistent_bytes(&self) -> u64 {
+        let of_modules: u64 = each_module!(M => M::entry(&self.modules).used).iter().sum();
+        self.limits.state_bytes / BUDGET_SHARE
+            + if self.level < Level::V0_3 {
+                0
+            } else {
+                of_modules
+            }
+    }
+
+    pub(super) fn set_limits(&mut self, change: &LimitChange) -> Result<(), ConfigureError> {
+        if self.level < Level::V0_3 {
+            return Err(ConfigureError::LevelTooLow);
+        }
+        let known = self.budgets();
+        if !change
+            .budgets
+            .iter()
+            .all(|(name, _)| known.iter().any(|(known, _)| known == name))
+        {
+            return Err(ConfigureError::Unknown);
+        }
+        let limits = &mut self.limits;
+        limits.queue_stanzas = change.queue_stanzas.unwrap_or(limits.queue_stanzas);
+        limits.queue_bytes = change.queue_bytes.unwrap_or(limits.queue_bytes);
+        limits.state_bytes = change.state_bytes.unwrap_or(limits.state_bytes);
+        for (name, budget) in &change.budgets {
+            each_module!(M => if name == M::NAME { M::entry_mut(&mut self.modules).budget = *budget });
+        }
+        Ok(())
+    }
+}
+
+impl Router {
+    /// Whether a reply of this many bytes would find space in the queue of a session.
+    pub(crate) fn has_space_for_reply(&self, to: SessionId, bytes: u64) -> bool {
+        let fits = |it: &Session| {
+            fits_halves(
+                it,
+                &self.limits,
+                load(&it.queue, self.level, false),
+                bytes,
+                4,
+            )
+        };
+        self.sessions.get(&to).is_some_and(fits) && self.has_space_in_state(to, bytes, false)
+    }
+
+    /// Whether a copy of what is said in a room would find space in the queue of a session. `place` is the one in the log
+    /// that it would have.
+    pub(super) fn has_space_for_broadcast(
+        &self,
+        to: SessionId,
+        stanza: &Routed,
+        place: Position,
+    ) -> bool {
+        let cost = cost_of(stanza);
+        let new = match self.copies.contain(place) {
+            true => cost - stanza.bytes.len() as u64,
+            false => cost,
+        };
+        let Some(session) = self.sessions.get(&to) else {
+            return false;
+        };
+        let halves = 2 + u64::from(self.level >= Level::GUARDS);
+        let load = load(&session.queue, self.level, false);
+        fits_halves(session, &self.limits, load, cost, halves)
+            && match self.level >= Level::V0_3 {
+                true => self.has_space_for_rooms(session, new),
+                false => self.has_space_in_state(to, new, true),
+            }
+    }
+
+    /// Whether what rooms have sent, to all and to the user of this session, may grow by this many bytes.
+    fn has_space_for_rooms(&self, session: &Session, cost: u64) -> bool {
+        let (once, used) = (self.limits.state_bytes, self.copies.bytes());
+        let space = once / 4 * 3;
+        let has_share = || {
+            let user = session.name.entity().and_then(|it| self.users.get(it));
+            user.is_none_or(|user| {
+                let waits: u64 = self.queues(user).map(|it| it.room_load().bytes).sum();
+                waits + cost <= self.user_share(space, used)
+            })
+        };
+        used + cost <= space
+            && self.queued_bytes + cost <= once.saturating_mul(2)
+            && (used + cost <= space / (2 * USER_SHARE) || has_share())
+    }
+
+    /// Whether what is left of a client's queue is kept for stanzas that matter.
+    pub(crate) fn is_half_full(&self, client: SessionId) -> bool {
+        let session = self.sessions.get(&client);
+        self.level >= Level::CONFORMANCE
+            && session.is_some_and(|session| {
+                let (stanzas, bytes) = session.queue_limits(&self.limits);
+                let (_, relayed) = session.queue.accepted_load();
+                let load = self.personal_load(&session.queue).without(relayed);
+                load.stanzas >= stanzas / 2 || load.bytes >= bytes / 2
+            })
+    }
+
+    /// How much of the server's own stanzas waits for a session, as a part of the limits of its queue.
+    pub(crate) fn server_load(&self, session: &Session) -> f64 {
+        let (stanzas, bytes) = session.queue_limits(&self.limits);
+        let load = load(&session.queue, self.level, false);
+        (load.stanzas as f64 / stanzas as f64).max(load.bytes as f64 / bytes as f64)
+    }
+
+    /// Accounts for what left the queue of a session.
+    pub(super) fn release(&mut self, gone: &Gone) {
+        // What other queues still have stays part of the state.
+        self.queued_bytes = self.queued_bytes + self.copies.remove(&gone.shared) - gone.cost;
+    }
+
+    /// Whether all queues together, and the queues of the user whose client `to` is, may grow by
+    /// this many bytes of a stanza, which is an accepted one if it is `original`.
+    pub(super) fn has_space_in_state(&self, to: SessionId, cost: u64, original: bool) -> bool {
+        let once = self.limits.state_bytes;
+        let waits = self.personal_bytes() + cost;
+        let fits = match original {
+            true => waits <= once,
+            false => self.queued_bytes + cost <= once.saturating_mul(2),
+        };
+        // All queues together hold no more than one user may have, so the user need not be looked
+        // up.
+        if !fits || waits <= once / (2 * USER_SHARE) {
+            return fits;
+        }
+        let session = self.sessions.get(&to);
+        let user = session.and_then(|session| session.name.entity());
+        // Replies get no more than other stanzas here. Otherwise users who never read their replies
+        // could take the space of everybody else.
+        user.is_none_or(|user| self.has_share(user, cost, once))
+    }
+
+    /// Whether so many more bytes may wait for a user, all sessions together, if `space` bytes may
+    /// wait for all users.
+    pub(super) fn has_share(&self, user: BareJid<'_>, cost: u64, space: u64) -> bool {
+        let Some(user) = self.users.get(user) else {
+            return true;
+        };
+        let waits: u64 = self
+            .queues(user)
+            .map(|it| self.personal_load(it).bytes)
+            .sum();
+        user.offline.cost() + waits + cost <= self.user_share(space, self.personal_bytes())
+    }
+
+    /// A quarter of the space that is left, or an equal part of half of `space` if that is more: however little is left,
+    /// a user who has next to nothing waiting may have some of it.
+    fn user_share(&self, space: u64, used: u64) -> u64 {
+        let least = space / 2 / self.users.len() as u64;
+        least.max(space.saturating_sub(used) / USER_SHARE)
+    }
+
+    fn queues<'a>(&'a self, user: &'a User) -> impl Iterator<Item = &'a Queue> {
+        let sessions = user.sessions.values();
+        sessions.filter_map(|id| Some(&self.sessions.get(id)?.queue))
+    }
+
+    /// The bytes in all queues that count against accepted stanzas.
+    pub(super) fn personal_bytes(&self) -> u64 {
+        match self.level >= Level::V0_3 {
+            true => self.queued_bytes - self.copies.bytes(),
+            false => self.queued_bytes,
+        }
+    }
+
+    /// The same for one queue.
+    fn personal_load(&self, queue: &Queue) -> Load {
+        match self.level >= Level::V0_3 {
+            true => queue.load().without(queue.room_load()),
+            false => queue.load(),
+        }
+    }
+}
+
+/// Whether the queue of a session has space for an item.
+pub(super) fn fits(session: &Session, limits: &Limits, level: Level, item: &Item) -> bool {
+    let (_, relayed) = session.queue.accepted_load();
+    let load = if item.relayed {
+        relayed
+    } else {
+        load(&session.queue, level, item.original)
+    };
+    fits_halves(
+        session,
+        limits,
+        load,
+        item.cost(),
+        if item.original { 2 } else { 4 },
+    )
+}
+
+/// The same, if `load` may grow to so many halves of the limits.
+fn fits_halves(session: &Session, limits: &Limits, load: Load, cost: u64, halves: u64) -> bool {
+    let (stanzas, bytes) = session.queue_limits(limits);
+    load.stanzas < stanzas * halves / 2 && load.bytes + cost <= bytes.saturating_mul(halves) / 2
+}
+
+/// What counts in a queue against the next accepted stanza (`original`), or against the next one of the server.
+fn load(queue: &Queue, level: Level, original: bool) -> Load {
+    let (accepted, relayed) = queue.accepted_load();
+    match (level >= Level::V0_3, original) {
+        (false, _) => queue.load(),
+        (true, true) => accepted.without(relayed),
+        (true, false) => queue.load().without(accepted),
+    }
+}

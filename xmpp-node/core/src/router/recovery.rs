@@ -1,0 +1,109 @@
+//! Disaster recovery: one copy of the state becomes a cluster of one node.
+//!
+//! - A *recovered* cluster goes on with what one of its members had. The other members are left behind for good: their
+//!   commands have no effect, and they are told so when they come back.
+//! - A *restored* cluster is a new one, with the content of a backup.
+//!
+//! Bridges and clients may have confirmed more stanzas than this copy knows of, and their count would confirm new ones that
+//! they never got. So no session can be resumed, unless the copy is that of the last leader. What waits for a bridge or a user still waits.
+//!
+//! No entry of the log makes these changes, since there is no other member that would have to decide alike.
+
+use super::{Context, Level, NodeRun, Queue, Router, SessionId};
+
+/// Stands for the last run of a node that was left behind. No node counts so many starts.
+const LEFT_BEHIND: u64 = u64::MAX;
+/// How long restored stanzas wait for their bridge. An administrator must first add members and correct DNS.
+const RESTORED_SECONDS: u32 = 3600;
+
+impl Router {
+    /// Goes on without the other nodes, as of the entry `index` at the time `stamp`. `keeper` is the node that has this
+    /// copy, `led` says whether it led to the end, and `members` are all members that there were.
+    pub fn recover(
+        &mut self,
+        keeper: u64,
+        led: bool,
+        members: impl IntoIterator<Item = u64>,
+        index: u64,
+        stamp: u64,
+    ) {
+        self.end_streams(led, index, stamp);
+        let known = std::mem::take(&mut self.nodes).into_keys();
+        for node in known.chain(members).filter(|node| *node != keeper) {
+            self.remember_removed(NodeRun {
+                node,
+                run: LEFT_BEHIND,
+            });
+        }
+    }
+
+    /// Whether the cluster was recovered without this node, which was a member before.
+    #[must_use]
+    pub fn was_left_behind(&self, node: u64) -> bool {
+        let gone = NodeRun {
+            node,
+            run: LEFT_BEHIND,
+        };
+        self.removed_nodes.contains(&gone)
+    }
+
+    /// Becomes the state of the new cluster `cluster`, as of the entry `index` at the time `stamp`.
+    ///
+    /// A recipient may have got a waiting stanza from the former cluster, and knows it by its id. Only the state of
+    /// [`Level::V0_3`] has a place for such ids, so the level rises to that if anything waits.
+    pub fn restore(&mut self, cluster: &str, index: u64, stamp: u64) {
+        let former = std::mem::replace(&mut self.cluster, cluster.to_owned());
+        self.end_streams(false, index, stamp);
+        self.former.push((former, index));
+        self.forget_unused_ids();
+        if !self.former.is_empty() {
+            self.level = self.level.max(Level::V0_3);
+        }
+        // Only bridges have sessions now. Lower levels have no place for the time.
+        let waiting = self.sessions.values_mut().filter(|it| !it.queue.is_empty());
+        for session in waiting.filter(|_| self.level >= Level::DEVICES) {
+            session.detach_seconds = RESTORED_SECONDS;
+        }
+        self.nodes.clear();
+        self.removed_nodes.clear();
+    }
+
+    /// Forgets the former clusters of which no stanza waits.
+    fn forget_unused_ids(&mut self) {
+        let sessions = self.sessions.values().map(|session| &session.queue);
+        let queues = sessions.chain(self.users.values().map(|user| &*user.offline));
+        let mut start = 0;
+        self.former.retain(|(_, end)| {
+            let entries = std::mem::replace(&mut start, *end)..*end;
+            queues
+                .clone()
+                .flat_map(Queue::items)
+                .any(|item| entries.contains(&item.index))
+        });
+    }
+
+    /// Ends all streams, and each session that cannot be resumed, as if all nodes had failed. Unless the counters are
+    /// `complete`, none can be.
+    fn end_streams(&mut self, complete: bool, index: u64, stamp: u64) {
+        let mut context = Context::new(index, stamp, Vec::new());
+        for id in std::mem::take(&mut self.contested) {
+            if let Some(session) = self.sessions.get_mut(&id) {
+                session.newcomer = None;
+            }
+        }
+        for session in self.sessions.values_mut() {
+            session.managed &= complete;
+        }
+        // A session of a shared bridge hands its queue to those that are left, so those that can be resumed come last.
+        let mut ending: Vec<(bool, SessionId)> = self
+            .sessions
+            .iter()
+            .filter(|(_, session)| session.attached.is_some() || !session.managed)
+            .map(|(id, session)| (session.managed, *id))
+            .collect();
+        ending.sort_unstable();
+        for (_, id) in ending {
+            self.lose_stream(id, &mut context);
+        }
+    }
+}

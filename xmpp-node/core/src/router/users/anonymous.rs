@@ -1,0 +1,184 @@
+//! Temporary users: clients that log in without a secret (ANONYMOUS, RFC 4505; XEP-0175).
+//!
+//! Such a user begins with its session and ends with it, so it never has two. Its name is random. Its only secret is the id
+//! of the session: whoever knows it can resume the session, at any node. No other session can be resumed by its id alone.
+//!
+//! | A temporary user | |
+//! |---|---|
+//! | may enter rooms | all, or only the one that its token names; it then learns nothing of other rooms |
+//! | may write to users and bridges, and ask them | yes |
+//! | has contacts, subscriptions, blocked addresses, stored elements, reserved nicks, persistent rooms | no: `not-allowed` |
+//! | is among the users that administrators configure | no |
+//!
+//! # Bounds
+//! The command that adds such a user carries the maximum number of them, in all and from one address. If that is reached,
+//! the session from the same address that has waited longest to be resumed gives way. If none waits, the client gets
+//! `resource-constraint`.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use super::User;
+use crate::jid::{BareJid, Jid};
+use crate::router::sessions::clients::unpredictable;
+use crate::router::{
+    ChecksumHasher, ChecksumInput, Context, Level, Newcomer, Queue, Refusal, Router, SealedSecret,
+    SessionId, Visitor,
+};
+
+/// What is known of a temporary user.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Temporary {
+    /// Stands for the address from which its client first connected.
+    pub origin: u64,
+    /// The only room that it may enter; `None` if it may enter all.
+    pub room: Option<String>,
+    /// Who it is, as others in a room see it: an element `identity`, or nothing.
+    pub identity: String,
+}
+
+impl From<Visitor<'_>> for Temporary {
+    fn from(visitor: Visitor<'_>) -> Self {
+        Self {
+            origin: visitor.origin,
+            room: visitor.room.map(str::to_owned),
+            identity: visitor.identity.to_owned(),
+        }
+    }
+}
+
+impl ChecksumInput for Temporary {
+    fn feed(&self, hasher: &mut ChecksumHasher) {
+        let Self {
+            origin,
+            room,
+            identity,
+        } = self;
+        origin.feed(hasher);
+        hasher.number(u64::from(room.is_some()));
+        hasher.bytes(room.as_deref().unwrap_or_default().as_bytes());
+        identity.feed(hasher);
+    }
+}
+
+/// The names of the temporary users from each origin, and their number in all. Follows from the users.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(super) struct Origins {
+    all: usize,
+    each: BTreeMap<u64, BTreeSet<Jid>>,
+}
+
+impl Origins {
+    pub(super) fn all(&self) -> usize {
+        self.all
+    }
+
+    pub(super) fn add(&mut self, jid: BareJid<'_>, user: &User) {
+        if let Some(temporary) = &user.temporary {
+            self.all += 1;
+            let names = self.each.entry(temporary.origin).or_default();
+            names.insert(jid.to_jid());
+        }
+    }
+
+    pub(super) fn remove(&mut self, jid: BareJid<'_>, user: &User) {
+        let Some(temporary) = &user.temporary else {
+            return;
+        };
+        self.all -= 1;
+        if let Some(names) = self.each.get_mut(&temporary.origin) {
+            names.remove(&jid.to_jid());
+            if names.is_empty() {
+                self.each.remove(&temporary.origin);
+            }
+        }
+    }
+}
+
+impl Router {
+    /// The number of temporary users.
+    #[must_use]
+    pub fn temporary_users(&self) -> usize {
+        self.users.origins.all
+    }
+
+    /// Whether the session belongs to a temporary user.
+    pub(crate) fn is_temporary(&self, session: SessionId) -> bool {
+        self.temporary_of(session).is_some()
+    }
+
+    pub(crate) fn is_anonymous(&self, user: BareJid<'_>) -> bool {
+        self.users.get(user).is_some_and(User::is_temporary)
+    }
+
+    fn temporary_of(&self, session: SessionId) -> Option<&Temporary> {
+        let name = &self.sessions.get(&session)?.name;
+        self.users.get(name.entity()?)?.temporary.as_deref()
+    }
+
+    /// Begins a temporary user with its session. `most` says how many there may be, in all and from one origin.
+    pub(crate) fn bind_temporary(
+        &mut self,
+        newcomer: Newcomer,
+        username: &str,
+        visitor: Visitor<'_>,
+        most: (u32, u32),
+        context: &mut Context,
+    ) {
+        let resource = unpredictable(newcomer.session);
+        let address = Jid::from_normalized(&format!("{username}@{}/{resource}", self.domain));
+        // Names and ids are random, so a duplicate means that a node chose a bad one.
+        let taken = self.user(username).is_some() || self.sessions.contains_key(&newcomer.session);
+        let name = match address {
+            _ if self.level < Level::ANONYMOUS => {
+                return context.refuse(newcomer, Refusal::NotAuthorized);
+            }
+            Ok(name) if !taken && name.local().is_some() => name,
+            _ => return context.refuse(newcomer, Refusal::Conflict),
+        };
+        let origins = &self.users.origins;
+        let own = origins.each.get(&visitor.origin).map_or(0, BTreeSet::len);
+        if origins.all >= most.0 as usize || own >= most.1 as usize {
+            // A page that is loaded again leaves a session behind.
+            let Some(left) = self.longest_waiting(visitor.origin) else {
+                return context.refuse(newcomer, Refusal::TooManyUsers);
+            };
+            self.end_client(left, context);
+        }
+        let credentials = SealedSecret {
+            generation: 0,
+            sealed: Vec::new(),
+        };
+        let user = User {
+            sessions: BTreeMap::from([(resource, newcomer.session)]).into(),
+            temporary: Some(Box::new(visitor.into())),
+            ..User::new(credentials, context)
+        };
+        if let Some(jid) = name.entity() {
+            self.users.insert(jid, user);
+        }
+        self.begin_session(newcomer, name, Queue::default(), context);
+    }
+
+    /// The session of a temporary user from this origin that has waited longest for a stream.
+    fn longest_waiting(&self, origin: u64) -> Option<SessionId> {
+        // Every refused client causes this search, so it must not look at the sessions of all.
+        let names = self.users.origins.each.get(&origin)?.iter();
+        let users = names.filter_map(|name| self.users.get(name.entity()?));
+        let sessions = users.flat_map(|user| user.sessions.values());
+        let waiting = sessions.filter_map(|id| {
+            let session = self.sessions.get(id)?;
+            session.attached.is_none().then_some((session.since, *id))
+        });
+        waiting.min().map(|(_, id)| id)
+    }
+
+    /// Removes a temporary user whose session is over.
+    pub(crate) fn end_temporary(&mut self, jid: BareJid<'_>, context: &mut Context) {
+        let over = |user: &User| user.is_temporary() && user.sessions.is_empty();
+        if self.users.get(jid).is_some_and(over) {
+            self.remove_user(jid, context);
+        }
+    }
+}
