@@ -13,6 +13,7 @@ modules! {
     carbons::Carbons,
     roster::Rosters,
     muc::Muc,
+    last_activity::LastActivity,
     presence::Presence,
     offline::Offline,
     delivery::Delivery,
@@ -21,6 +22,8 @@ modules! {
     disco::Discovery,
     ping::Ping,
     version::Version,
+    time::EntityTime,
+    contact_addresses::ContactAddresses,
 }
 
 /// What a module says of itself.

@@ -10,6 +10,7 @@ mod entry;
 mod frozen;
 mod levels;
 mod limits;
+mod modules;
 mod rooms;
 mod routing;
 mod sessions;

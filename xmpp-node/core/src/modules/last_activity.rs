@@ -1,0 +1,108 @@
+//! Last activity (XEP-0012): when a user was last available, and with which status the user left.
+//!
+//! Only those who may see the presence of a user may ask. The domain tells no uptime, since a cluster has none.
+
+use serde::{Deserialize, Serialize};
+
+use super::{presence, roster};
+use crate::error::StanzaCondition;
+use crate::jid::{BareJid, Jid};
+use crate::module::{Envelope, Event, Module, NoCommand, Outcome, Stored};
+use crate::router::{Effects, Level, checksum};
+use crate::stanza::Kind;
+use crate::xml::element;
+
+const NS: &str = "jabber:iq:last";
+/// A longer status is cut, in bytes.
+const STATUS_BYTES: usize = 256;
+
+#[derive(Clone, Copy)]
+pub(crate) struct LastActivity(());
+
+const THIS: LastActivity = LastActivity(());
+
+/// The last time that a client of a user became unavailable.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Logout {
+    /// In milliseconds since 1970; 0 if there was none.
+    at: u64,
+    status: String,
+}
+
+impl Stored for Logout {
+    fn size(&self) -> u64 {
+        self.status.len() as u64
+    }
+
+    fn checksum(&self) -> u64 {
+        if self.at == 0 {
+            0
+        } else {
+            checksum(&(&self.at, &self.status))
+        }
+    }
+}
+
+impl Module for LastActivity {
+    const SINCE: Level = Level::V0_3;
+    const FEATURES: &[&str] = &[NS];
+    const XEPS: &[(u16, &str)] = &[(12, "Last Activity")];
+    const HAS_BUDGET: bool = true;
+
+    type State = ();
+    type User = Logout;
+    type Session = ();
+    type Command = NoCommand;
+
+    fn inbound(
+        cx: &mut Effects<'_>,
+        envelope: &Envelope<'_>,
+        to: &Jid,
+        user: BareJid<'_>,
+    ) -> Option<Outcome> {
+        let stanza = envelope.stanza;
+        if stanza.kind != Kind::Iq
+            || stanza.stanza_type()? != "get"
+            || !stanza.has_child("query", NS)
+        {
+            return None;
+        }
+        let from = Jid::from_normalized(&stanza.from()?).ok()?;
+        if from.entity() != Some(user) && !roster::is_subscribed(cx, from.bare_str(), user) {
+            return Some(Outcome::Error(StanzaCondition::Forbidden));
+        }
+        // A client tells its idle time itself (XEP-0012, 4).
+        let last = cx.user_state(THIS, user).filter(|_| to.is_bare())?;
+        let query = element("query").ns(NS);
+        Some(match last.at {
+            _ if presence::is_available(cx, user) => {
+                Outcome::Result(query.attr("seconds", 0).empty())
+            }
+            0 => Outcome::Error(StanzaCondition::ItemNotFound),
+            at => Outcome::Result(
+                query
+                    .attr("seconds", cx.now().saturating_sub(at) / 1000)
+                    .text(&last.status),
+            ),
+        })
+    }
+
+    fn on(cx: &mut Effects<'_>, event: Event<'_>) {
+        if let Event::Unavailable(session, farewell) = event
+            && presence::availability(cx, session).is_some()
+            && let Some(client) = cx.jid_of(session)
+            && let Some(user) = client.entity()
+        {
+            let status = farewell.and_then(|it| it.child_text("status"));
+            let status = status
+                .filter(|_| !cx.budget(THIS).is_full())
+                .unwrap_or_default();
+            let status = status[..status.floor_char_boundary(STATUS_BYTES)].to_owned();
+            let logout = Logout {
+                at: cx.now(),
+                status,
+            };
+            cx.change_user(THIS, user, |last| *last = logout);
+        }
+    }
+}

@@ -1,0 +1,257 @@
+//! What must hold for every module, and the modules that need no file of tests of their own.
+
+use super::rooms::{Place, full, session};
+use super::*;
+use crate::module::Module;
+use crate::modules::contact_addresses::{self, Addresses};
+
+const ANN: &str = "ann@example.test";
+const LAST: &str = "<query xmlns='jabber:iq:last'/>";
+
+/// Ann has used every feature that stores something, and Bob may see her presence.
+fn used() -> Place {
+    let mut place = Place::with_room(&["ann", "bob"]);
+    place.send(
+        "bob",
+        &format!(
+            "<presence from='{}' to='{ANN}' type='subscribe'/>",
+            full("bob")
+        ),
+    );
+    place.say(
+        "ann",
+        "presence",
+        "to='bob@example.test' type='subscribed'>",
+    );
+    for rest in [
+        ">",
+        "type='unavailable'><status>tea &amp; cake</status>",
+        ">",
+    ] {
+        place.say("ann", "presence", rest);
+    }
+    place.enter("ann");
+    for (kind, payload) in [
+        ("get", "<query xmlns='jabber:iq:roster'/>"),
+        ("get", "<blocklist xmlns='urn:xmpp:blocking'/>"),
+        (
+            "set",
+            "<block xmlns='urn:xmpp:blocking'><item jid='spam.test'/></block>",
+        ),
+        ("set", "<enable xmlns='urn:xmpp:carbons:2'/>"),
+        (
+            "set",
+            "<query xmlns='jabber:iq:private'><notes xmlns='urn:notes'/></query>",
+        ),
+    ] {
+        place.ask("ann", kind, ANN, payload);
+    }
+    set_contacts(&mut place, "admin", &["xmpp:admin@example.test"]);
+    place.forget();
+    place
+}
+
+fn set_contacts(place: &mut Place, purpose: &str, uris: &[&str]) {
+    let uris = uris.iter().map(|it| (*it).to_owned()).collect();
+    let command = contact_addresses::Command::Set(Addresses([(purpose.to_owned(), uris)].into()));
+    place.harness.propose(1, &command.into());
+}
+
+/// A module with state fails here until [`used`] gives it some.
+#[test]
+fn every_module_survives_a_snapshot_counts_its_size_and_forgets_a_removed_user() {
+    fn is_set<S: Stored>(state: &S) -> bool {
+        size_of::<S>() == 0 || *state != S::default() && state.checksum() != 0
+    }
+    fn holds<M: Listed>(router: &Router, without_ann: &Router) {
+        let (name, entry) = (M::NAME, M::entry(&router.modules));
+        let ann = &router.user("ann").expect("there").slots;
+        let client = &router.session(id(session("ann"))).expect("there").slots;
+        assert!(
+            is_set(&entry.state) && is_set(M::user(ann)) && is_set(M::session(client)),
+            "{name} is not used"
+        );
+
+        let again = restored(&snapshot(router)).expect("whole");
+        assert_eq!(M::entry(&again.modules), entry, "{name}");
+        assert_eq!(
+            M::user(&again.user("ann").expect("there").slots),
+            M::user(ann),
+            "{name}"
+        );
+        assert_eq!(
+            M::session(&again.sessions[&id(session("ann"))].slots),
+            M::session(client),
+            "{name}"
+        );
+
+        assert_eq!(
+            (entry.used, entry.used > 0),
+            (router.count::<M>(), M::HAS_BUDGET),
+            "{name}"
+        );
+
+        let left = M::entry(&without_ann.modules);
+        assert_eq!(left.used, without_ann.count::<M>(), "{name}");
+        assert!(left.used < entry.used || !M::HAS_BUDGET, "{name}");
+        let stored = postcard::to_stdvec(&left.state).expect("encodable");
+        assert!(
+            !String::from_utf8_lossy(&stored).contains(ANN),
+            "{name} remembers the user"
+        );
+    }
+    let mut place = used();
+    let before = place.harness.router.clone();
+    place
+        .harness
+        .propose(1, &Command::RemoveUser { name: "ann" });
+    each_module!(M => holds::<M>(&before, &place.harness.router));
+}
+
+#[test]
+fn no_module_acts_or_is_announced_below_its_level() {
+    let mut place = Place::new().at_level(Level::CONFORMANCE);
+    place.say("ann", "presence", ">");
+    place.say("ann", "presence", "type='unavailable'>");
+    set_contacts(&mut place, "admin", &["xmpp:admin@example.test"]);
+    assert_eq!(
+        restored(&snapshot(&place.harness.router)).expect("whole"),
+        place.harness.router
+    );
+    assert_eq!(place.answer("ann", "get", ANN, LAST), "service-unavailable");
+    let info = place.answer(
+        "ann",
+        "get",
+        DOMAIN,
+        &format!("<query xmlns='{}'/>", ns::DISCO_INFO),
+    );
+    each_module!(M => for feature in M::FEATURES {
+        assert_eq!(info.contains(&format!("'{feature}'")), M::SINCE <= Level::CONFORMANCE, "{feature}");
+    });
+}
+
+#[test]
+fn a_full_budget_stops_only_its_module_until_it_is_raised() {
+    let mut place = used();
+    let limit = |place: &mut Place, module: &str, bytes| {
+        let budgets = vec![(module.to_owned(), bytes)];
+        let change = LimitChange {
+            budgets,
+            ..LimitChange::default()
+        };
+        place
+            .harness
+            .propose(1, &Command::SetLimits(Box::new(change)));
+    };
+    let add = |place: &mut Place| {
+        let item = "<query xmlns='jabber:iq:roster'><item jid='dan@example.test'/></query>";
+        place.answer("ann", "set", ANN, item)
+    };
+    let digest = place.harness.router.configuration_digest();
+    limit(&mut place, "roster", Some(1));
+    assert_ne!(place.harness.router.configuration_digest(), digest);
+    place.harness.router = restored(&snapshot(&place.harness.router)).expect("whole");
+    assert_eq!(add(&mut place), "resource-constraint");
+    let block = "<block xmlns='urn:xmpp:blocking'><item jid='more.test'/></block>";
+    assert_eq!(place.answer("ann", "set", ANN, block), "");
+    limit(&mut place, "roster", None);
+    assert_eq!(add(&mut place), "");
+    limit(&mut place, "nothing", Some(1));
+    assert_eq!(place.harness.router.configuration_digest(), digest);
+}
+
+#[test]
+fn a_raised_limit_holds_for_queues_that_are_full() {
+    let limits = Limits {
+        queue_stanzas: 2,
+        ..Limits::default()
+    };
+    let mut place = Place::with_limits(limits);
+    let send = |place: &mut Place| {
+        place.say(
+            "ann",
+            "message",
+            &format!("to='{}' id='m'><body>b</body>", full("bob")),
+        );
+        place.harness.waiting(session("bob")).len()
+    };
+    assert_eq!([(); 3].map(|()| send(&mut place)), [1, 2, 2]);
+    let change = LimitChange {
+        queue_stanzas: Some(3),
+        ..LimitChange::default()
+    };
+    place
+        .harness
+        .propose(1, &Command::SetLimits(Box::new(change)));
+    assert_eq!([(); 2].map(|()| send(&mut place)), [3, 3]);
+}
+
+#[test]
+fn xep_0202_the_time_is_that_of_the_log() {
+    let mut place = Place::new();
+    place.harness.index = 86_401;
+    let time = place.answer("ann", "get", DOMAIN, "<time xmlns='urn:xmpp:time'/>");
+    assert_eq!(
+        time,
+        "<time xmlns='urn:xmpp:time'><tzo>+00:00</tzo><utc>1970-01-02T00:00:01.000Z</utc></time>"
+    );
+}
+
+#[test]
+fn xep_0157_addresses_are_in_service_discovery_and_change_the_capabilities() {
+    let mut place = Place::new();
+    let info = |place: &mut Place| {
+        place.answer(
+            "ann",
+            "get",
+            DOMAIN,
+            &format!("<query xmlns='{}'/>", ns::DISCO_INFO),
+        )
+    };
+    let without = (info(&mut place), place.harness.router.capabilities());
+    set_contacts(
+        &mut place,
+        "abuse",
+        &["https://example.test/?a&b", "mailto:abuse@example.test"],
+    );
+    let field = "<field var='abuse-addresses' type='list-multi'><value>https://example.test/?a&amp;b</value><value>mailto:";
+    assert!(info(&mut place).contains(field));
+    assert_ne!(place.harness.router.capabilities(), without.1);
+    set_contacts(&mut place, "abuse", &[]);
+    assert_eq!(
+        (info(&mut place), place.harness.router.capabilities()),
+        without
+    );
+}
+
+#[test]
+fn xep_0012_only_those_who_may_see_the_presence_learn_the_last_activity() {
+    let mut place = used();
+    assert_eq!(
+        place.answer("bob", "get", ANN, LAST),
+        "<query xmlns='jabber:iq:last' seconds='0'/>"
+    );
+    let status = format!(
+        "type='unavailable'><status>&lt;{}</status>",
+        "ä".repeat(200)
+    );
+    place.say("ann", "presence", &status);
+    // A client that is not available does not leave again.
+    place.say("ann", "presence", "type='unavailable'>");
+    place.harness.index += 98;
+    let expected = format!(
+        "<query xmlns='jabber:iq:last' seconds='100'>&lt;{}</query>",
+        "ä".repeat(127)
+    );
+    assert_eq!(place.answer("bob", "get", ANN, LAST), expected);
+    for to in [ANN, &full("ann"), "nobody@example.test"] {
+        assert_eq!(place.answer("cat", "get", to, LAST), "forbidden", "{to}");
+    }
+    assert_eq!(
+        place.answer("cat", "get", "cat@example.test", LAST),
+        "item-not-found"
+    );
+    place.heard("ann");
+    let asked = place.ask("bob", "get", &full("ann"), LAST);
+    assert_eq!(place.harness.waiting(session("ann")), [asked]);
+}
