@@ -121,6 +121,13 @@ async def test_a_reload_names_the_changed_settings_that_it_has_not_taken_up(clus
         file = tmp_path / "node.toml"
         file.write_text(file.read_text().replace("[clients]", "# a comment\n[clients]\nplain = true") + "[limits]\nconnections = 77\n")
         assert node.xmpp("reload") == {"need_restart": ["clients.plain", "limits.connections"]}
+        good = file.read_text()
+        file.write_text(good + "conections = 5\n")
+        assert "limits.conections" in node.xmpp("reload")["unknown"]
+        for line in ("max_depth = 0", "max_depth = 'deep'"):
+            file.write_text(good + line)
+            with pytest.raises(ValueError, match="would not start again.*limits.max_depth"):
+                node.xmpp("reload")
 
 
 async def test_a_bundle_whose_own_certificate_is_not_the_first_is_told_so(cluster: Cluster, tmp_path: Path, free_ports: int) -> None:

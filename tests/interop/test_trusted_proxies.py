@@ -150,3 +150,14 @@ async def test_the_log_and_the_doctor_say_why_clients_stay_out(harness: Harness)
         report = diagnosis.run(harness.binaries, "--socket", harness.directory / "data/admin.sock", "doctor")
         found = {one["object"]: (one["severity"], "other.test" in one["what"]) for one in report.refusals}
         assert found == {"cause unknown_domain": ("warning", True), "cause missing_tls": ("notice", False)}
+
+
+async def test_a_wrong_path_and_a_skipped_starttls_leave_their_causes(harness: Harness) -> None:
+    async with harness.node(clients=settings(harness.port)) as node:
+        upgrade = "GET /ws?token=secret HTTP/1.1\r\nHost: example.test\r\nSec-WebSocket-Key: a2V5\r\n\r\n"
+        login = client_header(node.domain) + "<auth xmlns='urn:ietf:params:xml:ns:xmpp-sasl' mechanism='PLAIN'/>"
+        for port, text, cause in ((harness.port + 6, upgrade, "upgrade"), (node.client[1], login, "missing_tls")):
+            with socket.create_connection(("127.0.0.1", port), CEILING) as peer:
+                peer.sendall(text.encode())
+                await eventually(lambda cause=cause: cause in refused(node), cause)
+            assert "secret" not in refused(node)[cause]["detail"]

@@ -120,13 +120,15 @@ impl Settings {
     /// The keys that have other values in the file now than they had at the start, sorted.
     ///
     /// # Errors
-    /// The file cannot be read any more, or is no TOML.
-    pub fn changed_keys(&self) -> Result<Vec<String>, SettingsError> {
+    /// The file cannot be read any more, or has a value with which the node would not start.
+    pub fn changed_keys(&self) -> Result<xmpp_node_api::admin::Reloaded, SettingsError> {
         let (path, old) = &self.file;
-        let changed = file::read_text(path).and_then(|new| file::changed_keys(old, &new));
-        changed.map_err(|fault| SettingsError {
+        let changed = file::read_text(path)
+            .map_err(|fault| vec![fault])
+            .and_then(|new| file::changed_keys(old, &new));
+        changed.map_err(|faults| SettingsError {
             file: path.clone(),
-            faults: vec![fault],
+            faults,
         })
     }
 

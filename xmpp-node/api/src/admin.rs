@@ -8,6 +8,7 @@
 //! Length: one enum with all requests, and what stands beside each of them.
 
 mod check;
+mod cluster;
 mod error;
 mod rooms;
 mod survivors;
@@ -18,6 +19,7 @@ use std::fmt;
 use serde::{Deserialize, Deserializer, Serialize};
 
 pub use self::check::{MAX_SECRET_BYTES, MAX_USER_BYTES, MAX_VOTERS};
+pub use self::cluster::{Budget, ClusterLimits, Contacts, LimitChange};
 pub use self::error::{AdminError, ErrorCode};
 pub use self::rooms::{
     Affiliation, AffiliationName, Affiliations, Occupant, RoleName, Room, RoomDetails,
@@ -223,6 +225,17 @@ pub enum Request {
         /// Name of the room.
         name: String,
     },
+    /// Shows the limits of queues and the budgets of modules. Answers [`Response::Limits`].
+    ShowLimits {},
+    /// Changes them, wholly or not at all. Answers [`Response::Limits`].
+    SetLimits(LimitChange),
+    /// Shows the contact addresses of the service. Answers [`Response::Contacts`].
+    ShowContacts {},
+    /// Replaces the contact addresses of the purposes that it names. Answers [`Response::Contacts`].
+    SetContacts {
+        /// An empty list removes the addresses of a purpose.
+        addresses: Contacts,
+    },
     /// Reads certificates and keys again. Answers [`Response::Done`] if all are good, or [`Response::Reloaded`] if
     /// the configuration file has changed too.
     Reload {},
@@ -230,7 +243,7 @@ pub enum Request {
 
 impl Request {
     /// Every name, the last part of the request's path.
-    pub const NAMES: [&'static str; 31] = [
+    pub const NAMES: [&'static str; 35] = [
         "status",
         "initialize",
         "join",
@@ -261,6 +274,10 @@ impl Request {
         "create_room",
         "set_room",
         "destroy_room",
+        "show_limits",
+        "set_limits",
+        "show_contacts",
+        "set_contacts",
         "reload",
     ];
 
@@ -298,6 +315,10 @@ impl Request {
             Self::CreateRoom { .. } => "create_room",
             Self::SetRoom { .. } => "set_room",
             Self::DestroyRoom { .. } => "destroy_room",
+            Self::ShowLimits {} => "show_limits",
+            Self::SetLimits(_) => "set_limits",
+            Self::ShowContacts {} => "show_contacts",
+            Self::SetContacts { .. } => "set_contacts",
             Self::Reload {} => "reload",
         }
     }
@@ -314,6 +335,8 @@ impl Request {
                 | Self::ListUsers {}
                 | Self::ListRooms {}
                 | Self::ShowRoom { .. }
+                | Self::ShowLimits {}
+                | Self::ShowContacts {}
         )
     }
 
@@ -338,6 +361,12 @@ impl Request {
             Self::ListUsers {} => Vec::deserialize(answer).map(Response::Users),
             Self::ListRooms {} => Rooms::deserialize(answer).map(Response::Rooms),
             Self::ShowRoom { .. } => RoomDetails::deserialize(answer).map(Response::Room),
+            Self::ShowLimits {} | Self::SetLimits(_) => {
+                ClusterLimits::deserialize(answer).map(Response::Limits)
+            }
+            Self::ShowContacts {} | Self::SetContacts { .. } => {
+                Contacts::deserialize(answer).map(Response::Contacts)
+            }
             Self::Reload {} => Reloaded::deserialize(answer).map(Response::from),
             Self::Initialize { .. }
             | Self::Join { .. }
@@ -398,6 +427,10 @@ pub enum Response {
     Rooms(Rooms),
     /// One chat room.
     Room(RoomDetails),
+    /// Limits and budgets.
+    Limits(ClusterLimits),
+    /// The contact addresses.
+    Contacts(Contacts),
     /// Certificates were reloaded, but changed settings were not.
     Reloaded(Reloaded),
 }
@@ -408,6 +441,9 @@ pub struct Reloaded {
     /// The keys that have changed in the configuration file since the node started, sorted.
     #[serde(default)]
     pub need_restart: Vec<String>,
+    /// A key or value in the file that this release does not know, and with which it would not start.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unknown: Option<String>,
 }
 
 impl From<Reloaded> for Response {

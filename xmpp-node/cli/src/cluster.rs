@@ -2,6 +2,8 @@
 //!
 //! For a node with a directory of its own, see [`super::home`], requests that must wait are kept for its next start.
 
+mod settings;
+
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -77,6 +79,10 @@ pub(super) enum ClusterCommand {
         #[command(subcommand)]
         command: Option<LevelCommand>,
     },
+    /// Show or change the limits of queues, and the budgets of what modules store.
+    Limits(settings::LimitArguments),
+    /// Show or change the addresses at which users reach those who run the service.
+    Contacts(settings::ContactArguments),
     /// Transfer leadership to another node.
     TransferLeader {
         /// Name of the next leader [default: the node with the longest log].
@@ -90,6 +96,8 @@ impl ClusterCommand {
         match &self {
             Self::Status
             | Self::Level { .. }
+            | Self::Limits(_)
+            | Self::Contacts(_)
             | Self::Recover { .. }
             | Self::TransferLeader { .. } => {}
             _ => managed::refuse("who is in the cluster, and how its members trust each other,")?,
@@ -148,6 +156,8 @@ impl ClusterCommand {
             Self::Level {
                 command: Some(LevelCommand::Raise { yes }),
             } => level::raise(client, yes, output).await,
+            Self::Limits(wanted) => settings::limits(client, wanted, output).await,
+            Self::Contacts(wanted) => settings::contacts(client, wanted, output).await,
             Self::TransferLeader { to } => {
                 let to = to.map(Member::Name);
                 done(

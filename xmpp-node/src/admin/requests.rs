@@ -4,6 +4,7 @@
 //! membership to the leader.
 
 mod bridges;
+mod cluster;
 pub(crate) mod forwarding;
 mod majority;
 mod rooms;
@@ -15,7 +16,7 @@ use std::io::BufRead;
 use tokio::time::timeout;
 use xmpp_core::router::{Command, Level};
 use xmpp_node_api::address::HostPort;
-use xmpp_node_api::admin::{AdminError, ErrorCode, Member as Named, Reloaded, Request, Response};
+use xmpp_node_api::admin::{AdminError, ErrorCode, Member as Named, Request, Response};
 
 use super::{Control, WriteBackup};
 use crate::consensus::ConsensusError;
@@ -55,6 +56,9 @@ const fn reads_state(request: &Request) -> bool {
             | Request::ShowRoom { .. }
             | Request::CreateRoom { .. }
             | Request::SetRoom { .. }
+            | Request::ShowLimits {}
+            | Request::SetLimits(_)
+            | Request::ShowContacts {}
     )
 }
 
@@ -118,6 +122,14 @@ impl Node {
                     .await?
             }
             Request::DestroyRoom { name } => self.destroy_room(&name).await?,
+            Request::ShowLimits {} => return self.cluster_limits().map(Response::Limits),
+            Request::SetLimits(change) => {
+                return self.set_limits(change).await.map(Response::Limits);
+            }
+            Request::ShowContacts {} => return Ok(Response::Contacts(self.contacts())),
+            Request::SetContacts { addresses } => {
+                return self.set_contacts(addresses).await.map(Response::Contacts);
+            }
             Request::Initialize { cluster_id } => self.initialize(&cluster_id).await?,
             Request::Join { address, bridges } => {
                 // A learner may ask again, since an earlier request may not have been finished.
@@ -201,14 +213,14 @@ impl Node {
                         ),
                     );
                 }
-                let need_restart = self.settings.changed_keys().map_err(|error| {
+                let reloaded = self.settings.changed_keys().map_err(|error| {
                     let text = format!(
                         "certificates are up to date, but the node would not start again: {error}"
                     );
                     AdminError::new(ErrorCode::Invalid, text)
                         .with_fix("mend the configuration file; what was in force stays in force")
                 })?;
-                return Ok(Reloaded { need_restart }.into());
+                return Ok(reloaded.into());
             }
         }
         Ok(Response::Done {})

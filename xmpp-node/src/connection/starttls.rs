@@ -7,6 +7,8 @@ use xmpp_core::error::{StreamCondition, StreamError};
 use xmpp_core::framer::{Frame, Framer};
 use xmpp_core::stream::starttls::{StartTls, Step};
 
+use xmpp_node_api::status::ClientRefusalCause;
+
 use super::{StreamContext, Welcome, stream_id};
 use crate::admission::Source;
 
@@ -36,6 +38,13 @@ async fn negotiate(
                         && machine.error() == Some(StreamCondition::HostUnknown)
                     {
                         context.refuse_domain(header.to.as_deref(), source);
+                    }
+                    if machine.error() == Some(StreamCondition::NotAuthorized) {
+                        context.refuse(
+                            ClientRefusalCause::MissingTls,
+                            source,
+                            "it skips STARTTLS, which clients.listen requires",
+                        );
                     }
                 }
                 Err(error) => {

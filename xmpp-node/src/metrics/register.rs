@@ -150,7 +150,7 @@ impl Metrics {
         );
         r.register(
             "kept_bytes",
-            "Bytes of contacts and presences of all users, of chat rooms, and of requests of shared bridges; at most a quarter of limits.state_bytes",
+            "Bytes that all modules store, and of requests of shared bridges; xmpp cluster limits shows the budgets",
             self.kept_bytes.clone(),
         );
         r.register(

@@ -314,7 +314,7 @@ impl Node {
                 key,
                 file,
                 cluster,
-                "the cluster was initialised with another value, which rules: that of the file has no effect"
+                "the cluster has another value, which rules: that of the file has no effect, and `xmpp cluster limits` changes that of the cluster"
             );
         }
     }

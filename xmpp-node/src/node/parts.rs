@@ -176,7 +176,7 @@ pub(super) fn timing(settings: &Settings) -> Timing {
     }
 }
 
-/// Limits of the replicated state. `initialize` puts them into that state, where they stay: `apply` must decide in the
+/// Limits of the replicated state. `initialize` puts them into that state, where only `set_limits` changes them: `apply` must decide in the
 /// same way on all nodes, whatever their configuration files say.
 pub(crate) fn router_limits(limits: &Limits) -> router::Limits {
     router::Limits {
@@ -187,7 +187,7 @@ pub(crate) fn router_limits(limits: &Limits) -> router::Limits {
     }
 }
 
-/// Limits in the configuration file that differ from those with which the cluster was initialised: key, value in the
+/// Limits in the configuration file that differ from those of the cluster: key, value in the
 /// file, value of the cluster.
 pub(super) fn differing_limits(
     limits: &Limits,

@@ -4,7 +4,10 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use xmpp_files::watched;
+use xmpp_node_api::admin::Reloaded;
 use xmpp_node_api::config::{Config, Fault};
+
+const NEWER: &str = "; if a newer release wrote it, start that one";
 
 pub(super) fn read_text(path: &Path) -> Result<String, Fault> {
     let fault = |reason: String| Fault::new("(file)", reason);
@@ -27,7 +30,7 @@ pub(super) fn parse(text: &str) -> Result<Config, Fault> {
         let line = text.get(..at).unwrap_or_default().matches('\n').count() + 1;
         let mut reason = error.message().replace('\n', ", ");
         if reason.starts_with("unknown field") || reason.starts_with("unknown variant") {
-            reason.push_str("; if a newer release wrote it, start that one");
+            reason.push_str(NEWER);
         }
         Fault::new(key_at(text, line), format!("line {line}: {reason}"))
     })
@@ -39,14 +42,24 @@ pub(super) fn sets(text: &str, section: &str, key: &str) -> bool {
     table.get(section).and_then(|keys| keys.get(key)).is_some()
 }
 
-/// The keys whose values differ between two files. It needs no [`Config`], since a newer release may have written the new one.
-pub(super) fn changed_keys(old: &str, new: &str) -> Result<Vec<String>, Fault> {
-    let table = |text: &str| toml::from_str::<toml::Table>(text).map(toml::Value::Table);
-    match (table(old), table(new)) {
-        (Ok(old), Ok(new)) => Ok(differences("", Some(&old), Some(&new))),
-        // The fault of `parse` names the line, and never quotes it.
-        _ => parse(new).map(|_| Vec::new()),
-    }
+/// The keys whose values differ between two files, or the faults of the new one. An unknown key is only a warning: an upgrade
+/// writes the file for the newer release while the older one runs.
+pub(super) fn changed_keys(old: &str, new: &str) -> Result<Reloaded, Vec<Fault>> {
+    let table = |text: &str| {
+        toml::from_str::<toml::Table>(text)
+            .map(toml::Value::Table)
+            .ok()
+    };
+    let unknown = match parse(new).map(|config| config.faults()) {
+        Ok(faults) if faults.is_empty() => None,
+        Ok(faults) => return Err(faults),
+        Err(fault) if fault.reason.ends_with(NEWER) => Some(fault.to_string()),
+        Err(fault) => return Err(vec![fault]),
+    };
+    Ok(Reloaded {
+        need_restart: differences("", table(old).as_ref(), table(new).as_ref()),
+        unknown,
+    })
 }
 
 fn differences(key: &str, old: Option<&toml::Value>, new: Option<&toml::Value>) -> Vec<String> {
@@ -106,7 +119,11 @@ mod tests {
             "clients.users",
             "relay",
         ];
-        assert_eq!(changed_keys(old, new).expect("TOML"), keys);
+        let table = |text: &str| text.parse::<toml::Table>().map(toml::Value::Table).ok();
+        assert_eq!(
+            differences("", table(old).as_ref(), table(new).as_ref()),
+            keys
+        );
         assert!(changed_keys(old, "[clients").is_err());
     }
 }

@@ -49,7 +49,21 @@ pub(super) fn answer(
         "/.well-known/host-meta.json" => found("application/json", host_meta_json(host)),
         // The health checks of load balancers ask for it.
         "/" => plain(StatusCode::OK, about),
-        _ => plain(StatusCode::NOT_FOUND, about),
+        _ => {
+            if request.headers().contains_key(header::SEC_WEBSOCKET_KEY) {
+                let source = Source::from(
+                    browser
+                        .proxies
+                        .forwarded_for(browser.address, request.headers()),
+                );
+                // The path itself may contain a token.
+                let detail = "it asks for a WebSocket at another path than /xmpp-websocket";
+                shared
+                    .context
+                    .refuse(ClientRefusalCause::Upgrade, source, detail);
+            }
+            plain(StatusCode::NOT_FOUND, about)
+        }
     };
     let is_refusal = response.status() == StatusCode::BAD_REQUEST;
     let headers = response.headers_mut();

@@ -16,6 +16,9 @@ const MAX_ROOM_LISTS: usize = 100;
 /// The most bridges that a joining node may name; a cluster cannot have more.
 const MAX_KNOWN_BRIDGES: usize = 4096;
 
+/// With the highest budgets for all modules, a snapshot still has a size that nodes accept.
+const BUDGET_BYTES: std::ops::RangeInclusive<u64> = 1 << 16..=8 << 30;
+
 impl Request {
     /// The first field that is out of bounds, with the rule that it breaks.
     #[must_use]
@@ -88,7 +91,19 @@ impl Request {
                         )
                     })
             }
+            Self::SetLimits(change) => change.budgets.iter().find_map(|(module, bytes)| {
+                let outside = bytes.is_some_and(|bytes| !BUDGET_BYTES.contains(&bytes));
+                fault(
+                    &format!("budgets.{module}"),
+                    outside.then_some("must be 65536 to 8589934592 bytes"),
+                )
+            }),
+            Self::SetContacts { addresses } => addresses.iter().find_map(|(purpose, uris)| {
+                fault(&format!("addresses.{purpose}"), uris_fault(uris))
+            }),
             Self::Status {}
+            | Self::ShowLimits {}
+            | Self::ShowContacts {}
             | Self::Survivors {}
             | Self::Recover {}
             | Self::RemoveMember { .. }
@@ -129,6 +144,18 @@ fn known_fault(bridges: &[KnownBridge]) -> Option<Fault> {
 fn user_fault(name: &str) -> Option<&'static str> {
     let good = (1..=MAX_USER_BYTES).contains(&name.len()) && !name.contains(['@', '/']);
     (!good).then_some("must have 1 to 1023 bytes, and neither '@' nor '/': it is the part of the address before '@'")
+}
+
+/// Anybody gets the addresses in one answer, so they are few and short.
+fn uris_fault(uris: &[String]) -> Option<&'static str> {
+    let is_uri = |uri: &String| {
+        let (scheme, rest) = uri.split_once(':').unwrap_or_default();
+        !scheme.is_empty()
+            && scheme.bytes().all(|it| it.is_ascii_alphabetic())
+            && (1..=255).contains(&rest.len())
+            && rest.bytes().all(|it| it.is_ascii_graphic())
+    };
+    (uris.len() > 8 || !uris.iter().all(is_uri)).then_some("must be at most 8 URIs, such as mailto:admin@example.test, each in ASCII, without blanks and with at most 255 bytes after the scheme")
 }
 
 fn room_fault(settings: &RoomSettings) -> Option<Fault> {

@@ -85,6 +85,15 @@ fn the_tag_of_every_request_is_its_name() {
             affiliations: Affiliations::from([(name(), AffiliationName::Owner)]),
         },
         Request::DestroyRoom { name: name() },
+        Request::ShowLimits {},
+        Request::SetLimits(LimitChange {
+            budgets: [(name(), None)].into(),
+            ..LimitChange::default()
+        }),
+        Request::ShowContacts {},
+        Request::SetContacts {
+            addresses: [(name(), vec![name()])].into(),
+        },
         Request::Reload {},
     ];
     assert_eq!(all.each_ref().map(Request::name), Request::NAMES);

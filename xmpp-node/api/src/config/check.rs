@@ -190,11 +190,8 @@ impl Config {
             crowded.then_some("must not be given more than 16 times"),
         );
         self.check_listeners(&mut note);
-        for range in self.limits.ranges() {
-            note(&format!("limits.{}", range.name), range.fault().as_deref());
-        }
-        for (name, holds, rule) in self.limits.rules() {
-            note(&format!("limits.{name}"), (!holds).then_some(rule));
+        for fault in self.limits.faults() {
+            note(&fault.key, Some(&fault.reason));
         }
         for range in self.timing.ranges() {
             note(&format!("timing.{}", range.name), range.fault().as_deref());

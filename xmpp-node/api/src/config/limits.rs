@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::check::Range;
+use super::check::{Fault, Range};
 use crate::time::duration_text;
 
 /// The largest value of `limits.max_stanza_bytes`; the frames between nodes are only a little larger.
@@ -49,13 +49,13 @@ pub struct Limits {
     /// count. Default 10s; 100ms to 1m.
     #[serde(with = "duration_text")]
     pub handshake_timeout: Duration,
-    /// Stanzas that wait for one session; fixed for the cluster when it is initialised. Default 10 000; 1 to 1 000 000. The
+    /// Stanzas that wait for one session; counts when the cluster is initialised, and `xmpp cluster limits` changes it later. Default 10 000; 1 to 1 000 000. The
     /// sender of a stanza to a full queue gets `resource-constraint`.
     pub session_queue_stanzas: usize,
-    /// Bytes that wait for one session; fixed for the cluster when it is initialised. Default 16 777 216; 65 536 to 1 073 741 824, and at least twice
+    /// Bytes that wait for one session; counts when the cluster is initialised, and `xmpp cluster limits` changes it later. Default 16 777 216; 65 536 to 1 073 741 824, and at least twice
     /// `max_stanza_bytes`.
     pub session_queue_bytes: usize,
-    /// Bytes that wait for all sessions together; fixed for the cluster when it is initialised. Default 268 435 456; 1 048 576 to 68 719 476 736, and at least
+    /// Bytes that wait for all sessions together; counts when the cluster is initialised, and `xmpp cluster limits` changes it later. Default 268 435 456; 1 048 576 to 68 719 476 736, and at least
     /// `session_queue_bytes`.
     pub state_bytes: usize,
     /// Stanzas of one session that were read but are not accepted yet; then its socket is not read. Default 256;
@@ -193,6 +193,23 @@ impl Limits {
                 16 << 30,
             ),
         ]
+    }
+
+    /// The values that are out of bounds, or do not fit together.
+    #[must_use]
+    pub fn faults(&self) -> Vec<Fault> {
+        let ranges = self
+            .ranges()
+            .into_iter()
+            .filter_map(|range| Some((range.name, range.fault()?)));
+        let rules = self
+            .rules()
+            .into_iter()
+            .filter_map(|(name, holds, rule)| (!holds).then(|| (name, rule.to_owned())));
+        ranges
+            .chain(rules)
+            .map(|(name, reason)| Fault::new(format!("limits.{name}"), reason))
+            .collect()
     }
 
     /// The rules between fields: the key, whether the rule holds, and its text.

@@ -48,7 +48,7 @@ fn finding(refusal: &ClientRefusal) -> Finding {
         }
         Cause::Origin => "if that page is yours, add its origin to clients.websocket_origins",
         Cause::Upgrade => {
-            "let the proxy speak HTTP/1.1 and pass on the headers Upgrade, Connection and Sec-WebSocket-*"
+            "let the proxy speak HTTP/1.1, keep the path /xmpp-websocket, and pass on the headers Upgrade, Connection and Sec-WebSocket-*"
         }
         Cause::Limit => {
             "raise that limit on all nodes; if the address is that of a proxy, add it to clients.trusted_proxies"

@@ -34,6 +34,14 @@ pub(super) fn doubt(name: &str, password: &str, is_first: bool) -> Option<&'stat
         Some("the password is in quotation marks, which are a part of it")
     } else if is_hash(password) {
         Some("the password looks like a hash; the user would have to type the hash itself")
+    } else if matches!(password, "*" | "!" | "!!" | "!*" | "x") {
+        Some(
+            "this marks a locked account in /etc/shadow, and is now a password that everybody can guess",
+        )
+    } else if password.starts_with("{PLAIN}") {
+        Some("{PLAIN} is a part of the password")
+    } else if password.contains(" #") || password.contains("\t#") {
+        Some("what looks like a comment is a part of the password")
     } else if password.split(':').count() >= 6 {
         Some(
             "it looks like a line of /etc/passwd or /etc/shadow; all that follows the first colon is the password",
@@ -47,7 +55,7 @@ pub(super) fn doubt(name: &str, password: &str, is_first: bool) -> Option<&'stat
     }
 }
 
-/// Whether a text has the form of crypt(3), of LDAP and htpasswd, of Django, or of ejabberd's SCRAM keys.
+/// Whether a text has the form of crypt(3), of LDAP and htpasswd, of Django, of htdigest, of MySQL, or of ejabberd's SCRAM keys.
 fn is_hash(text: &str) -> bool {
     let schemes = [
         "$1$",
@@ -75,9 +83,14 @@ fn is_hash(text: &str) -> bool {
                 .bytes()
                 .all(|it| it.is_ascii_uppercase() || it.is_ascii_digit() || b"-_".contains(&it))
     };
-    text.len() >= 20 && (schemes.iter().any(|it| text.starts_with(it)) || in_braces.is_some_and(is_scheme))
+    let is_hex = |digits: &str, count| {
+        digits.len() == count && digits.bytes().all(|it| it.is_ascii_hexdigit())
+    };
+    text.rsplit_once(':').is_some_and(|(_, digest)| is_hex(digest, 32))
+|| text.strip_prefix('*').is_some_and(|digest| is_hex(digest, 40))
+|| text.len() >= 20 && (schemes.iter().any(|it| text.starts_with(it)) || in_braces.is_some_and(is_scheme))
         // Random passwords often have 32 hexadecimal digits too, such as those of Jitsi.
-        || matches!(text.len(), 40 | 64 | 128) && text.bytes().all(|it| it.is_ascii_hexdigit())
+        || [40, 64, 128].into_iter().any(|count| is_hex(text, count))
 }
 
 #[cfg(test)]
@@ -96,6 +109,11 @@ mod tests {
             ("romeo", &format!("$2y$05${long}"), "hash"),
             ("romeo", &format!("{{SSHA}}{long}"), "hash"),
             ("romeo", &"0a".repeat(20), "hash"),
+            ("romeo", &format!("realm:{}", "0a".repeat(16)), "hash"),
+            ("romeo", &format!("*{}", "0A".repeat(20)), "hash"),
+            ("romeo", "!", "locked"),
+            ("romeo", "{PLAIN}horse", "PLAIN"),
+            ("romeo", "horse # of sales", "comment"),
             ("romeo", "x:1000:1000::/home/romeo:/bin/sh", "/etc/passwd"),
             ("strau\u{df}", "horse", "RFC 6122"),
         ] {

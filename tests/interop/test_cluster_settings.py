@@ -1,0 +1,90 @@
+"""Limits, budgets and contact addresses change on a running cluster, and slixmpp reads the small extensions."""
+
+import datetime
+
+import pytest
+from slixmpp.exceptions import IqError
+
+from harness import Cluster, eventually, printed
+from test_rooms import PASSWORD, Occupant, end
+
+
+async def user(cluster: Cluster, name: str, *plugins: str) -> Occupant:
+    client = Occupant(cluster, f"{cluster.user(name, PASSWORD)}/r", PASSWORD, cluster.nodes[1])
+    for plugin in plugins:
+        client.register_plugin(plugin)
+    return await client.start()
+
+
+async def test_a_budget_is_lowered_and_raised_under_a_client(cluster: Cluster) -> None:
+    first, _, third = cluster.nodes
+    ann = await user(cluster, "budgeted")
+    used = cluster.xmpp(first, "cluster", "limits")["budgets"]["roster"]["used"]
+    try:
+        cluster.xmpp(first, "cluster", "limits", "--budget", f"roster={used + 65536}")
+        with pytest.raises(IqError, match="resource-constraint"):
+            for number in range(100):
+                await ann.update_roster(f"c{number}@{cluster.domain}", name="n" * 1000)
+        assert 50 < number < 60
+    finally:
+        limits = cluster.xmpp(third, "cluster", "limits", "--budget", "roster=default")
+    assert limits["budgets"]["roster"]["limit"] == limits["state_bytes"] // 4
+    await ann.update_roster(f"more@{cluster.domain}")
+    await end(ann)
+    cluster.xmpp(first, "user", "remove", ann.boundjid.user)
+
+
+async def test_limits_change_wholly_or_not_at_all(cluster: Cluster) -> None:
+    first, second, _ = cluster.nodes
+    before = cluster.xmpp(first, "cluster", "limits")["state_bytes"]
+    for words, fault in (
+        (["--budget", "rosters=1GiB"], "roster"),
+        (["--budget", "roster=1"], "budgets.roster"),
+        (["--session-queue-bytes", "64KiB"], "max_stanza_bytes"),
+    ):
+        with pytest.raises(ValueError, match=fault):
+            cluster.xmpp(first, "cluster", "limits", "--state-bytes", "1GiB", *words)
+    assert cluster.xmpp(second, "cluster", "limits")["state_bytes"] == before
+    try:
+        cluster.xmpp(first, "cluster", "limits", "--state-bytes", "1GiB")
+        assert "1.0 GiB" in printed(cluster, second, "cluster", "limits")
+    finally:
+        cluster.xmpp(first, "cluster", "limits", "--state-bytes", str(before))
+
+
+async def test_contact_addresses_are_discovered_and_the_capabilities_cover_them(cluster: Cluster) -> None:
+    first, uris = cluster.nodes[0], ["mailto:abuse@example.test", "https://example.test/?a=1&b=2"]
+    for wrong, fault in (("abuse=abuse@example.test", "URIs"), ("boss=xmpp:example.test", "admin")):
+        with pytest.raises(ValueError, match=fault):
+            cluster.xmpp(first, "cluster", "contacts", "--set", wrong)
+    assert cluster.xmpp(first, "cluster", "contacts", *(f"--set=abuse={uri}" for uri in uris)) == {"abuse": uris}
+    try:
+        await eventually(lambda: cluster.xmpp(cluster.nodes[1], "cluster", "contacts"), "the second node has them")
+        ann = await user(cluster, "curious", "xep_0115", "xep_0128")
+        info = (await ann.plugin["xep_0030"].get_info(cluster.domain, cached=False))["disco_info"]
+        assert [form.get_values()["abuse-addresses"] for form in info["forms"]] == [uris]
+        hashed = ann.plugin["xep_0115"].generate_verstring(info, "sha-1")
+        await ann.plugin["xep_0030"].get_info(cluster.domain, node=f"urn:xmppcluster:node#{hashed}", cached=False)
+        await end(ann)
+    finally:
+        assert cluster.xmpp(first, "cluster", "contacts", "--set", "abuse=") == {}
+
+
+async def test_time_and_last_activity(cluster: Cluster) -> None:
+    ann, bob = [await user(cluster, name, "xep_0012", "xep_0202") for name in ("leaver", "watcher")]
+    time = (await bob.plugin["xep_0202"].get_entity_time(cluster.domain))["entity_time"]["utc"]
+    assert abs(time - datetime.datetime.now(datetime.UTC)) < datetime.timedelta(minutes=1)
+    last, own = bob.plugin["xep_0012"].get_last_activity, ann.boundjid.bare
+    with pytest.raises(IqError, match="forbidden"):
+        await last(own)
+    ann.send_presence(pto=bob.boundjid.bare, ptype="subscribed")
+    ann.send_presence()
+    await ann.get_roster()
+    bob.send_presence()
+    bob.send_presence(pto=own, ptype="subscribe")
+    await eventually(lambda: bob.client_roster[own].resources, "bob sees ann")
+    assert (await last(own))["last_activity"]["seconds"] == 0
+    ann.send_presence(ptype="unavailable", pstatus="<gone> home")
+    await eventually(lambda: not bob.client_roster[own].resources, "ann has gone")
+    assert (await last(own))["last_activity"]["status"] == "<gone> home"
+    await end(ann, bob)

@@ -1,0 +1,44 @@
+//! Settings of the whole cluster that change while it runs: limits, budgets and contact addresses.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+/// The limits of queues, and the budgets of modules. The limits mean what the keys of `[limits]` with these names mean.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ClusterLimits {
+    /// Stanzas that may wait for one session.
+    pub session_queue_stanzas: u64,
+    /// Bytes that may wait for one session.
+    pub session_queue_bytes: u64,
+    /// Bytes that may wait for all sessions together.
+    pub state_bytes: u64,
+    /// The budgets by the names of their modules.
+    pub budgets: BTreeMap<String, Budget>,
+}
+
+/// The bytes that a module stores, and may store.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Budget {
+    /// The bytes in use.
+    pub used: u64,
+    /// The limit.
+    pub limit: u64,
+}
+
+/// New values for [`ClusterLimits`]. Those that are absent stay.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct LimitChange {
+    /// Stanzas that may wait for one session.
+    pub session_queue_stanzas: Option<usize>,
+    /// Bytes that may wait for one session.
+    pub session_queue_bytes: Option<usize>,
+    /// Bytes that may wait for all sessions together.
+    pub state_bytes: Option<usize>,
+    /// Bytes by the names of modules; `null` restores the default, a quarter of `state_bytes`.
+    pub budgets: BTreeMap<String, Option<u64>>,
+}
+
+/// URIs by their purposes (XEP-0157), such as `admin` and `abuse`.
+pub type Contacts = BTreeMap<String, Vec<String>>;
