@@ -14,7 +14,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
 use tokio::sync::{Notify, oneshot, watch};
-use xmpp_core::router::{ConfigureError, News, NodeRun, Refusal, Router, SessionId, Unreadable};
+use xmpp_core::router::{
+    ApplyEvent, ConfigureError, NodeRun, Refusal, Router, SessionId, Unreadable,
+};
 
 use crate::metrics::Metrics;
 use crate::refusals::Refusals;
@@ -177,14 +179,14 @@ impl AppliedState {
         &self,
         entries: impl IntoIterator<Item = (u64, Option<&'a Bytes>)>,
     ) -> Result<u64, Unreadable> {
-        let mut news = Vec::new();
+        let mut events = Vec::new();
         let mut last = None;
         let seen = {
             let mut router = self.router();
             for (index, batch) in entries {
                 if let Some(batch) = batch {
                     let before = router.ledger().accepted;
-                    router.apply(index, batch, &mut news)?;
+                    router.apply(index, batch, &mut events)?;
                     trace::passed(Step::Applied, [batch]);
                     let stanzas = router.ledger().accepted - before;
                     if stanzas > 0 {
@@ -197,17 +199,17 @@ impl AppliedState {
                 last = Some(index);
             }
             if let Some(last) = last {
-                self.commit_interest.applied(last, &news, &router);
+                self.commit_interest.applied(last, &events, &router);
             }
             // Under the same lock, so that a stream whose request is decided, and which has no session, finds the
             // refusal.
-            self.refuse(&news);
-            self.forgive(&news, &router);
+            self.refuse(&events);
+            self.forgive(&events, &router);
             let seen = self.own_last_request(&router);
             self.last_request.store(seen, Ordering::Release);
             seen
         };
-        self.tell(&news);
+        self.tell(&events);
         if let Some(last) = last {
             self.index.send_replace(last);
         }
@@ -240,9 +242,9 @@ impl AppliedState {
     }
 
     /// Keeps the refusals of this node's requests for their streams.
-    fn refuse(&self, news: &[News]) {
-        for item in news {
-            if let News::Refused {
+    fn refuse(&self, events: &[ApplyEvent]) {
+        for item in events {
+            if let ApplyEvent::Refused {
                 session,
                 at,
                 request,
@@ -258,9 +260,9 @@ impl AppliedState {
     }
 
     /// Forgets the refusals of bridges that have registered, at any node.
-    fn forgive(&self, news: &[News], router: &Router) {
-        for item in news {
-            if let News::Served(session) = item
+    fn forgive(&self, events: &[ApplyEvent], router: &Router) {
+        for item in events {
+            if let ApplyEvent::Served(session) = item
                 && let Some(session) = router.session(*session)
             {
                 self.refusals.registered(session.name.as_str());
@@ -268,24 +270,26 @@ impl AppliedState {
         }
     }
 
-    fn tell(&self, news: &[News]) {
-        if news.is_empty() {
+    fn tell(&self, events: &[ApplyEvent]) {
+        if events.is_empty() {
             return;
         }
         let streams = lock(&self.streams);
         let of = |session| streams.get(&session).into_iter().flatten();
-        for item in news {
+        for item in events {
             match *item {
-                News::Session(session) | News::Served(session) | News::Refused { session, .. } => {
+                ApplyEvent::Session(session)
+                | ApplyEvent::Served(session)
+                | ApplyEvent::Refused { session, .. } => {
                     of(session).for_each(|signal| signal.wake());
                 }
-                News::Probe(session) => {
+                ApplyEvent::Probe(session) => {
                     for signal in of(session) {
                         signal.probe.store(true, Ordering::Release);
                         signal.wake();
                     }
                 }
-                News::Configured {
+                ApplyEvent::Configured {
                     at,
                     request,
                     result,
@@ -294,7 +298,7 @@ impl AppliedState {
                         let _ = waiting.send(result);
                     }
                 }
-                News::Configured { .. } => {}
+                ApplyEvent::Configured { .. } => {}
             }
         }
     }

@@ -39,7 +39,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadHalf, WriteHalf, split}
 use tokio::time::{Instant, sleep_until, timeout};
 use xmpp_core::error::{StreamCondition, StreamError};
 use xmpp_core::framer::{Frame, Framer};
-use xmpp_core::router::{Refusal, Visitor};
+use xmpp_core::router::{AnonymousClaims, Refusal};
 use xmpp_core::scram::Channel;
 use xmpp_core::stream::client::ClientStream;
 use xmpp_core::stream::component::ComponentStream;
@@ -494,12 +494,12 @@ impl Connection {
                 Err(_) => self.close(StreamError::new(StreamCondition::InternalServerError)),
             },
             Action::BindTemporary { user } => {
-                let visitor = Visitor {
+                let claims = AnonymousClaims {
                     origin: anonymous::origin(&self.context, self.source),
                     room: self.grant.room.as_deref(),
                     identity: &self.grant.identity,
                 };
-                match ServedSession::bind_temporary(&self.context, &user, visitor) {
+                match ServedSession::bind_temporary(&self.context, &user, claims) {
                     Ok(session) => self.session = session,
                     Err(_) => self.close(StreamError::new(StreamCondition::InternalServerError)),
                 }

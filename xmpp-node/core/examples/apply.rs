@@ -10,7 +10,7 @@ use bytes::Bytes;
 use xmpp_core::framer::{Frame, Framer, Limits as FramerLimits};
 use xmpp_core::ns;
 use xmpp_core::router::{
-    BatchBuilder, ChunkHeader, Command, Limits, News, Router, SessionId, StanzaPacker,
+    ApplyEvent, BatchBuilder, ChunkHeader, Command, Limits, Router, SessionId, StanzaPacker,
 };
 use xmpp_core::stanza::Stanza;
 
@@ -138,7 +138,7 @@ struct Cluster {
     router: Router,
     index: u64,
     next_request: u64,
-    news: Vec<News>,
+    events: Vec<ApplyEvent>,
     /// For each bridge, the stanzas that were sent to it before the current entry.
     positions: Vec<u64>,
 }
@@ -149,7 +149,7 @@ impl Cluster {
             router: Router::new(),
             index: 0,
             next_request: 1,
-            news: Vec::new(),
+            events: Vec::new(),
             positions: vec![0; usize::try_from(BRIDGES)?],
         };
         let configure = Command::Configure {
@@ -193,9 +193,9 @@ impl Cluster {
         batch.chunk(header, pieces);
         self.index += 1;
         self.next_request += count;
-        self.news.clear();
+        self.events.clear();
         self.router
-            .apply(self.index, &batch.finish(), &mut self.news)?;
+            .apply(self.index, &batch.finish(), &mut self.events)?;
         Ok(())
     }
 }

@@ -14,7 +14,7 @@ use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::modules::{SessionSlots, States, UserSlots};
 use crate::router::{ConfigureError, Digest, Effects, Item, Level, Position, Router, SessionId};
-use crate::stanza::Routed;
+use crate::stanza::RoutedStanza;
 use crate::xml::Xml;
 
 /// A feature. The kernel calls each hook in the order of [`crate::modules`], and only from level [`Self::SINCE`] on. Of the hooks
@@ -79,7 +79,7 @@ pub(crate) trait Module: Copy {
     fn redeliver(cx: &mut Effects<'_>, user: BareJid<'_>, items: &mut Vec<Item>) {}
 
     /// Takes an error for a JID at [`Self::domain`], and returns whether it has reached anybody.
-    fn return_error(cx: &mut Effects<'_>, error: &Routed) -> Option<bool> {
+    fn return_error(cx: &mut Effects<'_>, error: &RoutedStanza) -> Option<bool> {
         None
     }
 
@@ -166,7 +166,7 @@ pub(crate) struct Envelope<'a> {
     pub(crate) domain: &'a str,
     /// Whether that is the [`Module::domain`] of a module.
     pub(crate) to_service: bool,
-    pub(crate) stanza: &'a Routed,
+    pub(crate) stanza: &'a RoutedStanza,
 }
 
 /// An IQ request that the server itself answers.
@@ -175,7 +175,7 @@ pub(crate) struct Iq<'a> {
     pub(crate) target: Target<'a>,
     /// The type (`get` or `set`), and the name and namespace of the payload.
     pub(crate) request: (&'a str, &'a str, &'a str),
-    pub(crate) stanza: &'a Routed,
+    pub(crate) stanza: &'a RoutedStanza,
 }
 
 /// The recipient of an [`Iq`].
@@ -213,11 +213,11 @@ pub(crate) enum Outcome {
     /// It is answered by a result with this payload, at a position of its own.
     Result(Xml),
     /// It is answered by this stanza.
-    Reply(Routed),
+    Reply(RoutedStanza),
     /// It is answered by an error, unless it is an error or a result itself.
     Error(StanzaCondition),
     /// It is answered by this error.
-    Bounce(Routed),
+    Bounce(RoutedStanza),
     /// It has no effect, and an error would help nobody.
     Discarded,
 }
@@ -236,7 +236,7 @@ pub(crate) enum Event<'a> {
     /// Stanzas that wait for the user of this client may be deliverable now: its queue has shrunk, or its availability has changed.
     Deliverable(SessionId),
     /// A client has sent this unavailable presence or, without one, its session is about to end.
-    Unavailable(SessionId, Option<&'a Routed>),
+    Unavailable(SessionId, Option<&'a RoutedStanza>),
     /// The last session of the bridge with this domain has ended.
     BridgeGone(&'a str),
 }

@@ -71,7 +71,7 @@ pub use crate::modules::muc::{
     RoomSettings,
 };
 use apply::Context;
-pub use apply::{News, Refusal};
+pub use apply::{ApplyEvent, Refusal};
 pub use bridges::shared::MAX_CONNECTIONS;
 pub use bridges::{Bridge, BridgeLimits, SealedSecret};
 pub use checksum::{ChecksumHasher, ChecksumInput, Checksummed, ChecksummedMap};
@@ -80,7 +80,7 @@ pub use configure::ConfigureError;
 pub(crate) use digest::Digest;
 pub use dispatch::ModuleCommand;
 pub(crate) use effects::Effects;
-pub use entry::command::{Command, Malformed, OnConflict, Unreadable, Visitor};
+pub use entry::command::{AnonymousClaims, Command, Malformed, OnConflict, Unreadable};
 pub use entry::packing::StanzaPacker;
 pub use entry::{BatchBuilder, ChunkHeader, check_chunk, stamp_of};
 pub use ledger::Ledger;
@@ -89,10 +89,10 @@ pub use quota::{Budget, LimitChange};
 use sessions::copies::Copies;
 pub use sessions::item::Item;
 pub use sessions::queue::Queue;
-pub use sessions::{CounterBase, Newcomer, NodeRun, Session, SessionId};
+pub use sessions::{BindRequest, CounterBase, NodeRun, Session, SessionId};
 pub use users::User;
 use users::Users;
-pub use users::anonymous::Temporary;
+pub use users::anonymous::AnonymousUser;
 pub use users::offline::Offline;
 
 /// The position of a stanza in the log: the index of the entry, and the offset in that entry.

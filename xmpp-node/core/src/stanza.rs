@@ -2,13 +2,13 @@
 //! 6120, 8).
 //!
 //! Only the start tag is read and rewritten. The content is passed on as it was sent, unless the
-//! server itself reads it (`normalise`, `relays`). This module
+//! server itself reads it (`normalise`, `extdisco`). This module
 //! does not know who may send what, or where a stanza goes.
 
 mod content;
+mod extdisco;
 mod hints;
 mod normalise;
-mod relays;
 mod routed;
 
 use std::borrow::Cow;
@@ -16,9 +16,9 @@ use std::fmt;
 
 use bytes::{BufMut, Bytes, BytesMut};
 
-pub(crate) use self::hints::Freshness;
-pub use self::relays::{RelayLogin, RelayOffer};
-pub use self::routed::Routed;
+pub use self::extdisco::{RelayLogin, RelayOffer};
+pub(crate) use self::hints::Coalescing;
+pub use self::routed::RoutedStanza;
 use crate::check::Span;
 use crate::error::{StanzaCondition, StreamCondition, StreamError};
 use crate::framer::Element;
@@ -238,11 +238,11 @@ impl Stanza {
     }
 
     /// The stanza in the form that the log contains.
-    pub fn to_routed(&self) -> Routed {
+    pub fn to_routed(&self) -> RoutedStanza {
         let mut bytes = BytesMut::with_capacity(self.tag.len() + 128 + self.content.len());
         let tag_len = self.write_to(&mut bytes);
         bytes.put_slice(&self.content);
-        Routed {
+        RoutedStanza {
             kind: self.kind,
             answerable: self.answerable,
             tag_len,

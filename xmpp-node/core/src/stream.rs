@@ -137,7 +137,7 @@ pub enum Action {
         /// The requested resource, normalised; empty if the client leaves the choice to the server.
         resource: String,
     },
-    /// Propose a temporary user with a new session, then pass [`Input::Bound`] or [`Input::Refused`].
+    /// Propose an anonymous user with a new session, then pass [`Input::Bound`] or [`Input::Refused`].
     BindTemporary {
         /// The name of the user, which nobody can guess.
         user: String,

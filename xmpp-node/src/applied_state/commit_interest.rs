@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use std::sync::Mutex;
 
 use tokio::sync::watch;
-use xmpp_core::router::{News, NodeRecord, Router};
+use xmpp_core::router::{ApplyEvent, NodeRecord, Router};
 
 use super::lock;
 
@@ -41,17 +41,18 @@ impl CommitInterest {
     }
 
     /// Records that the entries up to `index` are applied, with these events.
-    pub(super) fn applied(&self, index: u64, news: &[News], router: &Router) {
-        let only_for = |news: &News| match news {
-            News::Session(session) => Some(router.session(*session)?.attached?.node),
-            News::Served(_) | News::Refused { .. } | News::Probe(_) | News::Configured { .. } => {
-                None
-            }
+    pub(super) fn applied(&self, index: u64, events: &[ApplyEvent], router: &Router) {
+        let only_for = |events: &ApplyEvent| match events {
+            ApplyEvent::Session(session) => Some(router.session(*session)?.attached?.node),
+            ApplyEvent::Served(_)
+            | ApplyEvent::Refused { .. }
+            | ApplyEvent::Probe(_)
+            | ApplyEvent::Configured { .. } => None,
         };
         lock(&self.0).retain(|node, watched| {
             let before = std::mem::replace(&mut watched.record, router.node(*node));
-            let is_for_it = |news| only_for(news).is_none_or(|only| only == *node);
-            if before != watched.record || news.iter().any(is_for_it) {
+            let is_for_it = |events| only_for(events).is_none_or(|only| only == *node);
+            if before != watched.record || events.iter().any(is_for_it) {
                 watched.raise(index);
             }
             !watched.index.is_closed()

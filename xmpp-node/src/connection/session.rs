@@ -8,7 +8,9 @@ use std::time::Duration;
 use tokio::time::Instant;
 use tracing::{debug, info};
 use xmpp_core::error::{StanzaCondition, StreamCondition, StreamError};
-use xmpp_core::router::{Command, Level, Refusal, Router, SessionId, StanzaPacker, User, Visitor};
+use xmpp_core::router::{
+    AnonymousClaims, Command, Level, Refusal, Router, SessionId, StanzaPacker, User,
+};
 use xmpp_core::stanza::Stanza;
 use xmpp_core::stream::Input;
 use xmpp_core::stream::client_state::ClientState;
@@ -90,16 +92,16 @@ impl ServedSession {
         })
     }
 
-    /// Proposes a temporary user with its session. `visitor` is what is known of the client.
+    /// Proposes a temporary user with its session. `claims` is what is known of the client.
     pub(super) fn bind_temporary(
         context: &StreamContext,
         user: &str,
-        visitor: Visitor<'_>,
+        claims: AnonymousClaims<'_>,
     ) -> Result<Self, SealingError> {
         Self::bind_client(context, user, |session| Command::BindTemporary {
             session,
             username: user,
-            visitor,
+            claims,
             most: context.resources.temporary,
             most_of_origin: context.resources.temporary_of_address,
         })

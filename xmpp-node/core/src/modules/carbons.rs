@@ -22,7 +22,7 @@ use crate::jid::Jid;
 use crate::module::{Envelope, Iq, Module, NoCommand, Outcome, Target};
 use crate::ns;
 use crate::router::{Effects, Level, Router, SessionId};
-use crate::stanza::{Kind, Routed};
+use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::{Xml, element};
 
 #[derive(Clone, Copy)]
@@ -65,7 +65,7 @@ pub(super) fn is_enabled(router: &Router, session: SessionId) -> bool {
 }
 
 /// A message as its recipient gets it. Only early versions of XEP-0280 remove `<private/>`.
-pub(super) fn as_delivered(router: &Router, message: Routed) -> Routed {
+pub(super) fn as_delivered(router: &Router, message: RoutedStanza) -> RoutedStanza {
     if (Level::DEVICES..Level::V0_3).contains(&router.level()) {
         message.without_child("private", ns::CARBONS)
     } else {
@@ -78,7 +78,7 @@ pub(super) fn copy_sent(
     cx: &mut Effects<'_>,
     sender: SessionId,
     except: &[SessionId],
-    message: &Routed,
+    message: &RoutedStanza,
 ) {
     // An invitation comes from the room.
     let Some(client) = cx
@@ -101,7 +101,7 @@ pub(super) fn copy_received(
     cx: &mut Effects<'_>,
     sender: SessionId,
     recipient: SessionId,
-    message: &Routed,
+    message: &RoutedStanza,
 ) {
     if let Some(client) = cx.jid_of(recipient) {
         copy(cx, "received", &client, &[sender, recipient], message);
@@ -113,7 +113,7 @@ fn copy(
     direction: &'static str,
     client: &Jid,
     except: &[SessionId],
-    message: &Routed,
+    message: &RoutedStanza,
 ) {
     let Some(user) = client.entity() else { return };
     let mut others = cx.sessions_of(user);
@@ -139,7 +139,10 @@ fn copy(
                 ("to", to.as_str()),
                 ("type", kind.as_deref().unwrap_or("normal")),
             ];
-            cx.send(other, Routed::made(Kind::Message, &attributes, &payload));
+            cx.send(
+                other,
+                RoutedStanza::made(Kind::Message, &attributes, &payload),
+            );
         }
     }
 }

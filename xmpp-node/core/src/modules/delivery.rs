@@ -32,7 +32,7 @@ use crate::jid::{BareJid, Jid};
 use crate::module::{Envelope, Iq, Module, NoCommand, Outcome, Target};
 use crate::ns;
 use crate::router::{Effects, Item, Level, Router, SessionId};
-use crate::stanza::{Kind, Routed};
+use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::Xml;
 
 const UNAVAILABLE: StanzaCondition = StanzaCondition::ServiceUnavailable;
@@ -102,7 +102,12 @@ impl Module for Delivery {
 }
 
 /// Queues a stanza for a client. A message is copied to the user's other clients.
-fn to_client(cx: &mut Effects<'_>, sender: SessionId, to: SessionId, stanza: &Routed) -> Outcome {
+fn to_client(
+    cx: &mut Effects<'_>,
+    sender: SessionId,
+    to: SessionId,
+    stanza: &RoutedStanza,
+) -> Outcome {
     if stanza.kind != Kind::Message {
         return cx.deliver(sender, to, stanza.clone());
     }

@@ -1,6 +1,6 @@
 //! External services (XEP-0215): the STUN and TURN servers that clients use for calls.
 //!
-//! Only the sender's node has their secrets and a clock, so it writes the answer into the request: see `stanza::relays`.
+//! Only the sender's node has their secrets and a clock, so it writes the answer into the request: see `stanza::extdisco`.
 
 use crate::module::{Iq, Module, NoCommand, Outcome, Target};
 use crate::ns;

@@ -10,22 +10,22 @@
 //! |---|---|
 //! | `state`, `snapshot` | all rooms with their indices, and their stored form |
 //! | `room` | a room and its occupants; no side effects |
-//! | `ranks` | roles and affiliations, and who may change them |
+//! | `privileges` | roles and affiliations, and who may change them |
 //! | `settings` | the settings of a room, and the form for them |
 //! | `history` | the last messages |
 //! | `presence` | leaving, and other changes of presence |
-//! | `entering` | who enters under which nick, and what a newcomer is told |
+//! | `join` | who enters under which nick, and what a newcomer is told |
 //! | `shared_nicks` | several clients of a user under one nick |
-//! | `telling` | what occupants are told |
+//! | `broadcast` | what occupants are told |
 //! | `blocking` | what they are not told, because they have blocked its sender |
 //! | `departures` | how occupants leave, also when their queue is full |
-//! | `departed` | departures of which a room is told later, because there are many |
+//! | `deferred_leaves` | departures of which a room is told later, because there are many |
 //! | `messages` | what is said in a room, or passes through it to one occupant |
 //! | `invitations` | invitations, and requests for the right to speak |
-//! | `lists` | roles and affiliations are read and changed |
+//! | `admin` | roles and affiliations are read and changed |
 //! | `registration` | users become members, and reserve their nicks |
-//! | `owners` | rooms are configured and destroyed |
-//! | `administration` | an administrator creates and changes rooms |
+//! | `owner` | rooms are configured and destroyed |
+//! | `commands` | an administrator creates and changes rooms |
 //! | `discovery` | what a room, and the domain of the rooms, say of themselves |
 //! | `guards` | what is refused to protect occupants and owners |
 //! | `refusals`, `errors` | errors that a room sends, and those that it gets |
@@ -42,25 +42,26 @@
 //!
 //! # Bounds
 //! [`ROOMS`] rooms, and [`OCCUPANTS`] occupants of each. An address may be in [`ROOMS_OF_ONE`] rooms, or in
-//! [`ROOMS_OF_TEMPORARY`] if its user is temporary, unless it owns all rooms. A room has [`AFFILIATIONS`] affiliations of at
+//! [`ROOMS_OF_ANONYMOUS`] if its user is temporary, unless it owns all rooms. A room has [`AFFILIATIONS`] affiliations of at
 //! most [`AFFILIATION_BYTES`], and a history as `history` says.
 
-mod administration;
+mod admin;
 mod blocking;
+mod broadcast;
+mod commands;
 mod cost;
-pub(crate) mod departed;
+pub(crate) mod deferred_leaves;
 mod departures;
 mod discovery;
-mod entering;
 mod errors;
 mod guards;
 mod history;
 mod invitations;
-mod lists;
+mod join;
 mod messages;
-mod owners;
+mod owner;
 mod presence;
-mod ranks;
+mod privileges;
 mod refusals;
 mod registration;
 mod room;
@@ -68,16 +69,15 @@ mod settings;
 pub(crate) mod shared_nicks;
 pub(crate) mod snapshot;
 pub(crate) mod state;
-mod telling;
 
 use std::borrow::Cow;
 
-pub use self::administration::{Command, RoomChange};
-pub(crate) use self::administration::{destroy, serve};
 pub(super) use self::blocking::{hide_blocked, show_unblocked};
+pub use self::commands::{Command, RoomChange};
+pub(crate) use self::commands::{destroy, serve};
 pub use self::cost::ROOM_LIMITS;
-pub(crate) use self::departed::tell_departures;
-pub use self::ranks::{Affiliation, Role};
+pub(crate) use self::deferred_leaves::tell_departures;
+pub use self::privileges::{Affiliation, Role};
 pub use self::room::{Counted, Counts, Occupant, Room};
 pub use self::settings::RoomSettings;
 pub use self::state::RoomService;
@@ -86,7 +86,7 @@ use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Envelope, Event, Module, Outcome};
 use crate::router::{ConfigureError, Digest, Effects, Item, Level, Router, SessionId};
-use crate::stanza::{Kind, Routed};
+use crate::stanza::{Kind, RoutedStanza};
 
 /// Rooms in all.
 pub(crate) const ROOMS: usize = 10_000;
@@ -94,8 +94,8 @@ pub(crate) const ROOMS: usize = 10_000;
 pub(crate) const OCCUPANTS: u32 = 1000;
 /// Rooms in which one address may be at the same time.
 pub(crate) const ROOMS_OF_ONE: usize = 100;
-/// The same for a temporary user. All of them together must leave rooms for others.
-pub(crate) const ROOMS_OF_TEMPORARY: usize = 8;
+/// The same for an anonymous user. All of them together must leave rooms for others.
+pub(crate) const ROOMS_OF_ANONYMOUS: usize = 8;
 /// Affiliations that a room keeps.
 pub(crate) const AFFILIATIONS: usize = 1000;
 /// The bytes of all affiliations of a room, so that each list fits into one answer.
@@ -153,13 +153,13 @@ impl Module for Muc {
         items.retain(|item| !shared_nicks::hand_over(cx, user, item));
     }
 
-    fn return_error(cx: &mut Effects<'_>, error: &Routed) -> Option<bool> {
+    fn return_error(cx: &mut Effects<'_>, error: &RoutedStanza) -> Option<bool> {
         Some(messages::return_to_occupant(cx, error))
     }
 
     fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
         match command {
-            Command::Put { room, change } => administration::put_room(cx, &room, &change),
+            Command::Put { room, change } => commands::put_room(cx, &room, &change),
         }
     }
 
@@ -187,7 +187,7 @@ impl Module for Muc {
 }
 
 /// A stanza to the domain of the rooms.
-struct Visit<'a> {
+struct RoomRequest<'a> {
     sender: SessionId,
     /// The real address of the sender.
     from: Jid,
@@ -195,10 +195,10 @@ struct Visit<'a> {
     room: BareJid<'a>,
     /// The addressed occupant.
     nick: Option<&'a str>,
-    stanza: &'a Routed,
+    stanza: &'a RoutedStanza,
 }
 
-impl Visit<'_> {
+impl RoomRequest<'_> {
     /// The bare address of the sender.
     fn bare(&self) -> &str {
         self.from.bare_str()
@@ -215,37 +215,37 @@ fn bare_address(text: &str) -> Option<Jid> {
 }
 
 /// Routes a stanza to a room, to one of its occupants, or to the domain of the rooms.
-fn route(cx: &mut Effects<'_>, sender: SessionId, stanza: &Routed) -> Outcome {
+fn route(cx: &mut Effects<'_>, sender: SessionId, stanza: &RoutedStanza) -> Outcome {
     let jid = |text: Option<Cow<'_, str>>| Jid::from_normalized(&text?).ok();
     let refuse = |condition| refusals::refuse(stanza, condition, None);
     let (Some(from), Some(to)) = (jid(stanza.from()), jid(stanza.to())) else {
         return refuse(StanzaCondition::JidMalformed);
     };
     let Some(room) = to.entity() else {
-        return discovery::request_to_room_service(cx, &from, stanza, cx.now())
+        return discovery::handle_service_stanza(cx, &from, stanza, cx.now())
             .unwrap_or_else(refuse);
     };
     if !guards::may_know(cx, &from, room) {
         return refuse(StanzaCondition::NotAllowed);
     }
-    let visit = Visit {
+    let request = RoomRequest {
         sender,
         from,
         room,
         nick: to.resource(),
         stanza,
     };
-    owners::unlock_when_due(cx, room);
+    owner::unlock_when_due(cx, room);
     let outcome = match stanza.kind {
-        Kind::Presence => presence::presence_to_room(cx, &visit),
-        Kind::Message => messages::message_to_room(cx, &visit),
-        Kind::Iq => messages::request_to_room(cx, &visit),
+        Kind::Presence => presence::handle_presence(cx, &request),
+        Kind::Message => messages::handle_message(cx, &request),
+        Kind::Iq => messages::handle_iq(cx, &request),
     };
     outcome.unwrap_or_else(|condition| {
         refusals::refuse(
             stanza,
             condition,
-            refusals::refusal_text(cx, &visit, condition),
+            refusals::refusal_text(cx, &request, condition),
         )
     })
 }

@@ -8,7 +8,7 @@ use crate::jid::BareJid;
 use crate::module::{Event, Module, NoCommand, Outcome};
 use crate::ns;
 use crate::router::{Effects, Level, Router};
-use crate::stanza::Routed;
+use crate::stanza::RoutedStanza;
 
 #[derive(Clone, Copy)]
 pub(crate) struct Offline;
@@ -57,7 +57,7 @@ pub(super) enum Policy {
 
 impl Policy {
     /// Decides by the type of the message (RFC 6121, 8.5.2.2.1). An unknown type counts as `normal`.
-    pub(super) fn of_type(message: &Routed) -> Self {
+    pub(super) fn of_type(message: &RoutedStanza) -> Self {
         match message.stanza_type().as_deref() {
             Some("groupchat") => Self::Bounce,
             Some("headline" | "error") => Self::Discard,
@@ -66,7 +66,7 @@ impl Policy {
     }
 
     /// Decides on a message of type `chat` or `normal`. A mere chat state would be out of date (XEP-0160, 3).
-    pub(super) fn of_content(router: &Router, message: &Routed) -> Self {
+    pub(super) fn of_content(router: &Router, message: &RoutedStanza) -> Self {
         if router.level() < Level::DEVICES {
             Self::Store
         } else if message.is_chat_state() {
@@ -80,7 +80,7 @@ impl Policy {
 }
 
 /// Stores an accepted message of type `chat` or `normal`, if its content allows that.
-pub(super) fn store(cx: &mut Effects<'_>, user: BareJid<'_>, message: &Routed) -> Outcome {
+pub(super) fn store(cx: &mut Effects<'_>, user: BareJid<'_>, message: &RoutedStanza) -> Outcome {
     match Policy::of_content(cx, message) {
         Policy::Store => cx.store(user, carbons::as_delivered(cx, message.clone())),
         Policy::Bounce => Outcome::Error(StanzaCondition::ServiceUnavailable),

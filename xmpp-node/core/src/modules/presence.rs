@@ -24,7 +24,7 @@ use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Envelope, Event, Module, NoCommand, Outcome};
 use crate::router::{Effects, Level, Router, SessionId};
-use crate::stanza::{Kind, Routed};
+use crate::stanza::{Kind, RoutedStanza};
 
 /// The longest presence that is accepted and stored, in bytes.
 pub(crate) const PRESENCE_BYTES: usize = 16 << 10;
@@ -119,8 +119,8 @@ pub(super) fn is_available(router: &Router, user: BareJid<'_>) -> bool {
 }
 
 /// A presence without content.
-pub(super) fn of_type(kind: &str, from: &str, to: &str) -> Routed {
-    Routed::made(
+pub(super) fn of_type(kind: &str, from: &str, to: &str) -> RoutedStanza {
+    RoutedStanza::made(
         Kind::Presence,
         &[("from", from), ("to", to), ("type", kind)],
         "",
@@ -129,7 +129,7 @@ pub(super) fn of_type(kind: &str, from: &str, to: &str) -> Routed {
 
 /// Sends a stanza of the server's own to a JID: to the client with that full JID, to all available clients of a user, or to a
 /// bridge. Only subscriptions pass between a user and a JID that the user has blocked.
-pub(super) fn send_to(cx: &mut Effects<'_>, to: &str, stanza: &Routed) {
+pub(super) fn send_to(cx: &mut Effects<'_>, to: &str, stanza: &RoutedStanza) {
     let is_blocked = || blocking::are_apart(cx, &stanza.from().unwrap_or_default(), to);
     let Ok(to) = Jid::from_normalized(to) else {
         return;
@@ -209,7 +209,7 @@ fn direct(
     cx: &mut Effects<'_>,
     (session, client): Client<'_>,
     to: &str,
-    stanza: &Routed,
+    stanza: &RoutedStanza,
 ) -> Result<(), StanzaCondition> {
     let Some((user, state)) = client.entity().zip(cx.session_state(THIS, session)) else {
         return Ok(());
@@ -237,7 +237,7 @@ fn direct(
 }
 
 /// Handles a presence without `to`, by which a client says whether it is available.
-fn update(cx: &mut Effects<'_>, (session, client): Client<'_>, stanza: &Routed) -> Outcome {
+fn update(cx: &mut Effects<'_>, (session, client): Client<'_>, stanza: &RoutedStanza) -> Outcome {
     let (full, was_available) = (client.as_str(), availability(cx, session).is_some());
     match stanza.stanza_type().as_deref() {
         None if stanza.bytes.len() > PRESENCE_BYTES => {
@@ -250,7 +250,7 @@ fn update(cx: &mut Effects<'_>, (session, client): Client<'_>, stanza: &Routed) 
             });
             // The copy does not keep its batch in memory.
             let kept = if cx.budget(THIS).is_full() {
-                Routed::made(Kind::Presence, &[("from", full), ("to", full)], "")
+                RoutedStanza::made(Kind::Presence, &[("from", full), ("to", full)], "")
             } else {
                 stanza.readdressed(full, full)
             };
@@ -276,7 +276,7 @@ fn update(cx: &mut Effects<'_>, (session, client): Client<'_>, stanza: &Routed) 
 }
 
 /// Sends unavailable presence to all who were told that a client is available.
-fn end(cx: &mut Effects<'_>, (session, client): Client<'_>, farewell: Option<&Routed>) {
+fn end(cx: &mut Effects<'_>, (session, client): Client<'_>, farewell: Option<&RoutedStanza>) {
     let Some((user, old)) = client
         .entity()
         .zip(cx.change_session(THIS, session, std::mem::take))
@@ -285,7 +285,7 @@ fn end(cx: &mut Effects<'_>, (session, client): Client<'_>, farewell: Option<&Ro
     };
     let (full, was_broadcast) = (client.as_str(), old.presence.is_some());
     let farewell = farewell.filter(|it| it.bytes.len() <= PRESENCE_BYTES);
-    let gone = farewell.map_or_else(|| of_type("unavailable", full, full), Routed::clone);
+    let gone = farewell.map_or_else(|| of_type("unavailable", full, full), RoutedStanza::clone);
     if was_broadcast {
         broadcast(cx, client, &gone);
     }
@@ -297,7 +297,7 @@ fn end(cx: &mut Effects<'_>, (session, client): Client<'_>, farewell: Option<&Ro
 }
 
 /// Sends a presence to the subscribed contacts, and to the user's own available clients.
-fn broadcast(cx: &mut Effects<'_>, from: &Jid, stanza: &Routed) {
+fn broadcast(cx: &mut Effects<'_>, from: &Jid, stanza: &RoutedStanza) {
     let Some(user) = from.entity() else { return };
     for contact in roster::contacts(cx, user, |jid, it| it.from && !is_offline(cx, jid)) {
         send_to(cx, &contact, &stanza.readdressed(from.as_str(), &contact));
@@ -349,7 +349,7 @@ fn send_all(
 }
 
 /// The last presence of a client, addressed to `to`.
-fn stored(router: &Router, (session, client): Client<'_>, to: &str) -> Option<Routed> {
+fn stored(router: &Router, (session, client): Client<'_>, to: &str) -> Option<RoutedStanza> {
     let presence = router.session_state(THIS, session)?.presence.as_ref()?;
     Some(presence.readdressed(client.as_str(), to))
 }

@@ -1,4 +1,4 @@
-//! Applies log entries: changes the state, and reports the news for streams.
+//! Applies log entries: changes the state, and reports the events for streams.
 //!
 //! Length: one arm for each command, and what the arms share.
 
@@ -9,11 +9,11 @@ use super::entry::open_batch;
 use super::entry::packing::next_stanza;
 use super::sessions::clients::ResourceRequest;
 use super::{
-    ChunkHeader, Command, ConfigureError, CounterBase, Item, Malformed, Newcomer, NodeRecord,
+    BindRequest, ChunkHeader, Command, ConfigureError, CounterBase, Item, Malformed, NodeRecord,
     NodeRun, Router, Session, SessionId, Unreadable, legacy,
 };
 use crate::error::StanzaCondition;
-use crate::stanza::Routed;
+use crate::stanza::RoutedStanza;
 
 /// How many removed nodes are remembered; the oldest is forgotten first.
 const REMOVED_NODES: usize = 256;
@@ -27,7 +27,7 @@ pub enum Refusal {
     Conflict,
     /// The user has as many resources as a user may have.
     TooManyResources,
-    /// There are as many temporary users as there may be, in all or from one address.
+    /// There are as many anonymous users as there may be, in all or from one address.
     TooManyUsers,
     /// The session to resume does not exist (XEP-0198, 5).
     ItemNotFound,
@@ -42,7 +42,7 @@ pub enum Refusal {
 
 /// A change that an entry brought for a stream, or a decision that a node waits for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum News {
+pub enum ApplyEvent {
     /// Something changed for the stream of this session: its queue, the number of stanzas accepted
     /// from it, or whether the stream still serves the session.
     Session(SessionId),
@@ -73,7 +73,7 @@ pub enum News {
     },
 }
 
-/// The place of the current stanza in the log, and the news that the entry brings.
+/// The place of the current stanza in the log, and the events that the entry brings.
 pub(crate) struct Context {
     pub(super) index: u64,
     pub(super) offset: u32,
@@ -82,30 +82,30 @@ pub(crate) struct Context {
     pub(super) from_shared: bool,
     /// See [`Effects::add_work`](super::Effects::add_work).
     pub(super) work: usize,
-    pub(super) news: Vec<News>,
+    pub(super) events: Vec<ApplyEvent>,
 }
 
 impl Context {
-    pub(super) fn new(index: u64, stamp: u64, news: Vec<News>) -> Self {
+    pub(super) fn new(index: u64, stamp: u64, events: Vec<ApplyEvent>) -> Self {
         Self {
             index,
             offset: 0,
             stamp,
             from_shared: false,
             work: 0,
-            news,
+            events,
         }
     }
 
     /// Tells the stream of a newcomer why it gets no session.
-    pub(crate) fn refuse(&mut self, newcomer: Newcomer, refusal: Refusal) {
-        let Newcomer {
+    pub(crate) fn refuse(&mut self, newcomer: BindRequest, refusal: Refusal) {
+        let BindRequest {
             session,
             at,
             request,
             ..
         } = newcomer;
-        self.news.push(News::Refused {
+        self.events.push(ApplyEvent::Refused {
             session,
             at,
             request,
@@ -114,7 +114,7 @@ impl Context {
     }
 
     /// A queue item for a stanza, with the current place in the log.
-    pub(crate) fn item(&self, stanza: Routed, original: bool) -> Item {
+    pub(crate) fn item(&self, stanza: RoutedStanza, original: bool) -> Item {
         Item::new(stanza, (self.index, self.offset), self.stamp, original)
     }
 }
@@ -129,12 +129,12 @@ impl Router {
         &mut self,
         index: u64,
         batch: &Bytes,
-        news: &mut Vec<News>,
+        events: &mut Vec<ApplyEvent>,
     ) -> Result<(), Unreadable> {
         let (stamp, chunks) = open_batch(batch)?;
-        let mut context = Context::new(index, stamp, std::mem::take(news));
+        let mut context = Context::new(index, stamp, std::mem::take(events));
         let applied = self.apply_chunks(batch, chunks, &mut context);
-        *news = context.news;
+        *events = context.events;
         applied
     }
 
@@ -218,7 +218,7 @@ impl Router {
     ) -> Result<(), Malformed> {
         context.work = 0;
         let configured = |result, context: &mut Context| {
-            context.news.push(News::Configured {
+            context.events.push(ApplyEvent::Configured {
                 at,
                 request,
                 result,
@@ -238,7 +238,7 @@ impl Router {
                 managed,
             } => {
                 self.bind(
-                    Newcomer {
+                    BindRequest {
                         session,
                         at,
                         request,
@@ -263,7 +263,7 @@ impl Router {
                 on_conflict,
                 most,
             } => {
-                let newcomer = Newcomer {
+                let newcomer = BindRequest {
                     session,
                     at,
                     request,
@@ -281,18 +281,18 @@ impl Router {
             Command::BindTemporary {
                 session,
                 username,
-                visitor,
+                claims,
                 most,
                 most_of_origin,
             } => {
-                let newcomer = Newcomer {
+                let newcomer = BindRequest {
                     session,
                     at,
                     request,
                     managed: false,
                 };
                 let most = (most, most_of_origin);
-                self.bind_temporary(newcomer, username, visitor, most, context);
+                self.bind_temporary(newcomer, username, claims, most, context);
             }
             Command::Enable {
                 session,
@@ -305,7 +305,7 @@ impl Router {
                         accepted: found.accepted,
                         written: written.min(found.queue.end()),
                     };
-                    context.news.push(News::Session(session));
+                    context.events.push(ApplyEvent::Session(session));
                 }
             }
             Command::Detach {
@@ -386,7 +386,7 @@ impl Router {
             } => {
                 if self.served(session, at, stream).is_some() {
                     self.condense(session, written);
-                    context.news.push(News::Session(session));
+                    context.events.push(ApplyEvent::Session(session));
                 }
             }
 
@@ -497,7 +497,7 @@ impl Router {
         if !packed.is_empty() {
             return Err(Malformed("stanzas have a tail"));
         }
-        context.news.push(News::Session(session));
+        context.events.push(ApplyEvent::Session(session));
         Ok(())
     }
 

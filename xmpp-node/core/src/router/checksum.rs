@@ -16,7 +16,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use siphasher::sip::SipHasher24;
 
-use crate::stanza::Routed;
+use crate::stanza::RoutedStanza;
 
 /// A type that has a checksum.
 pub trait ChecksumInput {
@@ -106,7 +106,7 @@ impl ChecksumInput for (u64, u32) {
     }
 }
 
-impl ChecksumInput for Routed {
+impl ChecksumInput for RoutedStanza {
     fn feed(&self, hasher: &mut ChecksumHasher) {
         let Self {
             kind,

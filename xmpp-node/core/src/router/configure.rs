@@ -1,6 +1,6 @@
 //! Changes of the configuration and of bridges. Each change is decided exactly once.
 
-use super::{Bridge, BridgeLimits, Context, Limits, News, Router, SealedSecret};
+use super::{ApplyEvent, Bridge, BridgeLimits, Context, Limits, Router, SealedSecret};
 use crate::error::StanzaCondition;
 
 /// Why a change of configuration was refused.
@@ -95,7 +95,7 @@ impl Router {
         for id in bridge.sessions() {
             if let Some(session) = self.sessions.get_mut(&id) {
                 session.limits = limits;
-                context.news.push(News::Session(id));
+                context.events.push(ApplyEvent::Session(id));
             }
         }
         Ok(())

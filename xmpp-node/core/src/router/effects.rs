@@ -10,7 +10,7 @@ use super::entry::packing::Packed;
 use super::{Context, Item, Level, Position, Router, SessionId};
 use crate::jid::{BareJid, Jid};
 use crate::module::{Event, Listed, Outcome, Stored};
-use crate::stanza::Routed;
+use crate::stanza::RoutedStanza;
 
 /// A module's handle on the state, while one command is applied.
 pub(crate) struct Effects<'a> {
@@ -118,12 +118,17 @@ impl Effects<'_> {
     }
 
     /// Queues the accepted stanza of `sender` for a session.
-    pub(crate) fn deliver(&mut self, sender: SessionId, to: SessionId, stanza: Routed) -> Outcome {
+    pub(crate) fn deliver(
+        &mut self,
+        sender: SessionId,
+        to: SessionId,
+        stanza: RoutedStanza,
+    ) -> Outcome {
         self.router.deliver(sender, to, stanza, self.context)
     }
 
     /// Queues the accepted stanza under other JIDs than it came with. Returns whether there was space.
-    pub(crate) fn forward(&mut self, to: SessionId, stanza: &Routed) -> bool {
+    pub(crate) fn forward(&mut self, to: SessionId, stanza: &RoutedStanza) -> bool {
         let mut item = self.context.item(stanza.clone(), true);
         item.relayed =
             self.level >= Level::V0_3 && self.session(to).is_some_and(|it| it.is_client());
@@ -135,7 +140,7 @@ impl Effects<'_> {
     }
 
     /// Makes the answer to a forwarded request reach the session that has sent it.
-    pub(crate) fn await_answer(&mut self, sender: SessionId, request: &Routed) {
+    pub(crate) fn await_answer(&mut self, sender: SessionId, request: &RoutedStanza) {
         if self.context.from_shared
             && let Some(request) = Request::sent(request)
         {
@@ -147,7 +152,7 @@ impl Effects<'_> {
     pub(crate) fn reroute(
         &mut self,
         sender: SessionId,
-        stanzas: Vec<Option<(&Jid, Routed)>>,
+        stanzas: Vec<Option<(&Jid, RoutedStanza)>>,
     ) -> Outcome {
         for (number, next) in stanzas.into_iter().enumerate() {
             if number > 0 {
@@ -170,19 +175,19 @@ impl Effects<'_> {
     }
 
     /// Queues a copy of the accepted stanza, with the same id.
-    pub(crate) fn copy(&mut self, to: SessionId, stanza: Routed) {
+    pub(crate) fn copy(&mut self, to: SessionId, stanza: RoutedStanza) {
         self.router.reply(to, stanza, self.context);
     }
 
     /// Queues a stanza of the server's own, with an id of its own. Returns whether there was space.
-    pub(crate) fn send(&mut self, to: SessionId, stanza: Routed) -> bool {
+    pub(crate) fn send(&mut self, to: SessionId, stanza: RoutedStanza) -> bool {
         let fits = self.router.reply(to, stanza, self.context);
         self.context.offset += 1;
         fits
     }
 
     /// Sends a stanza of the server's own to a client's full JID, or to a JID at a bridge.
-    pub(crate) fn send_to(&mut self, to: &Jid, stanza: &Routed) {
+    pub(crate) fn send_to(&mut self, to: &Jid, stanza: &RoutedStanza) {
         if let Some(session) = self.session_of(to, stanza)
             && self.send(session, stanza.clone())
         {
@@ -191,13 +196,18 @@ impl Effects<'_> {
     }
 
     /// The session that receives a stanza to a client's full JID, or to a JID at a bridge.
-    pub(crate) fn session_of(&mut self, to: &Jid, stanza: &Routed) -> Option<SessionId> {
+    pub(crate) fn session_of(&mut self, to: &Jid, stanza: &RoutedStanza) -> Option<SessionId> {
         self.router.session_of(to, stanza)
     }
 
     /// Queues a stanza without `to` that many clients get. Those with the same `position` share its text. Returns whether there
     /// was space.
-    pub(crate) fn broadcast(&mut self, to: SessionId, stanza: &Routed, position: Position) -> bool {
+    pub(crate) fn broadcast(
+        &mut self,
+        to: SessionId,
+        stanza: &RoutedStanza,
+        position: Position,
+    ) -> bool {
         let item = Item::for_all(stanza.clone(), position, self.now());
         let fits = self.has_space_for_broadcast(to, stanza, position)
             && self.router.requeue(to, item, self.context).is_ok();
@@ -206,7 +216,7 @@ impl Effects<'_> {
     }
 
     /// Like [`Self::broadcast`] for a JID at a bridge. Several of them may have one queue, so each gets its own text and position.
-    pub(crate) fn broadcast_to_bridge(&mut self, to: &Jid, stanza: &Routed) -> bool {
+    pub(crate) fn broadcast_to_bridge(&mut self, to: &Jid, stanza: &RoutedStanza) -> bool {
         let (stanza, position) = (stanza.with(Some(to.as_str()), ""), self.position());
         let Some(session) = self.session_of(to, &stanza) else {
             // The bridge's last session has just ended, and its event will follow.

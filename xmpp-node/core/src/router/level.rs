@@ -28,7 +28,7 @@ impl Level {
     pub const ROOMS: Self = Self(2);
     /// The first level at which clients are told of relays.
     pub const RELAYS: Self = Self(2);
-    /// The first level with temporary users.
+    /// The first level with anonymous users.
     pub const ANONYMOUS: Self = Self(2);
     /// From this level on, one command tells rooms of a limited number of departures.
     pub const DEPARTURES: Self = Self(3);

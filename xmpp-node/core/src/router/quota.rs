@@ -22,7 +22,7 @@ use super::{
 use crate::jid::BareJid;
 use crate::module::{Listed, Module};
 use crate::modules::each_module;
-use crate::stanza::Routed;
+use crate::stanza::RoutedStanza;
 
 /// One user may fill this part of the free space, all sessions together. However many users take as
 /// much as they may, some space remains for the next one.
@@ -157,7 +157,7 @@ impl Router {
     pub(super) fn has_space_for_broadcast(
         &self,
         to: SessionId,
-        stanza: &Routed,
+        stanza: &RoutedStanza,
         place: Position,
     ) -> bool {
         let cost = cost_of(stanza);

@@ -25,11 +25,11 @@ use super::checksum::checksum_numbers;
 use super::dispatch::{first, is_at_service};
 use super::entry::packing::Packed;
 use super::quota::fits;
-use super::{Context, Item, Level, News, Router, Session, SessionId};
+use super::{ApplyEvent, Context, Item, Level, Router, Session, SessionId};
 use crate::error::StanzaCondition;
 use crate::jid::Jid;
 use crate::module::{Envelope, Iq, Module, Outcome, Target};
-use crate::stanza::{Freshness, Kind, Routed};
+use crate::stanza::{Coalescing, Kind, RoutedStanza};
 
 /// Of so many presences for a client without a stream, one makes the router look for outdated ones; of more, if more waits.
 const PRESENCES: u64 = 64;
@@ -114,7 +114,7 @@ impl Router {
     fn record(
         &mut self,
         sender: SessionId,
-        stanza: &Routed,
+        stanza: &RoutedStanza,
         outcome: Outcome,
         context: &mut Context,
     ) {
@@ -163,7 +163,7 @@ impl Router {
         &mut self,
         sender: SessionId,
         recipient: SessionId,
-        stanza: Routed,
+        stanza: RoutedStanza,
         context: &mut Context,
     ) -> Outcome {
         let request = context
@@ -231,7 +231,12 @@ impl Router {
     }
 
     /// Queues a stanza of the server's own. Returns whether there was space.
-    pub(super) fn reply(&mut self, to: SessionId, stanza: Routed, context: &mut Context) -> bool {
+    pub(super) fn reply(
+        &mut self,
+        to: SessionId,
+        stanza: RoutedStanza,
+        context: &mut Context,
+    ) -> bool {
         self.ledger.replies += 1;
         let item = context.item(stanza, false);
         let fits = self.enqueue(to, item, context).is_ok();
@@ -274,12 +279,12 @@ impl Router {
             && item.stanza.kind == Kind::Presence
             && is_turn(session, to, &item)
             // Who leaves a room replaces nothing, and hundreds may leave at once.
-            && item.stanza.freshness() != Freshness::Sequel;
+            && item.stanza.coalescing() != Coalescing::NeedsPrevious;
         let known = self.copies.add(&item);
         session.queue.push(item);
         self.queued_bytes += cost - known;
-        if session.attached.is_some() && context.news.last() != Some(&News::Session(to)) {
-            context.news.push(News::Session(to));
+        if session.attached.is_some() && context.events.last() != Some(&ApplyEvent::Session(to)) {
+            context.events.push(ApplyEvent::Session(to));
         }
         if condense {
             let written = session.carried;

@@ -30,7 +30,7 @@ use super::bridges::shared::SharedSession;
 use super::{BridgeLimits, Limits, Queue, Refusal};
 use crate::jid::Jid;
 use crate::modules::SessionSlots;
-use crate::stanza::Routed;
+use crate::stanza::RoutedStanza;
 
 /// The id of a session, chosen at random by the node that binds the session.
 ///
@@ -72,7 +72,7 @@ pub struct NodeRun {
 
 /// A stream that wants to serve a name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Newcomer {
+pub struct BindRequest {
     /// The session that would begin.
     pub session: SessionId,
     /// The node that has the stream.
@@ -113,7 +113,7 @@ pub struct Session {
     /// stream, nothing after it can have been written.
     pub carried: u64,
     /// The stream that wants the name of this session.
-    pub newcomer: Option<Newcomer>,
+    pub newcomer: Option<BindRequest>,
     /// Whether the peer answers no pings, so that stanzas count as delivered when they are written.
     pub unconfirmed: bool,
     /// How long the session of a client waits to be resumed, in seconds (XEP-0198). If 0, the leader's `timing.detach_timeout`
@@ -168,7 +168,7 @@ impl Session {
     /// The address that must be written as `to` when a stanza is delivered to this client; `None` if the stanza has the
     /// right one. What comes from a chat room has none, or that of an occupant.
     #[must_use]
-    pub fn address_for(&self, stanza: &Routed) -> Option<&str> {
+    pub fn address_for(&self, stanza: &RoutedStanza) -> Option<&str> {
         let own = |to: &str| {
             let bare = to.split('/').next().unwrap_or_default();
             bare.rsplit('@').next() == Some(self.name.domain())

@@ -16,7 +16,7 @@ use std::io::{self, Read, Write};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::{Level, LimitChange, Malformed, Newer, Router, SessionId, Temporary, legacy};
+use super::{AnonymousUser, Level, LimitChange, Malformed, Newer, Router, SessionId, legacy};
 use crate::jid::Jid;
 use crate::module::{Listed, Module, Stored};
 use crate::modules::each_module;
@@ -30,7 +30,7 @@ const KERNEL: (&str, u32) = ("kernel", 1);
 type Kernel = (
     Vec<(String, u64)>,
     Vec<(String, Option<u64>)>,
-    Metadata<u32, Option<Box<Temporary>>>,
+    Metadata<u32, Option<Box<AnonymousUser>>>,
 );
 
 /// The section of a module: its three kinds of state.

@@ -2,7 +2,6 @@
 //!
 //! Length: the harness that all tests of the router share.
 
-mod anew;
 mod bridges;
 mod contacts;
 mod devices;
@@ -11,6 +10,7 @@ mod frozen;
 mod levels;
 mod limits;
 mod modules;
+mod recovery;
 mod rooms;
 mod routing;
 mod sessions;
@@ -125,7 +125,7 @@ pub(super) fn id(number: u128) -> SessionId {
 pub(super) struct Harness {
     pub(super) router: Router,
     pub(super) index: u64,
-    pub(super) news: Vec<News>,
+    pub(super) events: Vec<ApplyEvent>,
     runs: BTreeMap<u64, u64>,
     requests: BTreeMap<NodeRun, u64>,
 }
@@ -140,7 +140,7 @@ impl Harness {
         let mut harness = Self {
             router: Router::new(),
             index: 0,
-            news: Vec::new(),
+            events: Vec::new(),
             runs: BTreeMap::new(),
             requests: BTreeMap::new(),
         };
@@ -163,7 +163,7 @@ impl Harness {
                 },
             );
         }
-        harness.news.clear();
+        harness.events.clear();
         harness
     }
 
@@ -173,7 +173,7 @@ impl Harness {
             let to = self.router.level().next();
             self.propose(1, &Command::Raise { to });
         }
-        self.news.clear();
+        self.events.clear();
     }
 
     pub(super) fn at(&self, node: u64) -> NodeRun {
@@ -226,7 +226,7 @@ impl Harness {
     pub(super) fn entry(&mut self, batch: &Bytes) {
         self.index += 1;
         self.router
-            .apply(self.index, batch, &mut self.news)
+            .apply(self.index, batch, &mut self.events)
             .expect("readable");
         check(&self.router);
     }
@@ -320,17 +320,17 @@ impl Harness {
         items.filter(told).map(short).collect()
     }
 
-    /// The news since the last call.
-    pub(super) fn take_news(&mut self) -> Vec<News> {
-        std::mem::take(&mut self.news)
+    /// The events since the last call.
+    pub(super) fn take_events(&mut self) -> Vec<ApplyEvent> {
+        std::mem::take(&mut self.events)
     }
 
-    /// The refusals among the news since the last call.
+    /// The refusals among the events since the last call.
     pub(super) fn refusals(&mut self) -> Vec<(SessionId, Refusal)> {
-        self.take_news()
+        self.take_events()
             .into_iter()
-            .filter_map(|news| match news {
-                News::Refused {
+            .filter_map(|events| match events {
+                ApplyEvent::Refused {
                     session, refusal, ..
                 } => Some((session, refusal)),
                 _ => None,

@@ -20,8 +20,8 @@ use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid, JidMap};
 use crate::module::{Event, Listed, Module, Stored};
 use crate::modules::{UserSlots, each_module};
-use crate::stanza::Routed;
-use anonymous::{Origins, Temporary};
+use crate::stanza::RoutedStanza;
+use anonymous::{AnonymousUser, Origins};
 
 /// A user.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -35,7 +35,7 @@ pub struct User {
     /// The state of the modules.
     pub(super) slots: UserSlots,
     /// Set for a user that ends with its session.
-    pub temporary: Option<Box<Temporary>>,
+    pub temporary: Option<Box<AnonymousUser>>,
 }
 
 impl User {
@@ -51,7 +51,7 @@ impl User {
         }
     }
 
-    /// The generation of the credentials. Each change raises it. 0 for a temporary user, who has none.
+    /// The generation of the credentials. Each change raises it. 0 for an anonymous user, who has none.
     #[must_use]
     pub fn generation(&self) -> u32 {
         self.credentials.generation
@@ -219,7 +219,7 @@ impl Router {
 
     /// The session that receives what is sent to an address: the session of a client with this full
     /// address, or the session of the bridge that the address belongs to.
-    pub(super) fn session_of(&mut self, address: &Jid, stanza: &Routed) -> Option<SessionId> {
+    pub(super) fn session_of(&mut self, address: &Jid, stanza: &RoutedStanza) -> Option<SessionId> {
         if address.domain() != self.domain {
             let bridge = self.bridges.get(address.domain())?;
             return match bridge.is_shared() {

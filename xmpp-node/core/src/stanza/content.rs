@@ -2,10 +2,10 @@
 
 use bytes::{BufMut, BytesMut};
 
-use super::Routed;
+use super::RoutedStanza;
 use crate::tag::{Child, checked};
 
-impl Routed {
+impl RoutedStanza {
     /// Whether there is a child of this name in the namespace of the stream.
     pub(crate) fn has_plain_child(&self, name: &str) -> bool {
         self.children()

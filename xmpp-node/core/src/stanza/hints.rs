@@ -2,11 +2,11 @@
 
 use memchr::memmem;
 
-use super::{Kind, Routed};
+use super::{Kind, RoutedStanza};
 use crate::ns;
 use crate::tag::Children;
 
-impl Routed {
+impl RoutedStanza {
     /// Whether the other clients of a user get a copy of this message (XEP-0280, 6). `received` says
     /// that the user received the message, and did not send it.
     pub(crate) fn is_copied(&self, received: bool) -> bool {
@@ -75,48 +75,48 @@ impl Routed {
     }
 
     /// What becomes of this stanza, and of an earlier presence of the same sender, while both wait for a client.
-    pub(crate) fn freshness(&self) -> Freshness {
+    pub(crate) fn coalescing(&self) -> Coalescing {
         let room = || self.child("x", ns::ROOM_USER);
         match (self.kind, self.stanza_type().as_deref()) {
             (Kind::Presence, None) => match room() {
                 Some(x) => match x.children().all(|item| item.is_plain("item")) {
-                    true => Freshness::State,
-                    false => Freshness::Event,
+                    true => Coalescing::State,
+                    false => Coalescing::Event,
                 },
-                None => Freshness::State,
+                None => Coalescing::State,
             },
-            (Kind::Presence, Some("unavailable")) if room().is_none() => Freshness::State,
+            (Kind::Presence, Some("unavailable")) if room().is_none() => Coalescing::State,
             (Kind::Presence, Some("unavailable")) | (Kind::Message, Some("groupchat")) => {
-                Freshness::Sequel
+                Coalescing::NeedsPrevious
             }
-            (Kind::Message, _) if room().is_some() => Freshness::Sequel,
-            (Kind::Presence | Kind::Message | Kind::Iq, _) => Freshness::Other,
+            (Kind::Message, _) if room().is_some() => Coalescing::NeedsPrevious,
+            (Kind::Presence | Kind::Message | Kind::Iq, _) => Coalescing::Other,
         }
     }
 
-    /// Like [`Self::freshness`], but takes nothing apart that a peer has written: a queue can hold megabytes of that, and is
+    /// Like [`Self::coalescing`], but takes nothing apart that a peer has written: a queue can hold megabytes of that, and is
     /// judged again and again. In a presence `from_room`, the first child is the server's own.
-    pub(crate) fn quick_freshness(&self, from_room: bool) -> Freshness {
-        let is_sequel = match from_room {
+    pub(crate) fn quick_coalescing(&self, from_room: bool) -> Coalescing {
+        let needs_previous = match from_room {
             true => self.kind != Kind::Presence,
             false => memmem::find(&self.bytes, ns::ROOM_USER.as_bytes()).is_some(),
         };
-        match is_sequel {
-            true => Freshness::Sequel,
-            false => self.freshness(),
+        match needs_previous {
+            true => Coalescing::NeedsPrevious,
+            false => self.coalescing(),
         }
     }
 }
 
-/// See [`Routed::freshness`].
+/// See [`RoutedStanza::coalescing`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Freshness {
+pub(crate) enum Coalescing {
     /// A presence that says how somebody is. The next one replaces it.
     State,
     /// A presence that also says what happened to an occupant of a room. It stays, but replaces earlier ones.
     Event,
     /// What an occupant of a room does. It makes sense only after the presence that came before it, which therefore stays.
-    Sequel,
+    NeedsPrevious,
     /// Anything else.
     Other,
 }
@@ -140,8 +140,8 @@ mod tests {
     const STATE: &str = "<composing xmlns='http://jabber.org/protocol/chatstates'/>";
     const BODY: &str = "<body>b</body>";
 
-    fn message(message_type: &str, content: &str) -> Routed {
-        Routed::made(Kind::Message, &[("type", message_type)], content)
+    fn message(message_type: &str, content: &str) -> RoutedStanza {
+        RoutedStanza::made(Kind::Message, &[("type", message_type)], content)
     }
 
     #[test]
@@ -198,7 +198,7 @@ mod tests {
             let found = (message.is_copied(false), message.is_copied(true));
             assert_eq!(found, (sent, received), "{message_type} {content}");
         }
-        assert!(!Routed::made(Kind::Presence, &[], BODY).is_copied(true));
+        assert!(!RoutedStanza::made(Kind::Presence, &[], BODY).is_copied(true));
     }
 
     #[test]
@@ -232,11 +232,11 @@ mod tests {
             ("subscribe", false),
             ("error", false),
         ] {
-            let presence = Routed::made(Kind::Presence, &[("type", presence_type)], "");
+            let presence = RoutedStanza::made(Kind::Presence, &[("type", presence_type)], "");
             assert_eq!(presence.can_wait(), waits, "{presence_type}");
         }
-        assert!(Routed::made(Kind::Presence, &[], "").can_wait());
-        assert!(!Routed::made(Kind::Iq, &[("type", "result")], "").can_wait());
+        assert!(RoutedStanza::made(Kind::Presence, &[], "").can_wait());
+        assert!(!RoutedStanza::made(Kind::Iq, &[("type", "result")], "").can_wait());
     }
 
     #[test]
@@ -253,10 +253,10 @@ mod tests {
     }
 
     #[test]
-    fn only_presences_of_own_rooms_are_taken_apart_for_their_freshness() {
+    fn only_presences_of_own_rooms_are_taken_apart_for_coalescing() {
         let x = format!("<x xmlns='{}'><item/></x>", ns::ROOM_USER);
-        let presence = Routed::made(Kind::Presence, &[], &x);
-        assert_eq!(presence.quick_freshness(true), Freshness::State);
-        assert_eq!(presence.quick_freshness(false), Freshness::Sequel);
+        let presence = RoutedStanza::made(Kind::Presence, &[], &x);
+        assert_eq!(presence.quick_coalescing(true), Coalescing::State);
+        assert_eq!(presence.quick_coalescing(false), Coalescing::NeedsPrevious);
     }
 }

@@ -23,7 +23,7 @@ use crate::xml::Xml;
 /// create such stanzas. For any other bytes, the methods return nothing rather than something
 /// wrong.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Routed {
+pub struct RoutedStanza {
     /// The kind of stanza.
     pub kind: Kind,
     /// Whether it may be answered by an error: its type is neither `error` nor `result`.
@@ -34,7 +34,7 @@ pub struct Routed {
     pub bytes: Bytes,
 }
 
-impl Routed {
+impl RoutedStanza {
     /// Sender, unescaped; normalised when [`Stanza`](super::Stanza) wrote it.
     pub fn from(&self) -> Option<Cow<'_, str>> {
         self.attribute("from")

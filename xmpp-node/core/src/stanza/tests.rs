@@ -44,7 +44,7 @@ fn condition(text: &str) -> Option<StreamCondition> {
         .map(|error| error.condition)
 }
 
-fn xml(routed: Option<Routed>) -> String {
+fn xml(routed: Option<RoutedStanza>) -> String {
     let routed = routed.expect("an answer");
     assert_eq!(routed.bytes[routed.tag_len as usize - 1], b'>');
     String::from_utf8(routed.bytes.to_vec()).expect("UTF-8")
@@ -353,7 +353,7 @@ fn bytes_that_are_no_stanza_give_nothing() {
         (2, b"<a b='"),
         (1, b"<iq"),
     ] {
-        let routed = Routed {
+        let routed = RoutedStanza {
             kind: Kind::Iq,
             answerable: true,
             tag_len,

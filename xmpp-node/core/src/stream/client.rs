@@ -65,7 +65,7 @@ const MAX_BINDS: u32 = 10;
 #[derive(Debug, Clone)]
 struct User {
     name: String,
-    /// The generation of the credentials; `None` for a temporary user, who has none.
+    /// The generation of the credentials; `None` for an anonymous user, who has none.
     generation: Option<u32>,
     /// `xml:lang` of the stream.
     lang: Option<String>,
@@ -132,9 +132,9 @@ pub struct ClientStream {
     certified: Vec<String>,
     header_sent: bool,
     failures: u32,
-    /// The client has tried to log in as a user. If that fails, it must not become a temporary user unnoticed.
+    /// The client has tried to log in as a user. If that fails, it must not become an anonymous user unnoticed.
     is_somebody: bool,
-    /// Why the client was not admitted as a temporary user, until the caller has taken it.
+    /// Why the client was not admitted as an anonymous user, until the caller has taken it.
     refusal: Option<String>,
     binds: u32,
     error: Option<StreamCondition>,

@@ -72,16 +72,16 @@ impl ClientState {
 mod tests {
     use super::*;
     use crate::router::Item;
-    use crate::stanza::{Kind, Routed};
+    use crate::stanza::{Kind, RoutedStanza};
 
     fn push(queue: &mut Queue, kind: Kind, from: &str) {
-        let stanza = Routed::made(kind, &[("from", from)], "");
+        let stanza = RoutedStanza::made(kind, &[("from", from)], "");
         queue.push(Item::new(stanza, (queue.end() + 1, 0), 0, false));
     }
 
     /// Condenses the queue as the router does, and returns the senders of what is left.
     fn condensed(queue: &mut Queue, cursor: u64) -> Vec<String> {
-        queue.condense(cursor, |stanza, _| stanza.freshness());
+        queue.condense(cursor, |stanza, _| stanza.coalescing());
         let left = queue.after(cursor);
         left.map(|item| item.stanza.from().unwrap_or_default().into_owned())
             .collect()

@@ -4,17 +4,17 @@
 //! leaves. A real JID never matches here: a user could otherwise find out who is behind a nick.
 
 use super::THIS;
+use super::broadcast::{Notice, absent};
 use super::departures::{Departure, remove_occupants};
 use super::shared_nicks::Recipient;
-use super::telling::{Notice, absent};
 use crate::jid::{BareJid, Jid};
 use crate::modules::blocking as blocklists;
 use crate::modules::blocking::Blocklist;
 use crate::router::{Effects, Level, Router, SessionId};
-use crate::stanza::Routed;
+use crate::stanza::RoutedStanza;
 
 /// Whether a recipient has blocked the JID from which a room sends this stanza.
-pub(super) fn is_blocked_by(router: &Router, to: Recipient<'_>, stanza: &Routed) -> bool {
+pub(super) fn is_blocked_by(router: &Router, to: Recipient<'_>, stanza: &RoutedStanza) -> bool {
     router.level() >= Level::V0_3
         && blocklists::is_used(router)
         && stanza
@@ -80,7 +80,7 @@ fn clients(router: &Router, user: BareJid<'_>) -> Vec<(SessionId, Jid)> {
 }
 
 /// The presence of another occupant, for a client that is in its room.
-fn presence_for(router: &Router, client: &Jid, occupant: &str) -> Option<Routed> {
+fn presence_for(router: &Router, client: &Jid, occupant: &str) -> Option<RoutedStanza> {
     let (rooms, jid, (_, nick)) = (
         router.state(THIS),
         BareJid::of(occupant)?,

@@ -3,8 +3,8 @@
 //! The size of a command says nothing about the time that it takes in a large room. So a node estimates the fan-out before it
 //! proposes the command. No decision of `apply` depends on these estimates.
 
+use super::admin::CHANGES;
 use super::history::{HISTORY, HISTORY_BYTES};
-use super::lists::CHANGES;
 use super::{
     AFFILIATIONS, Affiliation, OCCUPANTS, Occupant, ROOMS, ROOMS_OF_ONE, Room, RoomService, THIS,
 };

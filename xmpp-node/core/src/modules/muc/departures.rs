@@ -6,15 +6,17 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use super::departed::{Departed, must_put_off, put_off};
+use super::broadcast::{
+    Notice, broadcast_final, broadcast_notice, broadcast_presence, occupant_id,
+};
+use super::deferred_leaves::{DeferredLeave, defer, must_defer};
 use super::messages::is_forged;
 use super::shared_nicks::take_client;
-use super::telling::{Notice, occupant_id, tell_finally, tell_notice, tell_presence};
 use super::{Occupant, Role, THIS, change_room};
 use crate::jid::{BareJid, Jid};
 use crate::modules::presence::PRESENCE_BYTES;
 use crate::router::{Effects, Level, Router, User};
-use crate::stanza::{Kind, Routed};
+use crate::stanza::{Kind, RoutedStanza};
 use crate::tag::Child;
 
 /// How an occupant leaves a room.
@@ -28,7 +30,7 @@ pub(super) struct Departure {
     pub(super) actor: String,
     pub(super) reason: String,
     /// The presence by which it leaves.
-    pub(super) said: Option<Routed>,
+    pub(super) said: Option<RoutedStanza>,
     /// Whether its session is over, so that it need not be told.
     pub(super) over: bool,
 }
@@ -43,7 +45,7 @@ struct Gone {
 
 /// An address leaves all rooms, because it is not available any more. `said` is the presence that says so; without
 /// one, its session is over.
-pub(super) fn leave_rooms(cx: &mut Effects<'_>, address: &Jid, said: Option<&Routed>) {
+pub(super) fn leave_rooms(cx: &mut Effects<'_>, address: &Jid, said: Option<&RoutedStanza>) {
     let places: Vec<_> = cx
         .state(THIS)
         .places(address)
@@ -109,7 +111,7 @@ fn overflowed(router: &Router, room: BareJid<'_>, full: Vec<Jid>) -> Vec<Departu
 pub(super) fn remove_occupants(cx: &mut Effects<'_>, room: BareJid<'_>, leaving: Vec<Departure>) {
     let mut gone = take_occupants(cx, room, leaving);
     while let Some(next) = gone.pop_front() {
-        let full = tell_departure(cx, room, &next);
+        let full = broadcast_leave(cx, room, &next);
         let full = overflowed(cx, room, full);
         gone.extend(take_occupants(cx, room, full));
     }
@@ -127,7 +129,7 @@ pub(super) fn end_if_empty(cx: &mut Effects<'_>, room: BareJid<'_>) {
 
 /// Tells an occupant that it has left a room, and all others who are in it, now or later. Returns the real addresses of those who
 /// have no space for that.
-fn tell_departure(cx: &mut Effects<'_>, room: BareJid<'_>, gone: &Gone) -> Vec<Jid> {
+fn broadcast_leave(cx: &mut Effects<'_>, room: BareJid<'_>, gone: &Gone) -> Vec<Jid> {
     let Gone {
         departure,
         occupant,
@@ -136,7 +138,7 @@ fn tell_departure(cx: &mut Effects<'_>, room: BareJid<'_>, gone: &Gone) -> Vec<J
     let nick = departure.nick.as_str();
     let from = format!("{room}/{nick}");
     let id = occupant_id(cx, room, occupant.address.bare_str());
-    // As in `presence_in_room`, only its token says who a temporary user is.
+    // As in `presence_in_room`, only its token says who an anonymous user is.
     let user = BareJid::of(occupant.address.bare_str()).and_then(|it| cx.account(it));
     let guest = cx.level() >= Level::CONFORMANCE && user.is_some_and(User::is_temporary);
     let forged = |child: &Child<'_>| is_forged(cx, child) || guest && child.name == "identity";
@@ -144,7 +146,7 @@ fn tell_departure(cx: &mut Effects<'_>, room: BareJid<'_>, gone: &Gone) -> Vec<J
         Some(said) => said.passed_on(&from, None, &id, forged),
         None => {
             let attributes = [("from", from.as_str()), ("type", "unavailable")];
-            Routed::made(Kind::Presence, &attributes, &id)
+            RoutedStanza::made(Kind::Presence, &attributes, &id)
         }
     };
     let affiliation = cx
@@ -161,19 +163,19 @@ fn tell_departure(cx: &mut Effects<'_>, room: BareJid<'_>, gone: &Gone) -> Vec<J
     if !departure.over {
         let sees = cx.state(THIS).get(room);
         let sees = sees.is_some_and(|room| room.shows_addresses_to(occupant.role));
-        tell_finally(cx, occupant, &notice.seen(sees, true));
+        broadcast_final(cx, occupant, &notice.seen(sees, true));
     }
-    if must_put_off(cx) {
+    if must_defer(cx) {
         if occupant.shown && !stays {
             let forms = [false, true].map(|with_address| notice.seen(with_address, false));
-            put_off(cx, room, nick, Departed(forms));
+            defer(cx, room, nick, DeferredLeave(forms));
         }
         return Vec::new();
     }
     cx.add_work(cx.state(THIS).size_of_room(room));
     match stays {
-        true => tell_presence(cx, room, nick),
-        false => tell_notice(cx, room, &notice),
+        true => broadcast_presence(cx, room, nick),
+        false => broadcast_notice(cx, room, &notice),
     }
 }
 
@@ -215,7 +217,7 @@ pub(super) fn take_occupant(
 }
 
 /// The last presence of an occupant, if it is not longer than an available one may be.
-pub(super) fn farewell(said: Option<&Routed>) -> Option<Routed> {
+pub(super) fn farewell(said: Option<&RoutedStanza>) -> Option<RoutedStanza> {
     said.filter(|said| said.bytes.len() <= PRESENCE_BYTES)
         .cloned()
 }

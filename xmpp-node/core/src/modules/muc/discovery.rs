@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use super::guards::{has_guards, may_know};
-use super::{Room, THIS, Visit};
+use super::{Room, RoomRequest, THIS};
 use crate::data_form::{DataForm, Field};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
@@ -11,7 +11,7 @@ use crate::module::Outcome;
 use crate::modules::disco::features;
 use crate::ns;
 use crate::router::{Level, Router};
-use crate::stanza::{Kind, Routed};
+use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::{Xml, element};
 
 /// The most rooms or occupants in an answer.
@@ -20,10 +20,10 @@ const LISTED: usize = 1000;
 const RESERVED_NICK: &str = "x-roomuser-item";
 
 /// Answers a request to the domain of the rooms.
-pub(super) fn request_to_room_service(
+pub(super) fn handle_service_stanza(
     router: &Router,
     from: &Jid,
-    stanza: &Routed,
+    stanza: &RoutedStanza,
     now: u64,
 ) -> Result<Outcome, StanzaCondition> {
     let payload = stanza.payload();
@@ -82,24 +82,24 @@ pub(super) fn request_to_room_service(
 }
 
 /// Whether a request is about a node (XEP-0030, 3.2 and 4.2).
-fn names_node(router: &Router, stanza: &Routed) -> bool {
+fn names_node(router: &Router, stanza: &RoutedStanza) -> bool {
     router.level() >= Level::CONFORMANCE && stanza.payload_attribute("node").is_some()
 }
 
 /// Says what kind of room this is.
 pub(super) fn describe_room(
     router: &Router,
-    visit: &Visit<'_>,
+    request: &RoomRequest<'_>,
 ) -> Result<Outcome, StanzaCondition> {
-    let room = known_room(router, visit)?;
-    match visit.stanza.payload_attribute("node").as_deref() {
+    let room = known_room(router, request)?;
+    match request.stanza.payload_attribute("node").as_deref() {
         None => {}
         Some(RESERVED_NICK) => {
             let query = element("query")
                 .ns(ns::DISCO_INFO)
                 .attr("node", RESERVED_NICK);
             return Ok(Outcome::Result(
-                query.children(room.nick_reserved_for(visit.bare()).map(identity)),
+                query.children(room.nick_reserved_for(request.bare()).map(identity)),
             ));
         }
         Some(_) => return Err(StanzaCondition::ItemNotFound),
@@ -139,7 +139,7 @@ pub(super) fn describe_room(
     let subject = room
         .subject
         .as_ref()
-        .filter(|_| may_look_into(router, visit, room));
+        .filter(|_| may_look_into(router, request, room));
     let subject = subject.and_then(|said| said.stanza.child_text("subject"));
     let text = |var: &str, label| Field::new(var, "text-single", label);
     let kind = if router.level() >= Level::V0_3 {
@@ -169,7 +169,7 @@ pub(super) fn describe_room(
             settings.open_invitations,
         ),
     ]);
-    let content = [identity(title(visit.room, room)), features, form.xml()];
+    let content = [identity(title(request.room, room)), features, form.xml()];
     Ok(Outcome::Result(
         element("query").ns(ns::DISCO_INFO).children(content),
     ))
@@ -178,19 +178,19 @@ pub(super) fn describe_room(
 /// Lists the occupants of a room to those who could enter it or are in it.
 pub(super) fn list_occupants(
     router: &Router,
-    visit: &Visit<'_>,
+    request: &RoomRequest<'_>,
 ) -> Result<Outcome, StanzaCondition> {
-    let room = known_room(router, visit)?;
-    if names_node(router, visit.stanza) {
+    let room = known_room(router, request)?;
+    if names_node(router, request.stanza) {
         return Err(StanzaCondition::ItemNotFound);
     }
     let mut items = Xml::default();
-    if may_look_into(router, visit, room) {
+    if may_look_into(router, request, room) {
         let all = room.occupants.iter();
         let shown = all.filter(|(_, one)| one.shown || !has_guards(router));
         for (nick, _) in shown.take(LISTED) {
             items += element("item")
-                .attr("jid", format_args!("{}/{nick}", visit.room))
+                .attr("jid", format_args!("{}/{nick}", request.room))
                 .empty();
         }
     }
@@ -199,28 +199,34 @@ pub(super) fn list_occupants(
 }
 
 /// Whether the sender is in a room, or could enter it without being known there.
-fn may_look_into(router: &Router, visit: &Visit<'_>, room: &Room) -> bool {
+fn may_look_into(router: &Router, request: &RoomRequest<'_>, room: &Room) -> bool {
     let settings = &room.settings;
     let open = settings.public && !settings.members_only && settings.password.is_empty();
-    open || router.state(THIS).nick(&visit.from, visit.room).is_some()
+    open || router
+        .state(THIS)
+        .nick(&request.from, request.room)
+        .is_some()
 }
 
 /// The addressed room, if it exists for the sender.
 pub(super) fn known_room<'a>(
     router: &'a Router,
-    visit: &Visit<'_>,
+    request: &RoomRequest<'_>,
 ) -> Result<&'a Room, StanzaCondition> {
-    let inside = router.state(THIS).nick(&visit.from, visit.room).is_some();
+    let inside = router
+        .state(THIS)
+        .nick(&request.from, request.room)
+        .is_some();
     let room = router
         .state(THIS)
-        .get(visit.room)
+        .get(request.room)
         .filter(|room| !room.locked || inside);
     room.ok_or(StanzaCondition::ItemNotFound)
 }
 
 /// The part of a sorted list that a request asks for, and the element that says which part that is (XEP-0059). There is no
 /// such element if the whole list answers a plain request.
-fn page(names: &[&str], request: &Routed) -> Result<(Range<usize>, Xml), StanzaCondition> {
+fn page(names: &[&str], request: &RoutedStanza) -> Result<(Range<usize>, Xml), StanzaCondition> {
     let query = request.children().next();
     let set = query.and_then(|query| query.children().find(|it| it.is("set", ns::RESULT_SET)));
     let text = |name: &str| set.as_ref()?.text_of(name);

@@ -6,7 +6,7 @@
 
 use super::departures::{Departure, remove_occupants};
 use super::messages::pass_on;
-use super::{THIS, Visit};
+use super::{RoomRequest, THIS};
 use crate::error::StanzaCondition;
 use crate::module::Outcome;
 use crate::router::{Effects, Level};
@@ -24,19 +24,19 @@ const UNDELIVERED: [&str; 6] = [
 ];
 
 /// Handles a message or presence of the type `error`.
-pub(super) fn error_to_room(
+pub(super) fn handle_error(
     cx: &mut Effects<'_>,
-    visit: &Visit<'_>,
+    request: &RoomRequest<'_>,
 ) -> Result<Outcome, StanzaCondition> {
-    let own = cx.state(THIS).nick(&visit.from, visit.room);
+    let own = cx.state(THIS).nick(&request.from, request.room);
     let Some(own) = own.filter(|_| cx.level() >= Level::CONFORMANCE) else {
         return Ok(Outcome::Discarded);
     };
     let occupant = cx
         .state(THIS)
-        .get(visit.room)
+        .get(request.room)
         .and_then(|it| it.occupants.get(own));
-    let errors = visit.stanza.children().filter(|it| it.name == "error");
+    let errors = request.stanza.children().filter(|it| it.name == "error");
     let mut conditions = errors.flat_map(|error| error.children());
     let is_undelivered = |it: Child<'_>| UNDELIVERED.contains(&it.name);
     let at_bridge = occupant.is_some_and(|it| it.session.is_none());
@@ -52,16 +52,16 @@ pub(super) fn error_to_room(
     if is_ghost {
         let departure = Departure {
             nick: own.to_owned(),
-            client: Some(visit.from.clone()),
+            client: Some(request.from.clone()),
             code: Some(333),
             over: at_bridge,
             ..Departure::default()
         };
-        remove_occupants(cx, visit.room, vec![departure]);
+        remove_occupants(cx, request.room, vec![departure]);
         return Ok(Outcome::Handled);
     }
-    match (visit.stanza.kind, visit.nick) {
-        (Kind::Message, Some(nick)) => pass_on(cx, visit, nick),
+    match (request.stanza.kind, request.nick) {
+        (Kind::Message, Some(nick)) => pass_on(cx, request, nick),
         _ => Ok(Outcome::Discarded),
     }
 }

@@ -4,8 +4,8 @@
 
 use std::collections::BTreeSet;
 
-use super::lists::Change;
-use super::{Affiliation, Occupant, Role, Room, THIS, Visit};
+use super::admin::Change;
+use super::{Affiliation, Occupant, Role, Room, RoomRequest, THIS};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid, percent_encoded};
 use crate::ns;
@@ -22,7 +22,7 @@ pub(super) fn has_guards(router: &Router) -> bool {
     router.level() >= Level::GUARDS
 }
 
-/// Whether a room exists for an address. A temporary user may have been admitted for one room only, which a web app
+/// Whether a room exists for an address. An anonymous user may have been admitted for one room only, which a web app
 /// may spell with percent signs.
 pub(super) fn may_know(router: &Router, from: &Jid, room: BareJid<'_>) -> bool {
     let user = BareJid::of(from.bare_str()).and_then(|it| router.account(it));
@@ -46,15 +46,18 @@ pub(super) fn is_banned(router: &Router, room: BareJid<'_>, address: &Jid) -> bo
 }
 
 /// Checks a request to the room itself, which may also be a message.
-pub(super) fn guard_request(router: &Router, visit: &Visit<'_>) -> Result<(), StanzaCondition> {
+pub(super) fn guard_request(
+    router: &Router,
+    request: &RoomRequest<'_>,
+) -> Result<(), StanzaCondition> {
     if !has_guards(router) {
         return Ok(());
     }
-    if is_banned(router, visit.room, &visit.from) {
+    if is_banned(router, request.room, &request.from) {
         return Err(StanzaCondition::Forbidden);
     }
     let read = [ns::MUC_USER, ns::MUC_ADMIN, ns::MUC_OWNER].map(Some);
-    let payloads = visit.stanza.children();
+    let payloads = request.stanza.children();
     let too_long = payloads
         .filter(|payload| read.contains(&payload.namespace()))
         .flat_map(|payload| payload.children())
@@ -69,12 +72,12 @@ pub(super) fn guard_request(router: &Router, visit: &Visit<'_>) -> Result<(), St
 /// Checks all changes of one request together.
 pub(super) fn guard_changes(
     router: &Router,
-    visit: &Visit<'_>,
+    request: &RoomRequest<'_>,
     changes: &[Change],
 ) -> Result<(), StanzaCondition> {
     let Some(room) = router
         .state(THIS)
-        .get(visit.room)
+        .get(request.room)
         .filter(|_| has_guards(router))
     else {
         return Ok(());

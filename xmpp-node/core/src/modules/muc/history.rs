@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use crate::jid::BareJid;
 use crate::ns;
 use crate::router::checksum_numbers;
-use crate::stanza::Routed;
+use crate::stanza::RoutedStanza;
 use crate::tag::Child;
 use crate::xml::element;
 
@@ -20,15 +20,15 @@ const OVERHEAD: u64 = 96;
 
 /// A message that was said in a room, as its occupants got it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Said {
-    pub(crate) stanza: Routed,
+pub(crate) struct HistoryEntry {
+    pub(crate) stanza: RoutedStanza,
     /// When it was said, in milliseconds since 1970.
     pub(crate) stamp: u64,
     /// Its place in the log, which determines its text.
     pub(crate) place: (u64, u32),
 }
 
-impl Said {
+impl HistoryEntry {
     pub(super) fn cost(&self) -> u64 {
         self.stanza.bytes.len() as u64 + OVERHEAD
     }
@@ -39,7 +39,7 @@ impl Said {
     }
 
     /// The message for somebody who was not there when it was said (XEP-0203).
-    pub(super) fn told_later(&self, room: BareJid<'_>) -> Routed {
+    pub(super) fn with_delay(&self, room: BareJid<'_>) -> RoutedStanza {
         let stamp = i64::try_from(self.stamp).ok();
         let stamp = stamp.and_then(|stamp| Timestamp::from_millisecond(stamp).ok());
         let delay = element("delay")
@@ -53,7 +53,7 @@ impl Said {
 /// The last messages of a room, oldest first.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct History {
-    said: VecDeque<Said>,
+    said: VecDeque<HistoryEntry>,
     bytes: u64,
 }
 
@@ -64,21 +64,21 @@ impl History {
     }
 
     pub(super) fn checksum(&self) -> u64 {
-        let sum = |sum: u64, said: &Said| checksum_numbers([sum, said.checksum()]);
+        let sum = |sum: u64, said: &HistoryEntry| checksum_numbers([sum, said.checksum()]);
         self.said.iter().fold(0, sum)
     }
 
-    pub(crate) fn iter(&self) -> impl Iterator<Item = &Said> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &HistoryEntry> {
         self.said.iter()
     }
 
     /// Adds a message. The oldest ones make place for it.
-    pub(crate) fn push(&mut self, said: Said) {
+    pub(crate) fn push(&mut self, said: HistoryEntry) {
         self.push_within(said, HISTORY_BYTES);
     }
 
     /// The same, within so many bytes.
-    pub(super) fn push_within(&mut self, said: Said, most: u64) {
+    pub(super) fn push_within(&mut self, said: HistoryEntry, most: u64) {
         if said.cost() > most {
             return;
         }
@@ -91,7 +91,7 @@ impl History {
     }
 
     /// The messages that a newcomer asked for.
-    pub(super) fn wanted(&self, by: &Wanted) -> impl Iterator<Item = &Said> {
+    pub(super) fn wanted(&self, by: &Wanted) -> impl Iterator<Item = &HistoryEntry> {
         let mut bytes = 0;
         let newest = self.said.iter().rev().take(by.messages);
         let recent = newest.take_while(|said| said.stamp >= by.since);

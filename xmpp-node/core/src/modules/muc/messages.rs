@@ -5,19 +5,19 @@
 
 use std::borrow::Cow;
 
+use super::admin::{handle_admin_get, handle_admin_set};
+use super::broadcast::{broadcast_each, occupant_id, send_final};
 use super::departures::remove_full;
 use super::discovery::{describe_room, list_occupants};
-use super::errors::error_to_room;
+use super::errors::handle_error;
 use super::guards::{guard_request, has_guards};
-use super::history::Said;
-use super::invitations::ask_room;
-use super::lists::{change_lists, show_list};
-use super::owners::{own_room, show_settings};
+use super::history::HistoryEntry;
+use super::invitations::handle_normal_message;
+use super::owner::{handle_owner_iq, show_settings};
 use super::presence::is_ours;
 use super::registration::{register, show_registration};
 use super::shared_nicks::copy_private;
-use super::telling::{occupant_id, tell_each, tell_one_finally};
-use super::{Occupant, Role, THIS, Visit, bare_address, change_room, may_replace};
+use super::{Occupant, Role, RoomRequest, THIS, bare_address, change_room, may_replace};
 use crate::error::StanzaCondition;
 use crate::jid::Jid;
 use crate::module::Outcome;
@@ -25,50 +25,50 @@ use crate::modules::blocking as blocklists;
 use crate::modules::presence::PRESENCE_BYTES;
 use crate::ns;
 use crate::router::{Effects, Level, Position, Router, SessionId};
-use crate::stanza::{Kind, Routed};
+use crate::stanza::{Kind, RoutedStanza};
 use crate::tag::Child;
 use crate::xml::{Xml, element};
 
 /// Handles a message that is sent to a room.
-pub(super) fn message_to_room(
+pub(super) fn handle_message(
     cx: &mut Effects<'_>,
-    visit: &Visit<'_>,
+    request: &RoomRequest<'_>,
 ) -> Result<Outcome, StanzaCondition> {
-    match (visit.stanza.stanza_type().as_deref(), visit.nick) {
-        (Some("error"), _) => error_to_room(cx, visit),
-        (Some("groupchat"), None) => say(cx, visit),
+    match (request.stanza.stanza_type().as_deref(), request.nick) {
+        (Some("error"), _) => handle_error(cx, request),
+        (Some("groupchat"), None) => handle_groupchat(cx, request),
         (Some("groupchat"), Some(_)) => Err(StanzaCondition::BadRequest),
-        (_, Some(nick)) => pass_on(cx, visit, nick),
-        (_, None) => ask_room(cx, visit),
+        (_, Some(nick)) => pass_on(cx, request, nick),
+        (_, None) => handle_normal_message(cx, request),
     }
 }
 
 /// Handles a request that is sent to a room, or an answer to one.
-pub(super) fn request_to_room(
+pub(super) fn handle_iq(
     cx: &mut Effects<'_>,
-    visit: &Visit<'_>,
+    request: &RoomRequest<'_>,
 ) -> Result<Outcome, StanzaCondition> {
-    let stanza = visit.stanza;
+    let stanza = request.stanza;
     let payload = stanza.payload();
     let namespace = payload
         .and_then(|(_, namespace)| namespace)
         .unwrap_or_default();
-    let Some(nick) = visit.nick else {
-        guard_request(cx, visit)?;
+    let Some(nick) = request.nick else {
+        guard_request(cx, request)?;
         return match (stanza.stanza_type().as_deref(), &*namespace) {
             (Some("get"), ns::PING) => Ok(Outcome::Result(Xml::default())),
-            (Some("get"), ns::DISCO_INFO) => describe_room(cx, visit),
-            (Some("get"), ns::DISCO_ITEMS) => list_occupants(cx, visit),
-            (Some("get"), ns::MUC_ADMIN) => show_list(cx, visit),
-            (Some("set"), ns::MUC_ADMIN) => change_lists(cx, visit),
-            (Some("get"), ns::MUC_OWNER) => show_settings(cx, visit),
-            (Some("set"), ns::MUC_OWNER) => own_room(cx, visit),
-            (Some("get"), ns::REGISTER) => show_registration(cx, visit),
-            (Some("set"), ns::REGISTER) => register(cx, visit),
+            (Some("get"), ns::DISCO_INFO) => describe_room(cx, request),
+            (Some("get"), ns::DISCO_ITEMS) => list_occupants(cx, request),
+            (Some("get"), ns::MUC_ADMIN) => handle_admin_get(cx, request),
+            (Some("set"), ns::MUC_ADMIN) => handle_admin_set(cx, request),
+            (Some("get"), ns::MUC_OWNER) => show_settings(cx, request),
+            (Some("set"), ns::MUC_OWNER) => handle_owner_iq(cx, request),
+            (Some("get"), ns::REGISTER) => show_registration(cx, request),
+            (Some("set"), ns::REGISTER) => register(cx, request),
             _ => Err(StanzaCondition::ServiceUnavailable),
         };
     };
-    match cx.state(THIS).nick(&visit.from, visit.room) {
+    match cx.state(THIS).nick(&request.from, request.room) {
         // The client wants to know whether it is still in the room (XEP-0410).
         Some(own) if own == nick && stanza.answerable && namespace == ns::PING => {
             Ok(Outcome::Result(Xml::default()))
@@ -76,27 +76,30 @@ pub(super) fn request_to_room(
         None if matches!(&*namespace, ns::DISCO_INFO | ns::DISCO_ITEMS) => {
             Err(StanzaCondition::BadRequest)
         }
-        _ => pass_on(cx, visit, nick),
+        _ => pass_on(cx, request, nick),
     }
 }
 
 /// Tells a message to all occupants.
-fn say(cx: &mut Effects<'_>, visit: &Visit<'_>) -> Result<Outcome, StanzaCondition> {
-    let nick = cx.state(THIS).nick(&visit.from, visit.room);
+fn handle_groupchat(
+    cx: &mut Effects<'_>,
+    request: &RoomRequest<'_>,
+) -> Result<Outcome, StanzaCondition> {
+    let nick = cx.state(THIS).nick(&request.from, request.room);
     let nick = nick.ok_or(StanzaCondition::NotAcceptable)?;
-    let room = cx.state(THIS).get(visit.room);
+    let room = cx.state(THIS).get(request.room);
     let room = room.ok_or(StanzaCondition::ItemNotFound)?;
     let role = room
         .occupants
         .get(nick)
         .map_or(Role::None, |occupant| occupant.role);
-    let body = visit.stanza.has_plain_child("body");
+    let body = request.stanza.has_plain_child("body");
     let interop = cx.level() >= Level::V0_3;
     // A subject with a thread is that of the thread (XEP-0045, 8.1).
     let changes_subject = !body
-        && visit.stanza.has_plain_child("subject")
-        && !(interop && visit.stanza.has_plain_child("thread"));
-    let hint = |name: &str| interop && visit.stanza.has_child(name, ns::HINTS);
+        && request.stanza.has_plain_child("subject")
+        && !(interop && request.stanza.has_plain_child("thread"));
+    let hint = |name: &str| interop && request.stanza.has_child(name, ns::HINTS);
     let kept = (body || hint("store")) && !hint("no-store") && !hint("no-permanent-store");
     let least = match changes_subject && !room.settings.open_subject {
         true => Role::Moderator,
@@ -105,32 +108,36 @@ fn say(cx: &mut Effects<'_>, visit: &Visit<'_>) -> Result<Outcome, StanzaConditi
     if role < least {
         return Err(StanzaCondition::Forbidden);
     }
-    if changes_subject && visit.stanza.bytes.len() > PRESENCE_BYTES {
+    if changes_subject && request.stanza.bytes.len() > PRESENCE_BYTES {
         return Err(StanzaCondition::NotAcceptable);
     }
-    let said = Said {
-        stanza: said_by(cx, visit, nick, cx.position()),
+    let said = HistoryEntry {
+        stanza: said_by(cx, request, nick, cx.position()),
         stamp: cx.now(),
         place: cx.position(),
     };
     let stanza = said.stanza.clone();
     if changes_subject {
-        may_replace(cx, room.subject.as_ref().map_or(0, Said::cost), said.cost())?;
-        change_room(cx, visit.room, |room| room.subject = Some(said));
+        may_replace(
+            cx,
+            room.subject.as_ref().map_or(0, HistoryEntry::cost),
+            said.cost(),
+        )?;
+        change_room(cx, request.room, |room| room.subject = Some(said));
     } else if kept
         && cx.level() >= Level::CONFORMANCE
         && cx.budget(THIS).used >= cx.budget(THIS).limit / 2
     {
         // Histories do not age, so they must never take the space that occupants and contacts need.
         let before = room.history.bytes();
-        change_room(cx, visit.room, |room| {
+        change_room(cx, request.room, |room| {
             room.history.push_within(said, before)
         });
     } else if kept && !cx.budget(THIS).is_full() {
-        change_room(cx, visit.room, |room| room.history.push(said));
+        change_room(cx, request.room, |room| room.history.push(said));
     }
-    let full = tell_each(cx, visit.room, |_, _, _| Some((0, stanza.clone())));
-    remove_full(cx, visit.room, full);
+    let full = broadcast_each(cx, request.room, |_, _, _| Some((0, stanza.clone())));
+    remove_full(cx, request.room, full);
     Ok(Outcome::Handled)
 }
 
@@ -151,31 +158,36 @@ pub(super) fn is_forged(router: &Router, child: &Child<'_>) -> bool {
 }
 
 /// A message as all occupants get it.
-fn said_by(router: &Router, visit: &Visit<'_>, nick: &str, (index, offset): Position) -> Routed {
-    let room = visit.room;
+fn said_by(
+    router: &Router,
+    request: &RoomRequest<'_>,
+    nick: &str,
+    (index, offset): Position,
+) -> RoutedStanza {
+    let room = request.room;
     let id = element("stanza-id")
         .ns(ns::STANZA_ID)
         .attr("id", router.stanza_id(index, offset))
         .attr("by", room);
-    let insert = id.empty() + occupant_id(router, room, visit.bare());
+    let insert = id.empty() + occupant_id(router, room, request.bare());
     let forged = |child: &Child<'_>| is_forged(router, child);
     let from = format!("{room}/{nick}");
-    visit.stanza.passed_on(&from, None, &insert, forged)
+    request.stanza.passed_on(&from, None, &insert, forged)
 }
 
 /// Passes a stanza on to one occupant. It counts as delivered when that occupant has confirmed it.
 pub(super) fn pass_on(
     cx: &mut Effects<'_>,
-    visit: &Visit<'_>,
+    request: &RoomRequest<'_>,
     nick: &str,
 ) -> Result<Outcome, StanzaCondition> {
-    let own = cx.state(THIS).nick(&visit.from, visit.room);
+    let own = cx.state(THIS).nick(&request.from, request.room);
     let own = own.ok_or(StanzaCondition::NotAcceptable)?.to_owned();
-    let room = visit.room;
+    let room = request.room;
     let from = format!("{room}/{own}");
-    let found = cx.state(THIS).get(visit.room);
+    let found = cx.state(THIS).get(request.room);
     let found = found.ok_or(StanzaCondition::ItemNotFound)?;
-    let message = visit.stanza.kind == Kind::Message;
+    let message = request.stanza.kind == Kind::Message;
     let role = found.occupants.get(&own).map(|occupant| occupant.role);
     let may_write = |least| role.unwrap_or_default() >= least;
     if message && !found.settings.private_messages.is_some_and(may_write) {
@@ -188,7 +200,7 @@ pub(super) fn pass_on(
     }
     // An IQ has exactly one child (RFC 6120, 8.2.3).
     let insert = match message {
-        true => element("x").ns(ns::MUC_USER).empty() + occupant_id(cx, room, visit.bare()),
+        true => element("x").ns(ns::MUC_USER).empty() + occupant_id(cx, room, request.bare()),
         false => Xml::default(),
     };
     let in_room = format!("{room}/{nick}");
@@ -197,12 +209,12 @@ pub(super) fn pass_on(
         None => target.address.as_str(),
     };
     let forged = |child: &Child<'_>| message && is_forged(cx, child);
-    let passed = visit.stanza.passed_on(&from, Some(to), &insert, forged);
+    let passed = request.stanza.passed_on(&from, Some(to), &insert, forged);
     queue_passed(cx, &target, &passed)?;
     if message && own != nick {
-        copy_private(cx, visit, &own);
+        copy_private(cx, request, &own);
     }
-    cx.await_answer(visit.sender, visit.stanza);
+    cx.await_answer(request.sender, request.stanza);
     Ok(Outcome::Queued)
 }
 
@@ -211,7 +223,7 @@ pub(super) fn pass_on(
 fn queue_passed(
     cx: &mut Effects<'_>,
     target: &Occupant,
-    passed: &Routed,
+    passed: &RoutedStanza,
 ) -> Result<(), StanzaCondition> {
     let mut sessions: Vec<SessionId> = match target.session {
         Some(_) => target.recipients().filter_map(|it| it.session).collect(),
@@ -236,7 +248,7 @@ fn queue_passed(
 }
 
 /// Brings an error back to the occupant that sent what it answers. Returns false if that is not in the room any more.
-pub(super) fn return_to_occupant(cx: &mut Effects<'_>, error: &Routed) -> bool {
+pub(super) fn return_to_occupant(cx: &mut Effects<'_>, error: &RoutedStanza) -> bool {
     let address = |text: Option<Cow<'_, str>>| Jid::from_normalized(&text?).ok();
     let (Some(from), Some(to)) = (address(error.from()), address(error.to())) else {
         return false;
@@ -255,7 +267,7 @@ pub(super) fn return_to_occupant(cx: &mut Effects<'_>, error: &Routed) -> bool {
         None => return false,
     };
     for to in asker.recipients() {
-        tell_one_finally(cx, to, &error.readdressed(&from, to.address.as_str()));
+        send_final(cx, to, &error.readdressed(&from, to.address.as_str()));
     }
     true
 }

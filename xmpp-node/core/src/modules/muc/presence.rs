@@ -1,26 +1,27 @@
 //! Presences to a room: occupants leave, and change their presence or nick (XEP-0045, 7.6, 7.7 and 7.14).
 
-use super::departed::tell_departed;
+use super::broadcast::{
+    Notice, broadcast_final, broadcast_notice, broadcast_presence, occupant_id, put_occupant,
+    send_to_occupant,
+};
+use super::deferred_leaves::broadcast_deferred_leave;
 use super::departures::{Departure, farewell, remove_full, remove_occupants, take_occupant};
-use super::entering::{codes_of_entry, enter, introduce, own_occupant, vacate};
-use super::errors::error_to_room;
+use super::errors::handle_error;
 use super::guards::has_guards;
 use super::history::Wanted;
+use super::join::{introduce, join, join_codes, own_occupant, vacate};
 use super::messages::is_forged;
 use super::refusals::is_blank;
 use super::room::Introduction;
 use super::shared_nicks::{put_client, shares_nick, take_client};
-use super::telling::{
-    Notice, occupant_id, put_occupant, tell_finally, tell_notice, tell_occupant, tell_presence,
-};
-use super::{Affiliation, Occupant, THIS, Visit, change_room, may_replace};
+use super::{Affiliation, Occupant, RoomRequest, THIS, change_room, may_replace};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::module::Outcome;
 use crate::modules::presence::PRESENCE_BYTES;
 use crate::ns;
 use crate::router::{Checksummed, Effects, Level, Router};
-use crate::stanza::{Kind, Routed};
+use crate::stanza::{Kind, RoutedStanza};
 use crate::tag::Child;
 use crate::xml::Xml;
 
@@ -34,50 +35,50 @@ pub(super) fn is_ours(router: &Router, child: &Child<'_>) -> bool {
 }
 
 /// Handles a presence that is sent to a room.
-pub(super) fn presence_to_room(
+pub(super) fn handle_presence(
     cx: &mut Effects<'_>,
-    visit: &Visit<'_>,
+    request: &RoomRequest<'_>,
 ) -> Result<Outcome, StanzaCondition> {
-    if let Some(nick) = visit.nick {
-        tell_departed(cx, visit.room, nick);
+    if let Some(nick) = request.nick {
+        broadcast_deferred_leave(cx, request.room, nick);
     }
     let present = cx
         .state(THIS)
-        .nick(&visit.from, visit.room)
+        .nick(&request.from, request.room)
         .map(str::to_owned);
-    match (visit.stanza.stanza_type().as_deref(), present) {
+    match (request.stanza.stanza_type().as_deref(), present) {
         (Some("unavailable"), Some(nick)) => {
             let departure = Departure {
                 nick,
-                client: Some(visit.from.clone()),
-                said: farewell(Some(visit.stanza)),
+                client: Some(request.from.clone()),
+                said: farewell(Some(request.stanza)),
                 ..Departure::default()
             };
-            remove_occupants(cx, visit.room, vec![departure]);
+            remove_occupants(cx, request.room, vec![departure]);
             Ok(Outcome::Handled)
         }
         (Some("unavailable"), None) => Ok(Outcome::Discarded),
-        (Some("error"), _) => error_to_room(cx, visit),
+        (Some("error"), _) => handle_error(cx, request),
         (Some(_), _) => Err(StanzaCondition::ServiceUnavailable),
         (None, present) => {
-            let nick = visit.nick.ok_or(StanzaCondition::JidMalformed)?;
+            let nick = request.nick.ok_or(StanzaCondition::JidMalformed)?;
             let is_new = present.as_deref() != Some(nick);
-            if visit.stanza.bytes.len() > PRESENCE_BYTES || is_new && is_blank(cx, nick) {
+            if request.stanza.bytes.len() > PRESENCE_BYTES || is_new && is_blank(cx, nick) {
                 return Err(StanzaCondition::NotAcceptable);
             }
             match present {
-                None => enter(cx, visit, nick)?,
-                Some(same) if same == nick => update(cx, visit, nick)?,
+                None => join(cx, request, nick)?,
+                Some(same) if same == nick => update(cx, request, nick)?,
                 // The client does not know that it is in the room, under another nick.
-                Some(old) if has_guards(cx) && visit.stanza.has_child("x", ns::MUC) => {
-                    let numbered =
-                        own_occupant(cx, visit, nick).is_some() && !shares_nick(cx, visit, nick);
+                Some(old) if has_guards(cx) && request.stanza.has_child("x", ns::MUC) => {
+                    let numbered = own_occupant(cx, request, nick).is_some()
+                        && !shares_nick(cx, request, nick);
                     if !numbered {
-                        rename(cx, visit, &old, nick)?;
+                        rename(cx, request, &old, nick)?;
                     }
-                    update(cx, visit, if numbered { &old } else { nick })?;
+                    update(cx, request, if numbered { &old } else { nick })?;
                 }
-                Some(old) => rename(cx, visit, &old, nick)?,
+                Some(old) => rename(cx, request, &old, nick)?,
             }
             Ok(Outcome::Handled)
         }
@@ -87,12 +88,12 @@ pub(super) fn presence_to_room(
 /// The presence of an occupant as the room keeps it.
 pub(super) fn presence_in_room(
     router: &Router,
-    visit: &Visit<'_>,
+    request: &RoomRequest<'_>,
     nick: &str,
-) -> Checksummed<Routed> {
-    let from = format!("{}/{nick}", visit.room);
-    let id = occupant_id(router, visit.room, visit.bare());
-    let visitor = BareJid::of(visit.bare()).and_then(|it| router.account(it));
+) -> Checksummed<RoutedStanza> {
+    let from = format!("{}/{nick}", request.room);
+    let id = occupant_id(router, request.room, request.bare());
+    let visitor = BareJid::of(request.bare()).and_then(|it| router.account(it));
     let visitor = visitor.and_then(|user| user.temporary.as_ref());
     let identity = Xml::checked(visitor.map_or("", |it| &it.identity));
     // Nobody may say that it is somebody else, or somebody at all if its token does not. Jitsi's clients read the last
@@ -100,45 +101,49 @@ pub(super) fn presence_in_room(
     let ours = |child: &Child<'_>| {
         is_forged(router, child) || visitor.is_some() && child.name == "identity"
     };
-    visit
+    request
         .stanza
         .passed_on(&from, None, &(id + identity), ours)
         .into()
 }
 
-fn update(cx: &mut Effects<'_>, visit: &Visit<'_>, nick: &str) -> Result<(), StanzaCondition> {
-    let presence = presence_in_room(cx, visit, nick);
-    let room = cx.state(THIS).get(visit.room);
+fn update(
+    cx: &mut Effects<'_>,
+    request: &RoomRequest<'_>,
+    nick: &str,
+) -> Result<(), StanzaCondition> {
+    let presence = presence_in_room(cx, request, nick);
+    let room = cx.state(THIS).get(request.room);
     let old = room.and_then(|room| room.occupants.get(nick));
     let old = old.map_or(0, |occupant| occupant.presence.bytes.len());
     may_replace(cx, old as u64, presence.bytes.len() as u64)?;
-    let change = |occupant: &mut Occupant| occupant.update(visit, presence);
-    change_occupant(cx, visit.room, nick, change);
-    let mut children = visit.stanza.children();
+    let change = |occupant: &mut Occupant| occupant.update(request, presence);
+    change_occupant(cx, request.room, nick, change);
+    let mut children = request.stanza.children();
     match children.find(|child| child.is("x", ns::MUC)) {
         // The client does not know that it is in the room, so it must learn everything.
         Some(x) => {
             let wanted = Wanted::read(&x, cx.now());
-            let codes = has_guards(cx).then(|| codes_of_entry(cx, visit, nick, false));
-            introduce(cx, visit.room, nick, &codes.unwrap_or_default(), &wanted);
+            let codes = has_guards(cx).then(|| join_codes(cx, request, nick, false));
+            introduce(cx, request.room, nick, &codes.unwrap_or_default(), &wanted);
         }
-        None => tell_occupant(cx, visit.room, nick, ("", "")),
+        None => send_to_occupant(cx, request.room, nick, ("", "")),
     }
     Ok(())
 }
 
 fn rename(
     cx: &mut Effects<'_>,
-    visit: &Visit<'_>,
+    request: &RoomRequest<'_>,
     old: &str,
     new: &str,
 ) -> Result<(), StanzaCondition> {
-    vacate(cx, visit, new);
-    let found = cx.state(THIS).get(visit.room);
-    let shares = shares_nick(cx, visit, new);
+    vacate(cx, request, new);
+    let found = cx.state(THIS).get(request.room);
+    let shares = shares_nick(cx, request, new);
     let taken = !shares
         && found.is_some_and(|room| {
-            room.occupants.contains_key(new) || room.keeps_nick_from(new, visit.bare())
+            room.occupants.contains_key(new) || room.keeps_nick_from(new, request.bare())
         });
     let occupant = found.and_then(|room| room.occupants.get(old));
     let Some((room, occupant)) = found.zip(occupant).filter(|_| !taken) else {
@@ -146,19 +151,19 @@ fn rename(
     };
     // The old nick stays with the other clients that share it.
     let stays = !occupant.others.is_empty();
-    let affiliation = cx.state(THIS).affiliation(visit.room, visit.bare());
+    let affiliation = cx.state(THIS).affiliation(request.room, request.bare());
     if stays && !shares && !room.has_place_for(affiliation) {
         return Err(StanzaCondition::ServiceUnavailable);
     }
     let with_address = room.shows_addresses_to(occupant.role);
-    let mut occupant = occupant.only(&visit.from);
-    let presence = presence_in_room(cx, visit, new);
+    let mut occupant = occupant.only(&request.from);
+    let presence = presence_in_room(cx, request, new);
     let sizes = [&occupant.presence, &presence].map(|it| it.bytes.len() as u64);
     may_replace(cx, sizes[0], sizes[1])?;
-    let from = format!("{}/{old}", visit.room);
+    let from = format!("{}/{old}", request.room);
     let attributes = [("from", from.as_str()), ("type", "unavailable")];
-    let id = occupant_id(cx, visit.room, visit.bare());
-    let gone = Routed::made(Kind::Presence, &attributes, &id);
+    let id = occupant_id(cx, request.room, request.bare());
+    let gone = RoutedStanza::made(Kind::Presence, &attributes, &id);
     let notice = Notice {
         presence: &gone,
         new_nick: Some(new),
@@ -167,24 +172,24 @@ fn rename(
     };
     let mut full = Vec::new();
     if stays {
-        tell_finally(cx, &occupant, &notice.seen(with_address, true));
-        take_client(cx, visit.room, old, &visit.from);
+        broadcast_final(cx, &occupant, &notice.seen(with_address, true));
+        take_client(cx, request.room, old, &request.from);
     } else {
-        full = tell_notice(cx, visit.room, &notice);
-        take_occupant(cx, visit.room, old);
+        full = broadcast_notice(cx, request.room, &notice);
+        take_occupant(cx, request.room, old);
     }
     if shares {
-        put_client(cx, visit, new);
+        put_client(cx, request, new);
     } else {
         occupant.presence = presence;
         occupant.introduction = introduction(cx, affiliation);
-        put_occupant(cx, visit.room, new, occupant);
+        put_occupant(cx, request.room, new, occupant);
     }
-    full.extend(tell_presence(cx, visit.room, new));
+    full.extend(broadcast_presence(cx, request.room, new));
     if stays {
-        full.extend(tell_presence(cx, visit.room, old));
+        full.extend(broadcast_presence(cx, request.room, old));
     }
-    remove_full(cx, visit.room, full);
+    remove_full(cx, request.room, full);
     Ok(())
 }
 

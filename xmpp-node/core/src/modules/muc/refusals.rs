@@ -1,15 +1,19 @@
 //! The errors by which a room refuses a stanza.
 
-use super::{THIS, Visit};
+use super::{RoomRequest, THIS};
 use crate::error::StanzaCondition;
 use crate::module::Outcome;
 use crate::ns;
 use crate::router::{Level, Router};
-use crate::stanza::{Kind, Routed};
+use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::element;
 
 /// The error for a stanza to the rooms.
-pub(super) fn refuse(stanza: &Routed, condition: StanzaCondition, text: Option<&str>) -> Outcome {
+pub(super) fn refuse(
+    stanza: &RoutedStanza,
+    condition: StanzaCondition,
+    text: Option<&str>,
+) -> Outcome {
     match stanza.error_reply(condition, text) {
         // By this element, clients know an error of a room (XEP-0045, 7.2.5).
         Some(error) if stanza.kind == Kind::Presence => {
@@ -20,7 +24,7 @@ pub(super) fn refuse(stanza: &Routed, condition: StanzaCondition, text: Option<&
 }
 
 /// The error for a stanza that the node of its sender has found invalid.
-pub(super) fn reject(stanza: &Routed, condition: StanzaCondition) -> Outcome {
+pub(super) fn reject(stanza: &RoutedStanza, condition: StanzaCondition) -> Outcome {
     let text = "This nick is too long, or has characters that RFC 7622 does not allow";
     refuse(
         stanza,
@@ -32,20 +36,20 @@ pub(super) fn reject(stanza: &Routed, condition: StanzaCondition) -> Outcome {
 /// What a room says beside the condition when it does not let somebody in.
 pub(super) fn refusal_text(
     router: &Router,
-    visit: &Visit<'_>,
+    request: &RoomRequest<'_>,
     condition: StanzaCondition,
 ) -> Option<&'static str> {
-    if router.level() < Level::V0_3 || visit.stanza.kind != Kind::Presence {
+    if router.level() < Level::V0_3 || request.stanza.kind != Kind::Presence {
         return None;
     }
-    match (condition, router.state(THIS).get(visit.room)) {
+    match (condition, router.state(THIS).get(request.room)) {
         // Only after this very text does lib-jitsi-meet ask its focus again to create the room.
         (StanzaCondition::NotAllowed, None) => Some("Room creation is restricted"),
         (StanzaCondition::ItemNotFound, Some(room)) if room.locked => Some(
             "This room is new, and locked until its owner has configured it. Try again in a minute",
         ),
         (StanzaCondition::NotAcceptable, _)
-            if visit.nick.is_some_and(|it| is_blank(router, it)) =>
+            if request.nick.is_some_and(|it| is_blank(router, it)) =>
         {
             Some("A nick must have a visible character")
         }

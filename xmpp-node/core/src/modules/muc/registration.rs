@@ -2,13 +2,13 @@
 //!
 //! Nobody else can use a reserved nick. A user who registers becomes a member, if the room is open
 //! to everybody; in other rooms a user can reserve a nick only after an admin has made that user a
-//! member. A nick stays reserved as long as the affiliation lasts. Temporary users reserve none.
+//! member. A nick stays reserved as long as the affiliation lasts. Anonymous users reserve none.
 
+use super::admin::{change_affiliation, check_space_for_affiliation};
 use super::discovery::known_room;
 use super::guards::has_guards;
-use super::lists::{change_affiliation, check_space_for_affiliation};
 use super::refusals::is_blank;
-use super::{Affiliation, Room, THIS, Visit, change_room, may_replace};
+use super::{Affiliation, Room, RoomRequest, THIS, change_room, may_replace};
 use crate::data_form::{DataForm, Field};
 use crate::error::StanzaCondition;
 use crate::jid::MAX_PART_BYTES;
@@ -22,10 +22,10 @@ const NICK: &str = "muc#register_roomnick";
 /// Answers with the reserved nick of the sender, or with the form for one.
 pub(super) fn show_registration(
     router: &Router,
-    visit: &Visit<'_>,
+    request: &RoomRequest<'_>,
 ) -> Result<Outcome, StanzaCondition> {
-    let room = room_for_registration(router, visit)?;
-    let content = match room.nick_reserved_for(visit.bare()) {
+    let room = room_for_registration(router, request)?;
+    let content = match room.nick_reserved_for(request.bare()) {
         Some(nick) => element("registered").empty() + element("username").text(nick),
         None => {
             let form = DataForm::form(ns::MUC_REGISTER, "Registration").with([Field::new(
@@ -46,15 +46,15 @@ pub(super) fn show_registration(
 /// Reserves a nick for the sender, or gives it back.
 pub(super) fn register(
     cx: &mut Effects<'_>,
-    visit: &Visit<'_>,
+    request: &RoomRequest<'_>,
 ) -> Result<Outcome, StanzaCondition> {
-    let room = room_for_registration(cx, visit)?;
-    let query = visit.stanza.children().next();
+    let room = room_for_registration(cx, request)?;
+    let query = request.stanza.children().next();
     let query = query.ok_or(StanzaCondition::BadRequest)?;
-    let old = room.nick_reserved_for(visit.bare()).map(str::to_owned);
+    let old = room.nick_reserved_for(request.bare()).map(str::to_owned);
     if query.child("remove").is_some() {
         let old = old.ok_or(StanzaCondition::ItemNotFound)?;
-        change_room(cx, visit.room, |room| room.reserved_nicks.remove(&old));
+        change_room(cx, request.room, |room| room.reserved_nicks.remove(&old));
         return Ok(Outcome::Result(Xml::default()));
     }
     let form = query.children().find(|child| child.is("x", ns::FORM));
@@ -69,18 +69,18 @@ pub(super) fn register(
         None => query.text_of("username"),
     };
     let nick = nick.unwrap_or_default();
-    may_reserve(cx, room, &nick, visit.bare())?;
-    let own = cx.state(THIS).affiliation(visit.room, visit.bare());
+    may_reserve(cx, room, &nick, request.bare())?;
+    let own = cx.state(THIS).affiliation(request.room, request.bare());
     let new = own.max(Affiliation::Member);
-    check_space_for_affiliation(cx, visit.room, visit.bare(), new)?;
+    check_space_for_affiliation(cx, request.room, request.bare(), new)?;
     may_replace(
         cx,
         old.as_ref().map_or(0, String::len) as u64,
         nick.len() as u64,
     )?;
-    change_room(cx, visit.room, |room| room.reserve(&nick, visit.bare()));
+    change_room(cx, request.room, |room| room.reserve(&nick, request.bare()));
     if new != own {
-        change_affiliation(cx, visit.room, visit.bare(), new, ("", ""));
+        change_affiliation(cx, request.room, request.bare(), new, ("", ""));
     }
     Ok(Outcome::Result(Xml::default()))
 }
@@ -106,15 +106,18 @@ pub(super) fn may_reserve(
 /// The addressed room, if the sender may register with it.
 fn room_for_registration<'a>(
     router: &'a Router,
-    visit: &Visit<'_>,
+    request: &RoomRequest<'_>,
 ) -> Result<&'a Room, StanzaCondition> {
-    let room = known_room(router, visit)?;
+    let room = known_room(router, request)?;
     let open = !room.settings.members_only && !room.settings.moderated;
-    let inside = router.state(THIS).nick(&visit.from, visit.room).is_some();
+    let inside = router
+        .state(THIS)
+        .nick(&request.from, request.room)
+        .is_some();
     let lacks_password = has_guards(router) && !inside && !room.settings.password.is_empty();
-    match router.state(THIS).affiliation(visit.room, visit.bare()) {
+    match router.state(THIS).affiliation(request.room, request.bare()) {
         Affiliation::Outcast => Err(StanzaCondition::Forbidden),
-        _ if router.is_temporary(visit.sender) => Err(StanzaCondition::NotAllowed),
+        _ if router.is_temporary(request.sender) => Err(StanzaCondition::NotAllowed),
         Affiliation::None if !open || lacks_password => Err(StanzaCondition::NotAllowed),
         _ => Ok(room),
     }

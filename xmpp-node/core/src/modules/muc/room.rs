@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Deref;
 use std::sync::OnceLock;
 
-use super::history::{History, Said};
+use super::history::{History, HistoryEntry};
 use super::shared_nicks::Client;
 use super::{Affiliation, OCCUPANTS, Role, RoomSettings};
 use crate::error::StanzaCondition;
@@ -13,7 +13,7 @@ use crate::router::{
     ChecksumHasher, ChecksumInput, Checksummed, ChecksummedMap, Level, SessionId, checksum,
     checksum_numbers,
 };
-use crate::stanza::Routed;
+use crate::stanza::RoutedStanza;
 
 /// A room opens with its default settings if its creator has not configured it within this time, in milliseconds. Some
 /// clients never do.
@@ -41,7 +41,7 @@ pub struct Room {
     pub affiliations: Counted<Affiliation>,
     /// The bare addresses for which nicks are reserved, by these nicks. Each has an affiliation.
     pub reserved_nicks: Counted<String>,
-    pub(crate) subject: Option<Said>,
+    pub(crate) subject: Option<HistoryEntry>,
     pub(crate) history: History,
 }
 
@@ -58,7 +58,7 @@ pub struct Occupant {
     /// Whether the others were told of it. If not, its role is one whose presences they do not get.
     pub shown: bool,
     /// Its last presence: from its address in the room, to nobody, without extended information.
-    pub(crate) presence: Checksummed<Routed>,
+    pub(crate) presence: Checksummed<RoutedStanza>,
     pub(crate) introduction: Introduction,
     /// The other clients that share the nick, in the order of their last presences.
     pub(crate) others: Vec<Client>,
@@ -74,7 +74,7 @@ pub(crate) struct Introduction {
     /// The affiliation that everybody was told.
     pub(crate) affiliation: Affiliation,
     /// Both texts, once somebody needed them. They follow from the occupant.
-    texts: [OnceLock<Routed>; 2],
+    texts: [OnceLock<RoutedStanza>; 2],
 }
 
 impl Introduction {
@@ -91,8 +91,8 @@ impl Introduction {
     pub(super) fn text(
         &self,
         with_address: bool,
-        make: impl FnOnce() -> Routed,
-    ) -> (&Routed, (u64, u32)) {
+        make: impl FnOnce() -> RoutedStanza,
+    ) -> (&RoutedStanza, (u64, u32)) {
         let (index, offset) = self.place;
         let text = &self.texts[usize::from(with_address)];
         (
@@ -119,8 +119,9 @@ pub trait Counts {
 impl Counts for Occupant {
     fn bytes(&self) -> usize {
         // The address is also in the index of all places.
-        let bytes =
-            |address: &Jid, presence: &Routed| 2 * address.as_str().len() + presence.bytes.len();
+        let bytes = |address: &Jid, presence: &RoutedStanza| {
+            2 * address.as_str().len() + presence.bytes.len()
+        };
         let others = self
             .others
             .iter()
@@ -232,7 +233,7 @@ impl Room {
 
     /// The bytes that the room counts for.
     pub(crate) fn bytes(&self) -> u64 {
-        let subject = self.subject.as_ref().map_or(0, Said::cost);
+        let subject = self.subject.as_ref().map_or(0, HistoryEntry::cost);
         let people =
             self.occupants.bytes() + self.affiliations.bytes() + self.reserved_nicks.bytes();
         self.settings.cost() + subject + people + self.history.bytes() + ROOM_OVERHEAD
@@ -257,7 +258,7 @@ impl Room {
             occupants.checksum(),
             affiliations.checksum(),
             reserved_nicks.checksum(),
-            subject.as_ref().map_or(0, Said::checksum),
+            subject.as_ref().map_or(0, HistoryEntry::checksum),
             history.checksum(),
         ])
     }

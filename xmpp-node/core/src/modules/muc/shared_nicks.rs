@@ -3,22 +3,22 @@
 //! Others see one occupant, with the presence of the client that sent one last. Each client gets all that the occupant is
 //! told. A client enters, leaves and changes its nick by itself, while a kick or a ban removes all of them.
 
-use super::entering::own_occupant;
+use super::join::own_occupant;
 use super::presence::{change_occupant, presence_in_room};
-use super::{Occupant, THIS, Visit};
+use super::{Occupant, RoomRequest, THIS};
 use crate::jid::{BareJid, Jid};
 use crate::modules::carbons;
 use crate::router::{
     ChecksumHasher, ChecksumInput, Checksummed, Effects, Item, Level, Router, SessionId,
 };
-use crate::stanza::{Kind, Routed};
+use crate::stanza::{Kind, RoutedStanza};
 
 /// A client whose presence others do not see, because another client of its occupant sent one later.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Client {
     pub(crate) address: Jid,
     pub(crate) session: SessionId,
-    pub(crate) presence: Checksummed<Routed>,
+    pub(crate) presence: Checksummed<RoutedStanza>,
 }
 
 impl ChecksumInput for Client {
@@ -76,20 +76,24 @@ impl Occupant {
     }
 
     /// Takes the presence of a visitor, which others see from now on.
-    pub(super) fn update(&mut self, visit: &Visit<'_>, presence: Checksummed<Routed>) {
-        let Some(session) = self.session.filter(|_| self.address != visit.from) else {
+    pub(super) fn update(
+        &mut self,
+        request: &RoomRequest<'_>,
+        presence: Checksummed<RoutedStanza>,
+    ) {
+        let Some(session) = self.session.filter(|_| self.address != request.from) else {
             self.presence = presence;
             return;
         };
-        self.others.retain(|it| it.address != visit.from);
+        self.others.retain(|it| it.address != request.from);
         self.others.push(Client {
             address: self.address.clone(),
             session,
             presence: self.presence.clone(),
         });
         self.show(Client {
-            address: visit.from.clone(),
-            session: visit.sender,
+            address: request.from.clone(),
+            session: request.sender,
             presence,
         });
     }
@@ -112,16 +116,18 @@ impl Occupant {
 }
 
 /// Whether the sender may share this nick with the clients that have it.
-pub(super) fn shares_nick(router: &Router, visit: &Visit<'_>, nick: &str) -> bool {
-    let holder = own_occupant(router, visit, nick);
+pub(super) fn shares_nick(router: &Router, request: &RoomRequest<'_>, nick: &str) -> bool {
+    let holder = own_occupant(router, request, nick);
     router.level() >= Level::V0_3 && holder.is_some_and(|it| it.session.is_some())
 }
 
 /// Adds the sender to the clients of a nick without a word.
-pub(super) fn put_client(cx: &mut Effects<'_>, visit: &Visit<'_>, nick: &str) {
-    let presence = presence_in_room(cx, visit, nick);
-    change_occupant(cx, visit.room, nick, |it| it.update(visit, presence));
-    cx.change_state(THIS, |rooms| rooms.put_place(&visit.from, visit.room, nick));
+pub(super) fn put_client(cx: &mut Effects<'_>, request: &RoomRequest<'_>, nick: &str) {
+    let presence = presence_in_room(cx, request, nick);
+    change_occupant(cx, request.room, nick, |it| it.update(request, presence));
+    cx.change_state(THIS, |rooms| {
+        rooms.put_place(&request.from, request.room, nick)
+    });
 }
 
 /// Takes one of several clients of a nick out of a room without a word. `None` if the nick has no other client.
@@ -156,18 +162,18 @@ pub(super) fn hand_over(cx: &mut Effects<'_>, user: BareJid<'_>, item: &Item) ->
 }
 
 /// Copies a private message to the other clients that share the nick of its sender (XEP-0280, 6.1).
-pub(super) fn copy_private(cx: &mut Effects<'_>, visit: &Visit<'_>, nick: &str) {
-    let occupant = own_occupant(cx, visit, nick);
+pub(super) fn copy_private(cx: &mut Effects<'_>, request: &RoomRequest<'_>, nick: &str) {
+    let occupant = own_occupant(cx, request, nick);
     let Some(occupant) = occupant.filter(|it| !it.others.is_empty()) else {
         return;
     };
-    let mut except = visit
+    let mut except = request
         .from
         .entity()
         .map(|it| cx.sessions_of(it))
         .unwrap_or_default();
     except.retain(|id| {
-        *id == visit.sender || occupant.recipients().all(|it| it.session != Some(*id))
+        *id == request.sender || occupant.recipients().all(|it| it.session != Some(*id))
     });
-    carbons::copy_sent(cx, visit.sender, &except, visit.stanza);
+    carbons::copy_sent(cx, request.sender, &except, request.stanza);
 }

@@ -6,21 +6,21 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::departed::Departed;
-use super::history::{History, Said};
+use super::deferred_leaves::DeferredLeave;
+use super::history::{History, HistoryEntry};
 use super::room::Introduction;
 use super::shared_nicks::Client;
 use super::{Affiliation, Occupant, Role, Room, RoomService, RoomSettings, Rooms};
 use crate::jid::Jid;
 use crate::router::SessionId;
-use crate::stanza::{Kind, Routed};
+use crate::stanza::{Kind, RoutedStanza};
 
 impl Serialize for Rooms {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         (
-            RoomsOutline::new(self),
-            DepartedOutline::new(self),
-            SharedNicksOutline::new(self),
+            StoredRooms::new(self),
+            StoredLeaves::new(self),
+            StoredSharedNicks::new(self),
         )
             .serialize(serializer)
     }
@@ -29,31 +29,31 @@ impl Serialize for Rooms {
 impl<'de> Deserialize<'de> for Rooms {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         Deserialize::deserialize(deserializer)
-            .map(|(rooms, departed, shared)| RoomsOutline::restored(rooms, departed, shared))
+            .map(|(rooms, departed, shared)| StoredRooms::restored(rooms, departed, shared))
     }
 }
 
 /// All rooms.
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub(crate) struct RoomsOutline {
+pub(crate) struct StoredRooms {
     service: Option<RoomService>,
-    rooms: Vec<(String, RoomOutline)>,
+    rooms: Vec<(String, StoredRoom)>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
-struct RoomOutline {
+struct StoredRoom {
     settings: RoomSettings,
     locked: bool,
     created: u64,
-    occupants: Vec<(String, OccupantOutline)>,
+    occupants: Vec<(String, StoredOccupant)>,
     affiliations: Vec<(String, Affiliation)>,
     reserved_nicks: Vec<(String, String)>,
-    subject: Option<SaidOutline>,
-    history: Vec<SaidOutline>,
+    subject: Option<StoredHistoryEntry>,
+    history: Vec<StoredHistoryEntry>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
-struct OccupantOutline {
+struct StoredOccupant {
     address: Jid,
     session: Option<SessionId>,
     role: Role,
@@ -64,7 +64,7 @@ struct OccupantOutline {
 }
 
 #[derive(Debug, Serialize, Deserialize)]
-struct SaidOutline {
+struct StoredHistoryEntry {
     message: Text,
     stamp: u64,
     place: (u64, u32),
@@ -72,27 +72,28 @@ struct SaidOutline {
 
 /// The departures that were put off, from version 8 on.
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub(crate) struct DepartedOutline(Vec<(String, [Text; 2])>);
+pub(crate) struct StoredLeaves(Vec<(String, [Text; 2])>);
 
-impl DepartedOutline {
+impl StoredLeaves {
     pub(crate) fn new(rooms: &Rooms) -> Self {
-        let one = |(key, it): (&String, &Departed)| (key.clone(), it.0.each_ref().map(Text::new));
+        let one =
+            |(key, it): (&String, &DeferredLeave)| (key.clone(), it.0.each_ref().map(Text::new));
         Self(rooms.departed.iter().map(one).collect())
     }
 }
 
 /// The further clients of occupants, by room and nick, from version 9 on.
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub(crate) struct SharedNicksOutline(BTreeMap<(String, String), Vec<ClientOutline>>);
+pub(crate) struct StoredSharedNicks(BTreeMap<(String, String), Vec<StoredClient>>);
 
 /// The real address, the session and the presence.
 #[derive(Debug, Serialize, Deserialize)]
-struct ClientOutline(Jid, SessionId, Text);
+struct StoredClient(Jid, SessionId, Text);
 
-impl SharedNicksOutline {
+impl StoredSharedNicks {
     pub(crate) fn new(rooms: &Rooms) -> Self {
         let client =
-            |it: &Client| ClientOutline(it.address.clone(), it.session, Text::new(&it.presence));
+            |it: &Client| StoredClient(it.address.clone(), it.session, Text::new(&it.presence));
         let all = rooms.iter().flat_map(|(name, room)| {
             let shared = room
                 .occupants
@@ -110,7 +111,7 @@ impl SharedNicksOutline {
 
     fn take(&mut self, room: &str, nick: &str) -> Vec<Client> {
         let clients = self.0.remove(&(room.to_owned(), nick.to_owned()));
-        let client = |ClientOutline(address, session, presence)| Client {
+        let client = |StoredClient(address, session, presence)| Client {
             address,
             session,
             presence: presence.restored(Kind::Presence).into(),
@@ -124,17 +125,17 @@ impl SharedNicksOutline {
 struct Text(u32, Vec<u8>);
 
 impl Text {
-    fn new(stanza: &Routed) -> Self {
+    fn new(stanza: &RoutedStanza) -> Self {
         Self(stanza.tag_len, stanza.bytes.to_vec())
     }
 
-    fn restored(self, kind: Kind) -> Routed {
-        Routed::restored(kind, self.0, self.1)
+    fn restored(self, kind: Kind) -> RoutedStanza {
+        RoutedStanza::restored(kind, self.0, self.1)
     }
 }
 
-impl SaidOutline {
-    fn new(said: &Said) -> Self {
+impl StoredHistoryEntry {
+    fn new(said: &HistoryEntry) -> Self {
         Self {
             message: Text::new(&said.stanza),
             stamp: said.stamp,
@@ -142,8 +143,8 @@ impl SaidOutline {
         }
     }
 
-    fn restored(self) -> Said {
-        Said {
+    fn restored(self) -> HistoryEntry {
+        HistoryEntry {
             stanza: self.message.restored(Kind::Message),
             stamp: self.stamp,
             place: self.place,
@@ -151,10 +152,10 @@ impl SaidOutline {
     }
 }
 
-impl RoomsOutline {
+impl StoredRooms {
     pub(crate) fn new(rooms: &Rooms) -> Self {
         let occupant = |(nick, occupant): (&String, &Occupant)| {
-            let outline = OccupantOutline {
+            let outline = StoredOccupant {
                 address: occupant.address.clone(),
                 session: occupant.session,
                 role: occupant.role,
@@ -167,7 +168,7 @@ impl RoomsOutline {
             };
             (nick.clone(), outline)
         };
-        let room = |room: &Room| RoomOutline {
+        let room = |room: &Room| StoredRoom {
             settings: room.settings.clone(),
             locked: room.locked,
             created: room.created,
@@ -182,8 +183,8 @@ impl RoomsOutline {
                 .iter()
                 .map(|(nick, address)| (nick.clone(), address.clone()))
                 .collect(),
-            subject: room.subject.as_ref().map(SaidOutline::new),
-            history: room.history.iter().map(SaidOutline::new).collect(),
+            subject: room.subject.as_ref().map(StoredHistoryEntry::new),
+            history: room.history.iter().map(StoredHistoryEntry::new).collect(),
         };
         let all = rooms.iter();
         Self {
@@ -194,12 +195,8 @@ impl RoomsOutline {
         }
     }
 
-    pub(crate) fn restored(
-        self,
-        departed: DepartedOutline,
-        mut shared: SharedNicksOutline,
-    ) -> Rooms {
-        let mut occupant = |room: &str, (nick, outline): (String, OccupantOutline)| {
+    pub(crate) fn restored(self, departed: StoredLeaves, mut shared: StoredSharedNicks) -> Rooms {
+        let mut occupant = |room: &str, (nick, outline): (String, StoredOccupant)| {
             let occupant = Occupant {
                 address: outline.address,
                 session: outline.session,
@@ -214,9 +211,12 @@ impl RoomsOutline {
             };
             (nick, occupant)
         };
-        let room = |(name, outline): (String, RoomOutline)| {
+        let room = |(name, outline): (String, StoredRoom)| {
             let mut history = History::default();
-            let said = outline.history.into_iter().map(SaidOutline::restored);
+            let said = outline
+                .history
+                .into_iter()
+                .map(StoredHistoryEntry::restored);
             said.for_each(|said| history.push(said));
             let room = Room {
                 settings: outline.settings,
@@ -229,14 +229,14 @@ impl RoomsOutline {
                     .collect(),
                 affiliations: outline.affiliations.into_iter().collect(),
                 reserved_nicks: outline.reserved_nicks.into_iter().collect(),
-                subject: outline.subject.map(SaidOutline::restored),
+                subject: outline.subject.map(StoredHistoryEntry::restored),
                 history,
             };
             (name, room)
         };
         let presence = |text: Text| text.restored(Kind::Presence);
         let departed = departed.0.into_iter();
-        let departed = departed.map(|(key, forms)| (key, Departed(forms.map(presence))));
+        let departed = departed.map(|(key, forms)| (key, DeferredLeave(forms.map(presence))));
         let mut rooms = Rooms::default();
         (rooms.service, rooms.departed) = (self.service, departed.collect());
         for (name, room) in self.rooms.into_iter().map(room) {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::departed::Departed;
+use super::deferred_leaves::DeferredLeave;
 use super::{Affiliation, Counted, Room};
 use crate::jid::{BareJid, Jid, JidMap};
 use crate::module::Stored;
@@ -40,7 +40,7 @@ impl RoomService {
 pub(crate) struct Rooms {
     pub(crate) service: Option<RoomService>,
     /// Departures that were put off, by `room/nick`.
-    pub(crate) departed: Counted<Departed>,
+    pub(crate) departed: Counted<DeferredLeave>,
     /// Clones share the rooms until they change, so a clone for a snapshot copies none.
     map: JidMap<Arc<Room>>,
     /// The bytes that the rooms count for.
@@ -130,7 +130,7 @@ impl Rooms {
         for address in room.affiliations.keys() {
             self.index_affiliation(address, jid, false);
         }
-        let prefix = super::departed::key(jid, "");
+        let prefix = super::deferred_leaves::key(jid, "");
         let keys = self
             .departed
             .range(prefix.clone()..)

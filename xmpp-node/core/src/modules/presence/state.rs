@@ -4,7 +4,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::module::Stored;
 use crate::router::{Checksummed, ChecksummedMap, Position, checksum_numbers};
-use crate::stanza::{Kind, Routed};
+use crate::stanza::{Kind, RoutedStanza};
 
 /// The presence of a session.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -13,7 +13,7 @@ pub(crate) struct State {
     pub(crate) availability: Option<Availability>,
     /// The last presence that the client broadcast, as others get to see it.
     #[serde(serialize_with = "write_presence", deserialize_with = "read_presence")]
-    pub(crate) presence: Option<Checksummed<Routed>>,
+    pub(crate) presence: Option<Checksummed<RoutedStanza>>,
     /// JIDs without a subscription to which the client has sent available presence.
     pub(crate) directed: ChecksummedMap<String, ()>,
 }
@@ -30,7 +30,7 @@ pub(crate) struct Availability {
 }
 
 impl Availability {
-    pub(super) fn new(presence: &Routed, (index, offset): Position) -> Self {
+    pub(super) fn new(presence: &RoutedStanza, (index, offset): Position) -> Self {
         let priority = presence
             .child_text("priority")
             .and_then(|text| text.trim().parse().ok());
@@ -97,7 +97,7 @@ impl Stored for State {
 
 #[expect(clippy::ref_option, reason = "serde passes the field by reference")]
 fn write_presence<S: Serializer>(
-    presence: &Option<Checksummed<Routed>>,
+    presence: &Option<Checksummed<RoutedStanza>>,
     serializer: S,
 ) -> Result<S::Ok, S::Error> {
     presence
@@ -108,7 +108,10 @@ fn write_presence<S: Serializer>(
 
 fn read_presence<'de, D: Deserializer<'de>>(
     deserializer: D,
-) -> Result<Option<Checksummed<Routed>>, D::Error> {
+) -> Result<Option<Checksummed<RoutedStanza>>, D::Error> {
     let stored = Option::deserialize(deserializer)?;
-    Ok(stored.map(|(tag_len, bytes)| Routed::restored(Kind::Presence, tag_len, bytes).into()))
+    Ok(
+        stored
+            .map(|(tag_len, bytes)| RoutedStanza::restored(Kind::Presence, tag_len, bytes).into()),
+    )
 }

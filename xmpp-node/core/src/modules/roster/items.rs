@@ -35,7 +35,7 @@ use crate::module::Stored;
 use crate::router::{
     ChecksumHasher, ChecksumInput, ChecksummedMap, Position, Shared, checksum, checksum_numbers,
 };
-use crate::stanza::{Kind, Routed};
+use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::{Xml, element};
 pub(crate) use set::RosterSet;
 
@@ -220,7 +220,7 @@ pub(crate) enum Subscription {
 
 impl Subscription {
     /// The subscription type of a stanza; `None` if the stanza does not concern subscriptions.
-    pub(crate) fn of(stanza: &Routed) -> Option<Self> {
+    pub(crate) fn of(stanza: &RoutedStanza) -> Option<Self> {
         let text = (stanza.kind == Kind::Presence).then(|| stanza.stanza_type())??;
         [
             Self::Subscribe,
@@ -324,7 +324,7 @@ impl Contact {
 
     /// Stores the subscription request of the contact. The user's clients get it until the user
     /// answers (RFC 6121, 3.1.3).
-    pub(crate) fn keep_request(&mut self, stanza: &Routed) {
+    pub(crate) fn keep_request(&mut self, stanza: &RoutedStanza) {
         let fits = stanza.bytes.len() <= REQUEST_BYTES;
         self.request = fits.then(|| (stanza.tag_len, stanza.bytes.to_vec()));
     }

@@ -8,7 +8,7 @@ use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::modules::{blocking, presence};
 use crate::router::{Effects, Router};
-use crate::stanza::{Kind, Routed};
+use crate::stanza::{Kind, RoutedStanza};
 
 /// Handles a subscription stanza that a client sends.
 pub(super) fn send(
@@ -16,7 +16,7 @@ pub(super) fn send(
     user: BareJid<'_>,
     to: &Jid,
     what: Subscription,
-    stanza: &Routed,
+    stanza: &RoutedStanza,
 ) -> Result<(), StanzaCondition> {
     let jid = to.bare_str();
     // The domain itself has no presence and would never answer.
@@ -46,7 +46,7 @@ pub(super) fn receive(
     from: &str,
     user: BareJid<'_>,
     what: Subscription,
-    stanza: &Routed,
+    stanza: &RoutedStanza,
 ) {
     if blocking::has_blocked(cx, user.as_str(), from) {
         return;
@@ -97,7 +97,10 @@ pub(super) fn cancel(cx: &mut Effects<'_>, user: BareJid<'_>, jid: &str, old: &C
 }
 
 /// The subscription requests that a user has neither answered nor blocked.
-pub(in crate::modules) fn pending_requests(router: &Router, user: BareJid<'_>) -> Vec<Routed> {
+pub(in crate::modules) fn pending_requests(
+    router: &Router,
+    user: BareJid<'_>,
+) -> Vec<RoutedStanza> {
     let all = router
         .user_state(THIS, user)
         .into_iter()
@@ -105,7 +108,7 @@ pub(in crate::modules) fn pending_requests(router: &Router, user: BareJid<'_>) -
     let pending =
         all.filter(|(jid, it)| it.pending_in && !blocking::has_blocked(router, user.as_str(), jid));
     let requests = pending.map(|(jid, contact)| match contact.request.clone() {
-        Some((tag_len, bytes)) => Routed::restored(Kind::Presence, tag_len, bytes),
+        Some((tag_len, bytes)) => RoutedStanza::restored(Kind::Presence, tag_len, bytes),
         None => presence::of_type(Subscription::Subscribe.as_str(), jid, user.as_str()),
     });
     requests.collect()
@@ -131,7 +134,13 @@ fn send_for(cx: &mut Effects<'_>, user: BareJid<'_>, to: &str, what: Subscriptio
     );
 }
 
-fn forward(cx: &mut Effects<'_>, from: BareJid<'_>, to: &str, what: Subscription, stanza: &Routed) {
+fn forward(
+    cx: &mut Effects<'_>,
+    from: BareJid<'_>,
+    to: &str,
+    what: Subscription,
+    stanza: &RoutedStanza,
+) {
     match presence::local_user(cx, to) {
         Some(user) => receive(cx, from.as_str(), user, what, stanza),
         None => presence::send_to(cx, to, stanza),

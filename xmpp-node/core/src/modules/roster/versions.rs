@@ -23,7 +23,7 @@ use crate::jid::BareJid;
 use crate::module::{Iq, Outcome};
 use crate::ns;
 use crate::router::{ChecksumHasher, ChecksumInput, Effects, Position, Router, SessionId};
-use crate::stanza::{Kind, Routed};
+use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::{Xml, element};
 
 /// The most contacts that are sent one by one. If more have changed, the whole roster costs no more.
@@ -123,7 +123,7 @@ pub(in crate::modules) fn send_push(cx: &mut Effects<'_>, to: SessionId, payload
     let id = format!("push-{index}-{offset}");
     cx.jid_of(to).is_some_and(|jid| {
         let attributes = [("to", jid.as_str()), ("id", &id), ("type", "set")];
-        cx.send(to, Routed::made(Kind::Iq, &attributes, payload))
+        cx.send(to, RoutedStanza::made(Kind::Iq, &attributes, payload))
     })
 }
 

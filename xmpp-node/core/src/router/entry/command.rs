@@ -39,7 +39,7 @@ pub enum Command<'a> {
         /// The session to resume.
         session: SessionId,
         /// The name whose secret was proved: the domain of a bridge, or the bare address of a user. Empty for a client that
-        /// has proved nothing; it can resume the sessions of temporary users.
+        /// has proved nothing; it can resume the sessions of anonymous users.
         name: &'a str,
         /// The generation of the secret that was proved.
         generation: u32,
@@ -248,7 +248,7 @@ pub enum Command<'a> {
         /// The name of the room: the localpart of its address.
         room: &'a str,
     },
-    /// A client that has proved nothing wants a session (ANONYMOUS). It becomes a temporary user. Needs level 2.
+    /// A client that has proved nothing wants a session (ANONYMOUS). It becomes an anonymous user. Needs level 2.
     BindTemporary {
         /// The id of the new session.
         session: SessionId,
@@ -256,8 +256,8 @@ pub enum Command<'a> {
         username: &'a str,
         /// What the user may do, and where it comes from.
         #[serde(borrow)]
-        visitor: Visitor<'a>,
-        /// The maximum number of temporary users.
+        claims: AnonymousClaims<'a>,
+        /// The maximum number of anonymous users.
         most: u32,
         /// The maximum number of them from one address.
         most_of_origin: u32,
@@ -270,9 +270,9 @@ pub enum Command<'a> {
     SetLimits(Box<LimitChange>),
 }
 
-/// What the node knows of a client that wants to be a temporary user.
+/// What the node knows of a client that wants to be an anonymous user.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Visitor<'a> {
+pub struct AnonymousClaims<'a> {
     /// Stands for the address from which the client connected. It is the same at all nodes.
     pub origin: u64,
     /// The only room that the client may enter; `None` if it may enter all.

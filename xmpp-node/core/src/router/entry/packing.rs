@@ -12,7 +12,7 @@ use bytes::{BufMut, Bytes, BytesMut};
 use crate::error::StanzaCondition;
 use crate::router::entry::read_u32;
 use crate::router::{Command, Malformed, SessionId};
-use crate::stanza::{Kind, Routed, Stanza};
+use crate::stanza::{Kind, RoutedStanza, Stanza};
 
 const STANZA_HEADER: usize = 12;
 
@@ -84,7 +84,7 @@ impl StanzaPacker {
 pub(crate) struct Packed<'a> {
     pub(crate) to: &'a str,
     pub(crate) reject: Option<StanzaCondition>,
-    pub(crate) stanza: Routed,
+    pub(crate) stanza: RoutedStanza,
 }
 
 /// Reads the first stanza of `packed`, which is a slice of `batch`.
@@ -115,7 +115,7 @@ pub(crate) fn next_stanza<'a>(
         _ => Some(StanzaCondition::from_code(head[9]).ok_or(Malformed("unknown stanza error"))?),
     };
     let to = std::str::from_utf8(to).map_err(|_| Malformed("address is not UTF-8"))?;
-    let stanza = Routed {
+    let stanza = RoutedStanza {
         kind,
         answerable: flags & 4 != 0,
         tag_len,

@@ -12,10 +12,10 @@ use serde::{Deserialize, Serialize};
 use super::{Blocking, Carbons, ClientOptions, Presence, PrivateXml, Rosters, options};
 use crate::module::{Listed, Module};
 use crate::modules::muc::Muc;
-use crate::modules::muc::snapshot::{DepartedOutline, RoomsOutline, SharedNicksOutline};
+use crate::modules::muc::snapshot::{StoredLeaves, StoredRooms, StoredSharedNicks};
 use crate::router::snapshot::metadata::{Metadata, write_texts};
 use crate::router::snapshot::{decode, malformed, read_framed, take, take_level, write_framed};
-use crate::router::{Level, Router, SessionId, Temporary};
+use crate::router::{AnonymousUser, Level, Router, SessionId};
 
 type ByName<M> = Vec<(String, <M as Module>::User)>;
 
@@ -24,8 +24,8 @@ type ByName<M> = Vec<(String, <M as Module>::User)>;
 struct Additions {
     clients: Vec<(SessionId, ClientOptions)>,
     blocked: ByName<Blocking>,
-    rooms: RoomsOutline,
-    anonymous: Vec<(String, Box<Temporary>)>,
+    rooms: StoredRooms,
+    anonymous: Vec<(String, Box<AnonymousUser>)>,
     storage: ByName<PrivateXml>,
 }
 
@@ -50,7 +50,7 @@ pub(in crate::router) fn write(router: &Router, out: &mut dyn Write) -> io::Resu
             .filter_map(|(id, it)| Some((id, options(it)?)))
             .collect(),
         blocked: by_name::<Blocking>(router),
-        rooms: RoomsOutline::new(rooms),
+        rooms: StoredRooms::new(rooms),
         anonymous: router
             .users()
             .filter_map(|(name, it)| Some((name.to_owned(), it.temporary.clone()?)))
@@ -62,10 +62,7 @@ pub(in crate::router) fn write(router: &Router, out: &mut dyn Write) -> io::Resu
         0 => write_framed(out, &metadata),
         1 => write_framed(out, &(level, metadata)),
         2 => write_framed(out, &(level, metadata, additions)),
-        _ => write_framed(
-            out,
-            &(level, metadata, additions, DepartedOutline::new(rooms)),
-        ),
+        _ => write_framed(out, &(level, metadata, additions, StoredLeaves::new(rooms))),
     }?;
     write_texts(router, out)
 }
@@ -78,9 +75,9 @@ pub(in crate::router) fn read(version: u8, input: &mut dyn Read) -> io::Result<R
         _ => take_level(&bytes)?,
     };
     let (metadata, rest): (Metadata<_, _>, _) = take(rest)?;
-    let (additions, departed): (Additions, DepartedOutline) = match version {
+    let (additions, departed): (Additions, StoredLeaves) = match version {
         ..7 => decode(rest).map(|()| Default::default())?,
-        7 => (decode(rest)?, DepartedOutline::default()),
+        7 => (decode(rest)?, StoredLeaves::default()),
         _ => decode(rest)?,
     };
     let mut router = metadata.restore(
@@ -94,7 +91,7 @@ pub(in crate::router) fn read(version: u8, input: &mut dyn Read) -> io::Result<R
     router.level = level;
     Muc::entry_mut(&mut router.modules).state = additions
         .rooms
-        .restored(departed, SharedNicksOutline::default());
+        .restored(departed, StoredSharedNicks::default());
     for (id, (carbons, blocklist, seconds)) in additions.clients {
         if let Some(session) = router.sessions.get_mut(&id) {
             *Carbons::session_mut(&mut session.slots) = carbons;

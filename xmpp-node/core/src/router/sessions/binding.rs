@@ -6,14 +6,14 @@ use crate::jid::{BareJid, Jid};
 use crate::module::Event;
 use crate::modules::SessionSlots;
 use crate::router::{
-    Bridge, Context, CounterBase, Level, Newcomer, News, NodeRun, Queue, Refusal, Router, Session,
-    SessionId,
+    ApplyEvent, BindRequest, Bridge, Context, CounterBase, Level, NodeRun, Queue, Refusal, Router,
+    Session, SessionId,
 };
 
 impl Router {
     pub(crate) fn bind(
         &mut self,
-        newcomer: Newcomer,
+        newcomer: BindRequest,
         domain: &str,
         generation: u32,
         context: &mut Context,
@@ -55,13 +55,13 @@ impl Router {
             Some((id, session)) => {
                 session.newcomer = Some(newcomer);
                 self.contested.insert(id);
-                context.news.push(News::Probe(id));
+                context.events.push(ApplyEvent::Probe(id));
             }
         }
     }
 
     /// Gives a newcomer the name and the queue of a detached session.
-    fn take_over(&mut self, holder: SessionId, newcomer: Newcomer, context: &mut Context) {
+    fn take_over(&mut self, holder: SessionId, newcomer: BindRequest, context: &mut Context) {
         if let Some(old) = self.sessions.remove(&holder) {
             self.detached.remove(&holder);
             if let Some(bridge) = self.bridges.get_mut(old.name.as_str()) {
@@ -74,7 +74,7 @@ impl Router {
     /// Begins a session. The caller has already recorded it at the bridge or user.
     pub(crate) fn begin_session(
         &mut self,
-        newcomer: Newcomer,
+        newcomer: BindRequest,
         name: Jid,
         queue: Queue,
         context: &mut Context,
@@ -101,7 +101,7 @@ impl Router {
             shared: shared.then(Box::default),
         };
         self.sessions.insert(newcomer.session, session);
-        context.news.push(News::Served(newcomer.session));
+        context.events.push(ApplyEvent::Served(newcomer.session));
         // If the node run has ended meanwhile, no further command will report that.
         if !self.is_current(newcomer.at) {
             self.lose_stream(newcomer.session, context);
@@ -122,7 +122,7 @@ impl Router {
         h: u32,
         context: &mut Context,
     ) {
-        // A temporary user has no secret but the id of its session.
+        // An anonymous user has no secret but the id of its session.
         let temporary = name.is_empty() && self.is_temporary(id);
         let authorized = match self.bridges.get(name) {
             Some(bridge) => bridge.accepts(generation),
@@ -142,7 +142,7 @@ impl Router {
         let (session, upto) = match decision {
             Ok(decided) => decided,
             Err(refusal) => {
-                context.news.push(News::Refused {
+                context.events.push(ApplyEvent::Refused {
                     session: id,
                     at,
                     request,
@@ -165,7 +165,7 @@ impl Router {
         self.release(&gone);
         self.contested.remove(&id);
         self.detached.remove(&id);
-        context.news.push(News::Served(id));
+        context.events.push(ApplyEvent::Served(id));
         if shared {
             self.forget_confirmed(id);
         }
@@ -233,7 +233,7 @@ impl Router {
         session.unconfirmed = false;
         self.detached.insert(id);
         self.contested.remove(&id);
-        context.news.push(News::Session(id));
+        context.events.push(ApplyEvent::Session(id));
         // If nobody can resume this session of a shared bridge, the other sessions take its queue.
         let waits = session.shared.is_none() || session.managed;
         if let Some(newcomer) = session.newcomer.take() {
@@ -282,7 +282,7 @@ impl Router {
         }
         self.remove_from_bridge(id, &session);
         self.queued_bytes -= session.queue.cost();
-        context.news.push(News::Session(id));
+        context.events.push(ApplyEvent::Session(id));
         for item in session.queue.take() {
             self.bounce_queued(&item, condition, context);
         }

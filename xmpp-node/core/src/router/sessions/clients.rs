@@ -19,7 +19,7 @@ use crate::module::{Event, Listed, Module, Stored};
 use crate::modules::each_module;
 use crate::router::dispatch::is_at_service;
 use crate::router::{
-    Context, Item, Level, Newcomer, News, OnConflict, Queue, Refusal, Router, SessionId,
+    ApplyEvent, BindRequest, Context, Item, Level, OnConflict, Queue, Refusal, Router, SessionId,
 };
 
 /// The request of a client to bind a resource.
@@ -36,7 +36,7 @@ pub(crate) struct ResourceRequest<'a> {
 impl Router {
     pub(crate) fn bind_resource(
         &mut self,
-        newcomer: Newcomer,
+        newcomer: BindRequest,
         wanted: ResourceRequest<'_>,
         context: &mut Context,
     ) {
@@ -125,7 +125,7 @@ impl Router {
         });
         self.end_temporary(user, context);
         self.release(&session.queue.all());
-        context.news.push(News::Session(id));
+        context.events.push(ApplyEvent::Session(id));
         self.ledger.replies_dropped += session.queue.len() as u64 - session.queue.originals();
         let mut items: Vec<Item> = session
             .queue
@@ -153,8 +153,8 @@ impl Router {
             written
         };
         let replaced = session.queue.condense(after, |stanza, from| match quick {
-            true => stanza.quick_freshness(is_at_service(modules, from)),
-            false => stanza.freshness(),
+            true => stanza.quick_coalescing(is_at_service(modules, from)),
+            false => stanza.coalescing(),
         });
         for item in replaced {
             // Other clients in a room may still have the text.

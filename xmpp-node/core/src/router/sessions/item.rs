@@ -4,7 +4,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use super::copies::SharedText;
-use crate::stanza::{Kind, Routed};
+use crate::stanza::{Kind, RoutedStanza};
 
 /// The bytes that a queued stanza counts for in addition to its text.
 pub(super) const OVERHEAD: u64 = 96;
@@ -18,7 +18,7 @@ pub(super) const OVERHEAD: u64 = 96;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Item {
     /// The stanza.
-    pub stanza: Routed,
+    pub stanza: RoutedStanza,
     /// The index of the log entry that brought the stanza.
     pub index: u64,
     /// The offset of the stanza in that entry, from 0.
@@ -39,7 +39,7 @@ impl Item {
     ///
     /// A stanza of the server's own that is sent to nobody is what everybody in a room gets: the node that delivers it adds
     /// the address. So its text may be shared, and its place belongs to no other text.
-    pub(crate) fn new(stanza: Routed, place: (u64, u32), stamp: u64, original: bool) -> Self {
+    pub(crate) fn new(stanza: RoutedStanza, place: (u64, u32), stamp: u64, original: bool) -> Self {
         let (index, offset) = place;
         Self {
             shared: !original && stanza.to().is_none(),
@@ -53,7 +53,7 @@ impl Item {
     }
 
     /// Like [`Self::new`] for what everybody in a room gets. It does not read the start tag again for each of them.
-    pub(crate) fn for_all(stanza: Routed, (index, offset): (u64, u32), stamp: u64) -> Self {
+    pub(crate) fn for_all(stanza: RoutedStanza, (index, offset): (u64, u32), stamp: u64) -> Self {
         #[cfg(test)]
         assert_eq!(stanza.to(), None);
         Self {
@@ -89,7 +89,7 @@ impl Item {
 }
 
 /// The bytes that a stanza counts for in a queue.
-pub(crate) fn cost_of(stanza: &Routed) -> u64 {
+pub(crate) fn cost_of(stanza: &RoutedStanza) -> u64 {
     stanza.bytes.len() as u64 + OVERHEAD
 }
 
@@ -145,7 +145,7 @@ impl ItemHead {
     /// stanza.
     pub(crate) fn item(self, bytes: Bytes) -> Option<Item> {
         let kind = Kind::from_code(self.kind & !(REPEATED | RELAYED))?;
-        let stanza = Routed {
+        let stanza = RoutedStanza {
             kind,
             answerable: self.answerable,
             tag_len: self.tag_len,

@@ -15,7 +15,7 @@ use bytes::Bytes;
 use super::copies::SharedText;
 use super::item::Item;
 use crate::router::checksum::checksum_numbers;
-use crate::stanza::{Freshness, Routed};
+use crate::stanza::{Coalescing, RoutedStanza};
 
 /// The number of items for which an empty queue keeps memory, at most.
 const KEPT_CAPACITY: usize = 256;
@@ -239,12 +239,12 @@ impl Queue {
         self.end() - recent.count() as u64
     }
 
-    /// Removes each presence after `position` that a later one replaces, and returns them. `freshness` judges a stanza
+    /// Removes each presence after `position` that a later one replaces, and returns them. `coalescing` judges a stanza
     /// and its sender.
     pub(crate) fn condense(
         &mut self,
         position: u64,
-        freshness: impl Fn(&Routed, &str) -> Freshness,
+        coalescing: impl Fn(&RoutedStanza, &str) -> Coalescing,
     ) -> Vec<Item> {
         let skip = usize::try_from(position.saturating_sub(self.confirmed)).unwrap_or(usize::MAX);
         let mut newer = BTreeSet::new();
@@ -259,19 +259,19 @@ impl Queue {
             let Some(from) = item.stanza.from().filter(|from| senders.contains_key(from)) else {
                 continue;
             };
-            match freshness(&item.stanza, &from) {
-                Freshness::State => {
+            match coalescing(&item.stanza, &from) {
+                Coalescing::State => {
                     if !newer.insert(from) {
                         replaced.push(at);
                     }
                 }
-                Freshness::Event => {
+                Coalescing::Event => {
                     newer.insert(from);
                 }
-                Freshness::Sequel => {
+                Coalescing::NeedsPrevious => {
                     newer.remove(&from);
                 }
-                Freshness::Other => {}
+                Coalescing::Other => {}
             }
         }
         if replaced.is_empty() {
@@ -373,7 +373,7 @@ fn link(before: Option<&Item>, item: &Item) -> u64 {
         shared: _,
         relayed,
     } = item;
-    let Routed {
+    let RoutedStanza {
         kind,
         answerable,
         tag_len,

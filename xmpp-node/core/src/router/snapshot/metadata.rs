@@ -15,7 +15,7 @@ use crate::modules::{SessionSlots, UserSlots};
 use crate::router::bridges::shared::{SharedSession, build_indices};
 use crate::router::sessions::item::ItemHead;
 use crate::router::{
-    Bridge, ChecksummedMap, CounterBase, Item, Ledger, Level, Limits, Newcomer, NodeRecord,
+    BindRequest, Bridge, ChecksummedMap, CounterBase, Item, Ledger, Level, Limits, NodeRecord,
     NodeRun, Position, Queue, Router, SealedSecret, Session, SessionId, User,
 };
 
@@ -51,7 +51,7 @@ struct SessionMetadata<S> {
     accepted: u64,
     confirmed: u64,
     carried: u64,
-    newcomer: Option<Newcomer>,
+    newcomer: Option<BindRequest>,
     unconfirmed: bool,
     added: S,
     shared: Option<Box<SharedSession>>,

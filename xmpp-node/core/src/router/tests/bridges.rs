@@ -10,14 +10,14 @@ const X: &str = "x.example.test";
 
 /// Makes a change and returns the decision on it.
 fn decide(cluster: &mut Harness, command: &Command<'_>) -> Result<(), ConfigureError> {
-    cluster.take_news();
+    cluster.take_events();
     let request = cluster.propose(3, command);
     let at = cluster.at(3);
     let mut decisions = cluster
-        .take_news()
+        .take_events()
         .into_iter()
-        .filter_map(|news| match news {
-            News::Configured {
+        .filter_map(|events| match events {
+            ApplyEvent::Configured {
                 at: who,
                 request: what,
                 result,
@@ -169,20 +169,24 @@ fn a_removed_bridge_ends_its_session_answers_what_waits_and_refuses_who_waits() 
     let (a, b) = (cluster.bind(2, 1, "a", true), cluster.bind(2, 2, "b", true));
     cluster.send(2, 2, b, &[&message("b", "a", "m1")]);
     let waiting = cluster.bind(3, 3, "a", true);
-    cluster.take_news();
+    cluster.take_events();
     let remove = Command::RemoveBridge {
         domain: "a.example.test",
     };
     cluster.propose(3, &remove);
-    let news = cluster.take_news();
-    let refused = News::Refused {
+    let events = cluster.take_events();
+    let refused = ApplyEvent::Refused {
         session: id(3),
         at: NodeRun { node: 3, run: 1 },
         request: waiting,
         refusal: Refusal::NotAuthorized,
     };
-    for expected in [refused, News::Session(id(1)), News::Session(id(2))] {
-        assert!(news.contains(&expected), "{expected:?} in {news:?}");
+    for expected in [
+        refused,
+        ApplyEvent::Session(id(1)),
+        ApplyEvent::Session(id(2)),
+    ] {
+        assert!(events.contains(&expected), "{expected:?} in {events:?}");
     }
     assert_eq!(cluster.waiting(2), ["m1!item-not-found"]);
     assert_eq!(cluster.router.session(id(1)), None);
@@ -241,10 +245,10 @@ fn a_change_sent_twice_is_decided_once() {
         domain: X,
         sealed: b"s",
     };
-    cluster.take_news();
+    cluster.take_events();
     cluster.propose(3, &put);
     cluster.chunk(header, &[put.encode()]);
-    assert_eq!(cluster.take_news().len(), 1);
+    assert_eq!(cluster.take_events().len(), 1);
 }
 
 #[test]

@@ -299,7 +299,7 @@ fn commands_keep_their_places_in_the_log() {
             Command::BindTemporary {
                 session: id(1),
                 username: "t",
-                visitor: Visitor::default(),
+                claims: AnonymousClaims::default(),
                 most: 9,
                 most_of_origin: 9,
             },

@@ -6,9 +6,9 @@
 use super::rooms::state::everything as rooms;
 use super::snapshots::everything;
 use super::*;
-use crate::modules::muc::departed::Departed;
+use crate::modules::muc::deferred_leaves::DeferredLeave;
 use crate::modules::muc::shared_nicks::Client;
-use crate::stanza::{Kind, Routed};
+use crate::stanza::{Kind, RoutedStanza};
 
 /// The newest version, if it is not released yet.
 const UNRELEASED: Option<u8> = Some(9);
@@ -114,10 +114,10 @@ fn with_rooms_and_devices() -> Router {
 fn with_departures() -> Router {
     let mut router = with_rooms_and_devices();
     router.level = Level(3);
-    let forms = ["", "<x/>"].map(|content| Routed::made(Kind::Presence, &[], content));
+    let forms = ["", "<x/>"].map(|content| RoutedStanza::made(Kind::Presence, &[], content));
     rooms_mut(&mut router)
         .departed
-        .insert("hall/cat", Departed(forms));
+        .insert("hall/cat", DeferredLeave(forms));
     restored(&snapshot(&router)).expect("readable")
 }
 

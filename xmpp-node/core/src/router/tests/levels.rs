@@ -5,11 +5,11 @@ use proptest::prelude::*;
 use super::*;
 
 fn raised(harness: &mut Harness, to: u16) -> Result<(), ConfigureError> {
-    harness.news.clear();
+    harness.events.clear();
     harness.propose(1, &Command::Raise { to: Level(to) });
-    match harness.news[..] {
-        [News::Configured { result, .. }] => result,
-        ref news => panic!("{news:?}"),
+    match harness.events[..] {
+        [ApplyEvent::Configured { result, .. }] => result,
+        ref events => panic!("{events:?}"),
     }
 }
 

@@ -148,7 +148,7 @@ fn a_bridge_may_have_less_room_than_others_and_never_more() {
         assert_eq!(cluster.session(3).limits, own);
     }
     let mut cluster = sent(limits(2, 1 << 20, 1 << 20), &[]);
-    cluster.take_news();
+    cluster.take_events();
     cluster.propose(
         1,
         &Command::LimitBridge {
@@ -156,9 +156,9 @@ fn a_bridge_may_have_less_room_than_others_and_never_more() {
             limits: BridgeLimits::default(),
         },
     );
-    let news = cluster.take_news().pop();
-    let Some(News::Configured { result, .. }) = news else {
-        panic!("{news:?}");
+    let events = cluster.take_events().pop();
+    let Some(ApplyEvent::Configured { result, .. }) = events else {
+        panic!("{events:?}");
     };
     assert_eq!(result, Err(ConfigureError::Unknown));
 }

@@ -2,18 +2,18 @@
 //!
 //! Length: the harness that all tests of rooms share.
 
+mod admin;
 mod administration;
 mod blocking;
 mod clauses;
 mod conformance;
 mod crowds;
-mod departed;
+mod deferred_leaves;
 mod discovery;
 mod guards;
 mod guests;
 mod histories;
 mod invitations;
-mod lists;
 mod messages;
 mod owners;
 mod presence;
@@ -26,7 +26,7 @@ pub(super) mod state;
 
 use super::*;
 use crate::jid::Jid;
-use crate::stanza::Routed;
+use crate::stanza::RoutedStanza;
 
 /// The domain of the rooms.
 pub(super) const ROOMS: &str = "conference.example.test";
@@ -116,7 +116,7 @@ impl Place {
             );
             streams.push(stream);
         }
-        harness.take_news();
+        harness.take_events();
         Self {
             harness,
             streams,
@@ -258,7 +258,7 @@ impl Place {
 
 /// Who it comes from, and what it says: `+nick` or `-nick` for presences, with affiliation, role, real address, new nick,
 /// reason and codes; `nick: text` for messages.
-pub(super) fn told(stanza: &Routed) -> String {
+pub(super) fn told(stanza: &RoutedStanza) -> String {
     // Roster pushes have no sender.
     let from = Jid::from_normalized(&stanza.from().unwrap_or(DOMAIN.into())).expect("an address");
     let nick = from.resource().unwrap_or("room");

@@ -7,7 +7,7 @@ fn cluster() -> (Harness, u64) {
     let mut cluster = Harness::new();
     let a = cluster.bind(2, 1, "a", true);
     cluster.bind(2, 2, "b", true);
-    cluster.take_news();
+    cluster.take_events();
     (cluster, a)
 }
 
@@ -35,8 +35,8 @@ fn a_stanza_arrives_whole_with_its_place_in_the_log() {
         .collect();
     assert_eq!(places, [(cluster.index, 0, true), (cluster.index, 1, true)]);
     assert_eq!(
-        cluster.take_news(),
-        [News::Session(id(2)), News::Session(id(1))]
+        cluster.take_events(),
+        [ApplyEvent::Session(id(2)), ApplyEvent::Session(id(1))]
     );
 }
 

@@ -3,7 +3,7 @@
 use super::contacts::{Place, bare, full};
 use super::*;
 use crate::modules::roster::versions::Version;
-use crate::stanza::Routed;
+use crate::stanza::RoutedStanza;
 
 /// A state in which every field has a value.
 fn rich() -> Harness {
@@ -239,7 +239,7 @@ fn a_digest_differs_by_whatever_differs() {
         |router| presence(router).presence = None,
         |router| {
             let session = presence(router);
-            let mut presence = Routed::clone(session.presence.as_ref().expect("available"));
+            let mut presence = RoutedStanza::clone(session.presence.as_ref().expect("available"));
             presence.bytes = presence.bytes.to_ascii_uppercase().into();
             session.presence = Some(presence.into());
         },

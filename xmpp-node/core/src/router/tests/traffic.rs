@@ -1,6 +1,6 @@
 //! Random traffic at the released levels must lead to the states that release 0.2.0 reaches, after every entry.
 //!
-//! The expected values come from this very file, run as a test of commit bd8e0ee. So it uses only what that commit has.
+//! The expected values come from this very file, run as a test of commit bd8e0ee with the type names of that commit.
 
 use ring::digest::{Context, SHA256};
 
@@ -112,7 +112,7 @@ impl Traffic {
                 return;
             }
             (1, _) => {
-                let visitor = Visitor {
+                let claims = AnonymousClaims {
                     origin: 1,
                     room: [None, Some("hall")][self.below(2)],
                     identity: "",
@@ -120,7 +120,7 @@ impl Traffic {
                 Command::BindTemporary {
                     session,
                     username: "guest",
-                    visitor,
+                    claims,
                     most,
                     most_of_origin: most,
                 }

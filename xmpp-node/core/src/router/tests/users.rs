@@ -2,9 +2,9 @@
 //!
 //! Length: one test a rule of RFC 6121, 8.5 and of XEP-0198, on one harness.
 
+mod anonymous;
 mod order;
 mod storage;
-mod temporary;
 
 use super::*;
 
@@ -62,7 +62,7 @@ impl Place {
         let mut harness = Harness::with_limits(limits);
         harness.propose(1, &put(0));
         let bridge = harness.bind(1, BRIDGE, "a", true);
-        harness.take_news();
+        harness.take_events();
         Self {
             harness,
             bridge,
@@ -155,9 +155,9 @@ fn users_are_put_replaced_and_removed_by_generation() {
     let mut harness = Harness::new();
     let mut decide = |command: &Command<'_>| {
         harness.propose(1, command);
-        let news = harness.take_news().pop();
-        let Some(News::Configured { result, .. }) = news else {
-            panic!("{news:?}");
+        let events = harness.take_events().pop();
+        let Some(ApplyEvent::Configured { result, .. }) = events else {
+            panic!("{events:?}");
         };
         (result, harness.router.user(USER).map(User::generation))
     };
@@ -186,7 +186,7 @@ fn users_are_put_replaced_and_removed_by_generation() {
 fn only_the_present_credentials_bind() {
     let mut place = Place::new();
     place.harness.propose(1, &put(1));
-    place.harness.take_news();
+    place.harness.take_events();
     place.harness.propose(2, &bind(1, "r", OnConflict::Replace));
     assert_eq!(place.harness.refusals(), [(id(1), Refusal::NotAuthorized)]);
 }
@@ -247,7 +247,7 @@ fn a_user_has_no_more_resources_than_may_be() {
     for (session, resource) in [(1, "x"), (2, "y"), (3, "z")] {
         place.client(session, resource);
     }
-    place.harness.take_news();
+    place.harness.take_events();
     place.harness.propose(2, &bind(4, "w", OnConflict::Replace));
     assert_eq!(
         place.harness.refusals(),
@@ -464,7 +464,7 @@ fn xep_0198_counters_of_a_client_begin_where_it_enabled_them() {
     let (counter_base, lost) = (place.message(&bare()), place.message(&bare()));
     place.drop_stream(&client);
     let late = place.message(&bare());
-    place.harness.take_news();
+    place.harness.take_events();
     // The client's own presence is one of them.
     place.resume(&client, 5);
     let refused = [(id(1), Refusal::HandledTooHigh { h: 5, sent: 4 })];
@@ -483,7 +483,7 @@ fn a_session_is_resumed_only_by_its_own_user_with_the_present_password() {
     let client = place.client(1, "r");
     place.enable(&client);
     place.drop_stream(&client);
-    place.harness.take_news();
+    place.harness.take_events();
     let mut refuse = |name: &str, generation| {
         let command = Command::Resume {
             session: id(1),

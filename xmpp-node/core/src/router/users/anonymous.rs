@@ -1,9 +1,9 @@
-//! Temporary users: clients that log in without a secret (ANONYMOUS, RFC 4505; XEP-0175).
+//! Anonymous users: clients that log in without a secret (ANONYMOUS, RFC 4505; XEP-0175).
 //!
 //! Such a user begins with its session and ends with it, so it never has two. Its name is random. Its only secret is the id
 //! of the session: whoever knows it can resume the session, at any node. No other session can be resumed by its id alone.
 //!
-//! | A temporary user | |
+//! | An anonymous user | |
 //! |---|---|
 //! | may enter rooms | all, or only the one that its token names; it then learns nothing of other rooms |
 //! | may write to users and bridges, and ask them | yes |
@@ -23,13 +23,13 @@ use super::User;
 use crate::jid::{BareJid, Jid};
 use crate::router::sessions::clients::unpredictable;
 use crate::router::{
-    ChecksumHasher, ChecksumInput, Context, Level, Newcomer, Queue, Refusal, Router, SealedSecret,
-    SessionId, Visitor,
+    AnonymousClaims, BindRequest, ChecksumHasher, ChecksumInput, Context, Level, Queue, Refusal,
+    Router, SealedSecret, SessionId,
 };
 
-/// What is known of a temporary user.
+/// What is known of an anonymous user.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Temporary {
+pub struct AnonymousUser {
     /// Stands for the address from which its client first connected.
     pub origin: u64,
     /// The only room that it may enter; `None` if it may enter all.
@@ -38,17 +38,17 @@ pub struct Temporary {
     pub identity: String,
 }
 
-impl From<Visitor<'_>> for Temporary {
-    fn from(visitor: Visitor<'_>) -> Self {
+impl From<AnonymousClaims<'_>> for AnonymousUser {
+    fn from(claims: AnonymousClaims<'_>) -> Self {
         Self {
-            origin: visitor.origin,
-            room: visitor.room.map(str::to_owned),
-            identity: visitor.identity.to_owned(),
+            origin: claims.origin,
+            room: claims.room.map(str::to_owned),
+            identity: claims.identity.to_owned(),
         }
     }
 }
 
-impl ChecksumInput for Temporary {
+impl ChecksumInput for AnonymousUser {
     fn feed(&self, hasher: &mut ChecksumHasher) {
         let Self {
             origin,
@@ -62,7 +62,7 @@ impl ChecksumInput for Temporary {
     }
 }
 
-/// The names of the temporary users from each origin, and their number in all. Follows from the users.
+/// The names of the anonymous users from each origin, and their number in all. Follows from the users.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Origins {
     all: usize,
@@ -97,13 +97,13 @@ impl Origins {
 }
 
 impl Router {
-    /// The number of temporary users.
+    /// The number of anonymous users.
     #[must_use]
     pub fn temporary_users(&self) -> usize {
         self.users.origins.all
     }
 
-    /// Whether the session belongs to a temporary user.
+    /// Whether the session belongs to an anonymous user.
     pub(crate) fn is_temporary(&self, session: SessionId) -> bool {
         self.temporary_of(session).is_some()
     }
@@ -112,17 +112,17 @@ impl Router {
         self.users.get(user).is_some_and(User::is_temporary)
     }
 
-    fn temporary_of(&self, session: SessionId) -> Option<&Temporary> {
+    fn temporary_of(&self, session: SessionId) -> Option<&AnonymousUser> {
         let name = &self.sessions.get(&session)?.name;
         self.users.get(name.entity()?)?.temporary.as_deref()
     }
 
-    /// Begins a temporary user with its session. `most` says how many there may be, in all and from one origin.
+    /// Begins an anonymous user with its session. `most` says how many there may be, in all and from one origin.
     pub(crate) fn bind_temporary(
         &mut self,
-        newcomer: Newcomer,
+        newcomer: BindRequest,
         username: &str,
-        visitor: Visitor<'_>,
+        claims: AnonymousClaims<'_>,
         most: (u32, u32),
         context: &mut Context,
     ) {
@@ -138,10 +138,10 @@ impl Router {
             _ => return context.refuse(newcomer, Refusal::Conflict),
         };
         let origins = &self.users.origins;
-        let own = origins.each.get(&visitor.origin).map_or(0, BTreeSet::len);
+        let own = origins.each.get(&claims.origin).map_or(0, BTreeSet::len);
         if origins.all >= most.0 as usize || own >= most.1 as usize {
             // A page that is loaded again leaves a session behind.
-            let Some(left) = self.longest_waiting(visitor.origin) else {
+            let Some(left) = self.longest_waiting(claims.origin) else {
                 return context.refuse(newcomer, Refusal::TooManyUsers);
             };
             self.end_client(left, context);
@@ -152,7 +152,7 @@ impl Router {
         };
         let user = User {
             sessions: BTreeMap::from([(resource, newcomer.session)]).into(),
-            temporary: Some(Box::new(visitor.into())),
+            temporary: Some(Box::new(claims.into())),
             ..User::new(credentials, context)
         };
         if let Some(jid) = name.entity() {
@@ -161,7 +161,7 @@ impl Router {
         self.begin_session(newcomer, name, Queue::default(), context);
     }
 
-    /// The session of a temporary user from this origin that has waited longest for a stream.
+    /// The session of an anonymous user from this origin that has waited longest for a stream.
     fn longest_waiting(&self, origin: u64) -> Option<SessionId> {
         // Every refused client causes this search, so it must not look at the sessions of all.
         let names = self.users.origins.each.get(&origin)?.iter();
@@ -174,7 +174,7 @@ impl Router {
         waiting.min().map(|(_, id)| id)
     }
 
-    /// Removes a temporary user whose session is over.
+    /// Removes an anonymous user whose session is over.
     pub(crate) fn end_temporary(&mut self, jid: BareJid<'_>, context: &mut Context) {
         let over = |user: &User| user.is_temporary() && user.sessions.is_empty();
         if self.users.get(jid).is_some_and(over) {

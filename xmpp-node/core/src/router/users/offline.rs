@@ -18,7 +18,7 @@ use crate::jid::BareJid;
 use crate::module::Outcome;
 use crate::router::bridges::shared::conversation::Conversation;
 use crate::router::{Effects, Item, Queue, SessionId};
-use crate::stanza::Routed;
+use crate::stanza::RoutedStanza;
 
 /// A queue that counts what each sender has in it. All methods that change the queue keep the sums
 /// right.
@@ -113,7 +113,7 @@ impl Effects<'_> {
     ///
     /// Nobody knows how long the user will be offline. All such users may therefore take three quarters of the space at most, and
     /// the rest remains for users who are available.
-    pub(crate) fn store(&mut self, jid: BareJid<'_>, stanza: Routed) -> Outcome {
+    pub(crate) fn store(&mut self, jid: BareJid<'_>, stanza: RoutedStanza) -> Outcome {
         let item = self.context.item(stanza, true);
         let (cost, limits) = (item.cost(), self.limits);
         let fits = self.users.get(jid).is_some_and(|user| {

@@ -133,7 +133,7 @@ impl ClientStream {
         }
     }
 
-    /// Why the client was not admitted as a temporary user, if that has happened since the last call.
+    /// Why the client was not admitted as an anonymous user, if that has happened since the last call.
     pub fn take_refusal(&mut self) -> Option<String> {
         self.refusal.take()
     }

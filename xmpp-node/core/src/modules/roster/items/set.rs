@@ -4,7 +4,7 @@
 use super::{GROUPS, TEXT_BYTES};
 use crate::error::StanzaCondition;
 use crate::jid::Jid;
-use crate::stanza::Routed;
+use crate::stanza::RoutedStanza;
 use crate::tag::{Piece, TagReader, is_empty_tag};
 use crate::text::unescape_text;
 
@@ -26,7 +26,7 @@ impl RosterSet {
     ///
     /// # Errors
     /// The condition of the error that answers the request.
-    pub(crate) fn read(request: &Routed) -> Result<Self, StanzaCondition> {
+    pub(crate) fn read(request: &RoutedStanza) -> Result<Self, StanzaCondition> {
         let bad = StanzaCondition::BadRequest;
         let mut found: Option<(Option<String>, bool, String)> = None;
         let mut groups: Vec<String> = Vec::new();

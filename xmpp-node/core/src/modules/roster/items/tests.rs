@@ -145,9 +145,9 @@ fn whoever_only_asks_is_not_in_the_list_and_goes_when_it_takes_that_back() {
     assert!(!effect.push && !stranger.is_kept());
 }
 
-fn request(query: &str) -> Routed {
+fn request(query: &str) -> RoutedStanza {
     let query = format!("<query xmlns='jabber:iq:roster'>{query}</query>");
-    Routed::made(Kind::Iq, &[("id", "1"), ("type", "set")], &query)
+    RoutedStanza::made(Kind::Iq, &[("id", "1"), ("type", "set")], &query)
 }
 
 #[test]

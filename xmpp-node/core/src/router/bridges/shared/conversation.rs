@@ -12,7 +12,7 @@ use siphasher::sip::SipHasher24;
 
 use crate::router::checksum::checksum_numbers;
 use crate::router::{ChecksumHasher, ChecksumInput, SessionId};
-use crate::stanza::{Kind, Routed};
+use crate::stanza::{Kind, RoutedStanza};
 
 /// The keys of the hashes, one for each purpose. They need not be secret: a peer that can choose
 /// addresses can only choose where its own stanzas go.
@@ -26,7 +26,7 @@ pub(crate) struct Conversation(u64);
 
 impl Conversation {
     /// The conversation of a stanza that is sent to the bridge.
-    pub(crate) fn of(stanza: &Routed) -> Self {
+    pub(crate) fn of(stanza: &RoutedStanza) -> Self {
         let (from, to) = (stanza.from(), stanza.to());
         Self(hash(CONVERSATION, &[bare(&from), bare(&to)]))
     }
@@ -60,18 +60,22 @@ pub(crate) struct Request(u64);
 
 impl Request {
     /// The request that this stanza is; `None` if it is not a request.
-    pub(crate) fn sent(stanza: &Routed) -> Option<Self> {
+    pub(crate) fn sent(stanza: &RoutedStanza) -> Option<Self> {
         (stanza.kind == Kind::Iq && stanza.answerable)
             .then(|| Self::between(stanza, stanza.from(), stanza.to()))
     }
 
     /// The request that this stanza answers; `None` if it is not an answer.
-    pub(crate) fn answered(stanza: &Routed) -> Option<Self> {
+    pub(crate) fn answered(stanza: &RoutedStanza) -> Option<Self> {
         (stanza.kind == Kind::Iq && !stanza.answerable)
             .then(|| Self::between(stanza, stanza.to(), stanza.from()))
     }
 
-    fn between(stanza: &Routed, asker: Option<Cow<'_, str>>, asked: Option<Cow<'_, str>>) -> Self {
+    fn between(
+        stanza: &RoutedStanza,
+        asker: Option<Cow<'_, str>>,
+        asked: Option<Cow<'_, str>>,
+    ) -> Self {
         let id = stanza.id().unwrap_or_default();
         let (asker, asked) = (asker.unwrap_or_default(), asked.unwrap_or_default());
         Self(hash(REQUEST, &[&asker, &asked, &id]))
@@ -99,12 +103,12 @@ mod tests {
     use super::*;
     use crate::router::tests::stanza;
 
-    fn routed(text: &str) -> Routed {
+    fn routed(text: &str) -> RoutedStanza {
         let stanza = stanza(text);
         let mut bytes = bytes::BytesMut::new();
         let tag_len = stanza.write_to(&mut bytes);
         bytes.extend_from_slice(stanza.content());
-        Routed {
+        RoutedStanza {
             kind: stanza.kind,
             answerable: stanza.answerable,
             tag_len,

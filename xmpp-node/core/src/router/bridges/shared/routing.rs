@@ -5,7 +5,7 @@ use super::{KEPT_CAPACITY, MAX_REQUESTS, Place, REQUEST_COST, index_of};
 use crate::error::StanzaCondition;
 use crate::module::Outcome;
 use crate::router::{Context, Level, Router, SessionId};
-use crate::stanza::Routed;
+use crate::stanza::RoutedStanza;
 
 /// A place before all others.
 const FIRST: Place = (0, 0);
@@ -16,7 +16,7 @@ impl Router {
         &mut self,
         sender: SessionId,
         domain: &str,
-        stanza: Routed,
+        stanza: RoutedStanza,
         context: &mut Context,
     ) -> Outcome {
         if let Some(requester) = self.take_requester(domain, &stanza) {
@@ -37,7 +37,7 @@ impl Router {
     pub(crate) fn shared_session_for(
         &mut self,
         domain: &str,
-        stanza: &Routed,
+        stanza: &RoutedStanza,
     ) -> Option<SessionId> {
         self.take_requester(domain, stanza)
             .or_else(|| self.session_of_conversation(domain, Conversation::of(stanza)))
@@ -45,7 +45,7 @@ impl Router {
 
     /// Notes that a stanza of the server's own waits at a session, so that the next stanza of the
     /// same conversation follows it there.
-    pub(crate) fn note_sent(&mut self, session: SessionId, stanza: &Routed) {
+    pub(crate) fn note_sent(&mut self, session: SessionId, stanza: &RoutedStanza) {
         let is_shared = self
             .sessions
             .get(&session)
@@ -133,7 +133,7 @@ impl Router {
     }
 
     /// The session that sent the request which `answer` answers. The request is forgotten.
-    fn take_requester(&mut self, domain: &str, answer: &Routed) -> Option<SessionId> {
+    fn take_requester(&mut self, domain: &str, answer: &RoutedStanza) -> Option<SessionId> {
         let request = Request::answered(answer)?;
         let bridge = self.bridges.get_mut(domain)?;
         let requests = &mut bridge.shared.as_mut()?.index.requests;

@@ -13,13 +13,18 @@ use crate::jid::Jid;
 use crate::router::bridges::shared::conversation::Conversation;
 use crate::router::bridges::shared::{SharedBridge, SharedSession};
 use crate::router::{
-    ConfigureError, Context, MAX_CONNECTIONS, Newcomer, News, Queue, Refusal, Router, Session,
-    SessionId,
+    ApplyEvent, BindRequest, ConfigureError, Context, MAX_CONNECTIONS, Queue, Refusal, Router,
+    Session, SessionId,
 };
 
 impl Router {
     /// Begins the session of a further connection.
-    pub(crate) fn bind_shared(&mut self, newcomer: Newcomer, domain: &str, context: &mut Context) {
+    pub(crate) fn bind_shared(
+        &mut self,
+        newcomer: BindRequest,
+        domain: &str,
+        context: &mut Context,
+    ) {
         let Some(bridge) = self.bridges.get_mut(domain) else {
             return context.refuse(newcomer, Refusal::NotAuthorized);
         };
@@ -74,7 +79,7 @@ impl Router {
         self.detached.remove(&id);
         self.remove_from_bridge(id, &session);
         self.queued_bytes -= session.queue.cost();
-        context.news.push(News::Session(id));
+        context.events.push(ApplyEvent::Session(id));
         let mut heirs = BTreeSet::new();
         for item in session.queue.take() {
             let conversation = Conversation::of(&item.stanza);

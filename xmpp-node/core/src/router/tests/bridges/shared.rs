@@ -17,7 +17,7 @@ pub(super) fn shared_with(limits: Limits) -> (Harness, u64) {
     let mut cluster = Harness::with_limits(limits);
     share(&mut cluster, true);
     let stream = cluster.bind(2, 100, "b", true);
-    cluster.take_news();
+    cluster.take_events();
     (cluster, stream)
 }
 

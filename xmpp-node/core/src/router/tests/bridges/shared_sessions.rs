@@ -10,10 +10,10 @@ fn one_that_ends_hands_over_in_order_and_the_last_one_leaves_its_queue_with_the_
         let streams = [1_u128, 2, 3].map(|session| cluster.bind(3, session, "a", managed));
         round(&mut cluster, b, 30, 0);
         round(&mut cluster, b, 30, 1);
-        cluster.take_news();
+        cluster.take_events();
         cluster.detach(3, 1, streams[0], true);
         assert_eq!(cluster.router.session(id(1)), None);
-        assert!(cluster.take_news().contains(&News::Session(id(1))));
+        assert!(cluster.take_events().contains(&ApplyEvent::Session(id(1))));
         for user in 0..30 {
             let at = place_of(&cluster, &[2, 3], user);
             assert_eq!(at.len(), 1);
@@ -173,12 +173,12 @@ fn when_sharing_ends_the_oldest_that_is_attached_stays_and_has_all() {
     let request = iq("get", "line@a.example.test", "u@b.example.test", "q");
     cluster.send(3, 2, streams[1], &[&request]);
     cluster.detach(3, 1, streams[0], false);
-    cluster.take_news();
+    cluster.take_events();
     share(&mut cluster, false);
-    let news = cluster.take_news();
+    let events = cluster.take_events();
     for gone in [1, 3] {
         assert_eq!(cluster.router.session(id(gone)), None);
-        assert!(news.contains(&News::Session(id(gone))));
+        assert!(events.contains(&ApplyEvent::Session(id(gone))));
     }
     assert!(cluster.is_served(2, 3, streams[1]));
     let waiting = cluster.waiting(2);
@@ -200,10 +200,10 @@ fn when_sharing_ends_the_oldest_that_is_attached_stays_and_has_all() {
         domain: "x.example.test",
         shared: true,
     };
-    cluster.take_news();
+    cluster.take_events();
     cluster.propose(1, &unknown);
-    let refused = |news: &News| matches!(news, News::Configured { result, .. } if *result == Err(ConfigureError::Unknown));
-    assert!(cluster.take_news().iter().any(refused));
+    let refused = |events: &ApplyEvent| matches!(events, ApplyEvent::Configured { result, .. } if *result == Err(ConfigureError::Unknown));
+    assert!(cluster.take_events().iter().any(refused));
 }
 
 #[test]

@@ -20,7 +20,7 @@ fn put(
         settings,
         affiliations: affiliations.collect(),
     });
-    place.harness.take_news();
+    place.harness.take_events();
     place.harness.propose(
         1,
         &crate::modules::muc::Command::Put {
@@ -31,10 +31,10 @@ fn put(
     );
     let mut results = place
         .harness
-        .take_news()
+        .take_events()
         .into_iter()
-        .filter_map(|news| match news {
-            News::Configured { result, .. } => Some(result),
+        .filter_map(|events| match events {
+            ApplyEvent::Configured { result, .. } => Some(result),
             _ => None,
         });
     results.next_back().expect("an outcome")

@@ -1,7 +1,7 @@
-//! Temporary users in rooms.
+//! Anonymous users in rooms.
 
 use super::*;
-use crate::modules::muc::ROOMS_OF_TEMPORARY;
+use crate::modules::muc::ROOMS_OF_ANONYMOUS;
 
 /// A client without a password.
 struct Guest {
@@ -17,7 +17,7 @@ impl Guest {
         let command = Command::BindTemporary {
             session: id(session),
             username: &username,
-            visitor: Visitor {
+            claims: AnonymousClaims {
                 origin: 1,
                 room,
                 identity,
@@ -125,10 +125,10 @@ fn a_guest_leaves_nothing_behind() {
 fn a_guest_is_in_few_rooms_at_once() {
     let mut place = Place::new();
     let guest = Guest::come(&mut place, 11, None, "");
-    for number in 0..=ROOMS_OF_TEMPORARY {
+    for number in 0..=ROOMS_OF_ANONYMOUS {
         let enter = format!("to='r{number}@{ROOMS}/g'>{X}");
         let last = guest.say(&mut place, "presence", &enter);
         let refused = last.contains("<resource-constraint ");
-        assert_eq!(refused, number == ROOMS_OF_TEMPORARY, "{last}");
+        assert_eq!(refused, number == ROOMS_OF_ANONYMOUS, "{last}");
     }
 }

@@ -248,7 +248,7 @@ fn a_newcomer_gets_as_much_history_as_it_wants() {
             router: place.harness.router.clone(),
             runs: place.harness.runs.clone(),
             requests: place.harness.requests.clone(),
-            news: Vec::new(),
+            events: Vec::new(),
             ..place.harness
         };
         again.streams.clone_from(&place.streams);
@@ -269,7 +269,7 @@ fn a_temporary_user_enters_only_its_room_and_cannot_pretend_to_be_another() {
         let command = Command::BindTemporary {
             session: id(session),
             username: &username,
-            visitor: Visitor {
+            claims: AnonymousClaims {
                 origin: 1,
                 room,
                 identity: "<identity><user><name>Eve</name></user></identity>",

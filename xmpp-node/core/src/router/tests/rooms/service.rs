@@ -3,12 +3,15 @@
 use super::*;
 
 fn decided(harness: &mut Harness, command: &Command<'_>) -> Result<(), ConfigureError> {
-    harness.take_news();
+    harness.take_events();
     harness.propose(1, command);
-    let decision = harness.take_news().into_iter().find_map(|news| match news {
-        News::Configured { result, .. } => Some(result),
-        _ => None,
-    });
+    let decision = harness
+        .take_events()
+        .into_iter()
+        .find_map(|events| match events {
+            ApplyEvent::Configured { result, .. } => Some(result),
+            _ => None,
+        });
     decision.expect("a decision")
 }
 

@@ -90,7 +90,7 @@ fn the_digest_shows_every_difference_of_a_room() {
         },
         |room| {
             occupant(room, |one| {
-                let mut presence = Routed::clone(&one.presence);
+                let mut presence = RoutedStanza::clone(&one.presence);
                 presence.bytes = presence.bytes.to_ascii_uppercase().into();
                 one.presence = presence.into();
             });

@@ -7,7 +7,7 @@ fn a_free_name_is_served_by_the_stream_that_asked() {
     let mut cluster = Harness::new();
     let stream = cluster.bind(2, 1, "a", true);
     assert!(cluster.is_served(1, 2, stream));
-    assert_eq!(cluster.take_news(), [News::Served(id(1))]);
+    assert_eq!(cluster.take_events(), [ApplyEvent::Served(id(1))]);
     let session = cluster.session(1);
     assert_eq!(
         (session.epoch, session.accepted, session.carried),
@@ -41,7 +41,7 @@ fn a_session_id_that_is_in_use_is_refused_and_the_session_lives_on() {
     let mut cluster = Harness::new();
     let a = cluster.bind(2, 1, "a", true);
     cluster.send(2, 1, a, &[&message("a", "a", "m1")]);
-    cluster.take_news();
+    cluster.take_events();
     cluster.bind(3, 1, "b", true);
     assert_eq!(cluster.refusals(), [(id(1), Refusal::Conflict)]);
     assert!(cluster.is_served(1, 2, a));
@@ -52,9 +52,9 @@ fn a_session_id_that_is_in_use_is_refused_and_the_session_lives_on() {
 fn a_taken_name_is_held_while_its_holder_is_asked_for_a_sign_of_life() {
     let mut cluster = Harness::new();
     let a = cluster.bind(2, 1, "a", true);
-    cluster.take_news();
+    cluster.take_events();
     cluster.bind(3, 2, "a", true);
-    assert_eq!(cluster.take_news(), [News::Probe(id(1))]);
+    assert_eq!(cluster.take_events(), [ApplyEvent::Probe(id(1))]);
     assert!(cluster.is_served(1, 2, a));
     assert_eq!(
         cluster.router.contested().collect::<Vec<_>>(),
@@ -70,7 +70,7 @@ fn a_holder_that_answers_keeps_the_name() {
     let mut cluster = Harness::new();
     let a = cluster.bind(2, 1, "a", true);
     cluster.bind(3, 2, "a", true);
-    cluster.take_news();
+    cluster.take_events();
     cluster.propose(
         2,
         &Command::Keep {
@@ -123,7 +123,7 @@ fn a_holder_that_does_not_answer_gives_name_and_queue_to_the_newcomer() {
         },
     );
     assert!(cluster.is_served(1, 2, a), "decided about another epoch");
-    cluster.take_news();
+    cluster.take_events();
     cluster.propose(
         1,
         &Command::Evict {
@@ -133,8 +133,8 @@ fn a_holder_that_does_not_answer_gives_name_and_queue_to_the_newcomer() {
         },
     );
     assert_eq!(
-        cluster.take_news(),
-        [News::Session(id(1)), News::Served(id(2))]
+        cluster.take_events(),
+        [ApplyEvent::Session(id(1)), ApplyEvent::Served(id(2))]
     );
     assert_eq!(cluster.router.session(id(1)), None);
     assert!(cluster.is_served(2, 3, newcomer));

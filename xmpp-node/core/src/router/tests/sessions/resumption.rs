@@ -10,7 +10,7 @@ fn with_waiting(count: usize) -> (Harness, u64) {
     for number in 1..=count {
         cluster.send(2, 1, stream, &[&message("a", "a", &format!("m{number}"))]);
     }
-    cluster.take_news();
+    cluster.take_events();
     (cluster, stream)
 }
 
@@ -18,9 +18,9 @@ fn with_waiting(count: usize) -> (Harness, u64) {
 fn a_resumed_session_goes_on_at_h_with_a_new_epoch_and_stream() {
     let (mut cluster, old) = with_waiting(3);
     cluster.detach(2, 1, old, false);
-    cluster.take_news();
+    cluster.take_events();
     let new = cluster.resume(3, 1, "a", 2);
-    assert_eq!(cluster.take_news(), [News::Served(id(1))]);
+    assert_eq!(cluster.take_events(), [ApplyEvent::Served(id(1))]);
     assert!(cluster.is_served(1, 3, new));
     assert_eq!(cluster.waiting(1), ["m3"]);
     let session = cluster.session(1);
@@ -54,7 +54,7 @@ fn a_resumption_takes_the_session_from_a_stream_that_still_serves_it_and_fences_
 fn a_resumption_refuses_whoever_waits_for_the_name() {
     let (mut cluster, _) = with_waiting(1);
     cluster.bind(3, 2, "a", true);
-    cluster.take_news();
+    cluster.take_events();
     let new = cluster.resume(4, 1, "a", 1);
     assert_eq!(cluster.refusals(), [(id(2), Refusal::Conflict)]);
     assert!(cluster.is_served(1, 4, new));
@@ -65,7 +65,7 @@ fn a_resumption_refuses_whoever_waits_for_the_name() {
 fn what_cannot_be_resumed_is_not_found() {
     let (mut cluster, stream) = with_waiting(1);
     cluster.bind(2, 2, "b", false);
-    cluster.take_news();
+    cluster.take_events();
     let cases = [
         ("a session that never was", 9, "a"),
         ("the session of another name", 1, "b"),
@@ -80,7 +80,7 @@ fn what_cannot_be_resumed_is_not_found() {
         );
     }
     cluster.detach(2, 1, stream, true);
-    cluster.take_news();
+    cluster.take_events();
     cluster.resume(3, 1, "a", 0);
     assert_eq!(
         cluster.refusals(),
@@ -111,7 +111,7 @@ fn a_resumption_needs_a_secret_that_is_still_valid() {
 fn a_peer_that_claims_more_than_it_was_sent_is_refused_and_one_that_forgot_starts_anew() {
     let (mut cluster, stream) = with_waiting(3);
     cluster.acknowledge(2, 1, stream, 2);
-    cluster.take_news();
+    cluster.take_events();
     let too_high = |h| Refusal::HandledTooHigh { h, sent: 3 };
     for (h, refusal) in [
         (4, too_high(4)),

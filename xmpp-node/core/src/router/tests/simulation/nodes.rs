@@ -130,18 +130,18 @@ impl Node {
     /// Applies up to `most` further entries. After each, the digest must be the one that all nodes
     /// have.
     pub(super) fn apply(&mut self, log: &[Bytes], digests: &[String], most: usize) {
-        let mut news = Vec::new();
+        let mut events = Vec::new();
         for batch in log.iter().skip(self.applied).take(most) {
             self.applied += 1;
             self.replica
-                .apply(self.applied as u64, batch, &mut news)
+                .apply(self.applied as u64, batch, &mut events)
                 .expect("readable");
             let digest = &digests[self.applied - 1];
             assert_eq!(&self.replica.digest(), digest, "entry {}", self.applied);
         }
-        for news in news {
-            match news {
-                News::Refused {
+        for events in events {
+            match events {
+                ApplyEvent::Refused {
                     session,
                     at,
                     request,
@@ -151,10 +151,10 @@ impl Node {
                         self.refusals.insert((session, request), refusal);
                     }
                 }
-                News::Probe(session) => {
+                ApplyEvent::Probe(session) => {
                     self.probes.insert(session);
                 }
-                News::Session(_) | News::Served(_) | News::Configured { .. } => {}
+                ApplyEvent::Session(_) | ApplyEvent::Served(_) | ApplyEvent::Configured { .. } => {}
             }
         }
         self.trim();

@@ -1,36 +1,38 @@
 //! Owners configure and destroy their rooms (XEP-0045, 10.1, 10.2 and 10.9).
 
+use super::admin::removed;
+use super::broadcast::{Notice, broadcast_each, broadcast_final, statuses};
 use super::departures::{end_if_empty, remove_full, remove_occupants, take_occupant};
 use super::guards::has_guards;
-use super::lists::removed;
-use super::telling::{Notice, statuses, tell_each, tell_finally};
-use super::{Affiliation, Role, RoomSettings, THIS, Visit, bare_address, change_room, may_replace};
+use super::{
+    Affiliation, Role, RoomRequest, RoomSettings, THIS, bare_address, change_room, may_replace,
+};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::Outcome;
 use crate::ns;
 use crate::router::{Effects, Router};
-use crate::stanza::{Kind, Routed};
+use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::{Xml, element};
 
 /// Answers with the form that configures a room.
 pub(super) fn show_settings(
     router: &Router,
-    visit: &Visit<'_>,
+    request: &RoomRequest<'_>,
 ) -> Result<Outcome, StanzaCondition> {
-    let settings = settings_of_own(router, visit)?;
+    let settings = settings_of_own(router, request)?;
     let form = settings.form(router.level());
     let answer = element("query").ns(ns::MUC_OWNER).child(form.xml());
     Ok(Outcome::Result(answer))
 }
 
 /// Configures or destroys a room.
-pub(super) fn own_room(
+pub(super) fn handle_owner_iq(
     cx: &mut Effects<'_>,
-    visit: &Visit<'_>,
+    request: &RoomRequest<'_>,
 ) -> Result<Outcome, StanzaCondition> {
-    let old = settings_of_own(cx, visit)?.clone();
-    let query = visit.stanza.children().next();
+    let old = settings_of_own(cx, request)?.clone();
+    let query = request.stanza.children().next();
     let query = query.ok_or(StanzaCondition::BadRequest)?;
     if let Some(end) = query.child("destroy") {
         let venue = end.value("jid").filter(|it| !it.is_empty());
@@ -41,7 +43,7 @@ pub(super) fn own_room(
         let destroy = element("destroy")
             .attr_if("jid", venue.transpose()?)
             .children(texts);
-        destroy_room(cx, visit.room, destroy);
+        destroy_room(cx, request.room, destroy);
         return Ok(Outcome::Result(Xml::default()));
     }
     let form = query.children().find(|child| child.is("x", ns::FORM));
@@ -50,20 +52,20 @@ pub(super) fn own_room(
         Some("submit") => {
             let new = old.changed(&form)?;
             // Its owner ends with its session, and nobody else could end the room.
-            if new.persistent && !old.persistent && cx.is_temporary(visit.sender) {
+            if new.persistent && !old.persistent && cx.is_temporary(request.sender) {
                 return Err(StanzaCondition::NotAllowed);
             }
             may_replace(cx, old.cost(), new.cost())?;
-            configure_room(cx, visit.room, &old, new);
+            configure_room(cx, request.room, &old, new);
         }
         // A room whose creator does not want it ends.
         Some("cancel") => {
             let locked = cx
                 .state(THIS)
-                .get(visit.room)
+                .get(request.room)
                 .is_some_and(|room| room.locked);
             if locked {
-                destroy_room(cx, visit.room, element("destroy").empty());
+                destroy_room(cx, request.room, element("destroy").empty());
             }
         }
         _ => return Err(StanzaCondition::BadRequest),
@@ -74,11 +76,11 @@ pub(super) fn own_room(
 /// The settings of a room that the sender owns.
 fn settings_of_own<'a>(
     router: &'a Router,
-    visit: &Visit<'_>,
+    request: &RoomRequest<'_>,
 ) -> Result<&'a RoomSettings, StanzaCondition> {
-    let room = router.state(THIS).get(visit.room);
+    let room = router.state(THIS).get(request.room);
     let room = room.ok_or(StanzaCondition::ItemNotFound)?;
-    match router.state(THIS).affiliation(visit.room, visit.bare()) {
+    match router.state(THIS).affiliation(request.room, request.bare()) {
         Affiliation::Owner => Ok(&room.settings),
         _ => Err(StanzaCondition::Forbidden),
     }
@@ -125,8 +127,8 @@ pub(super) fn configure_room(
     if locked == Some(false) && !codes.is_empty() {
         let payload = element("x").ns(ns::MUC_USER).child(statuses(&codes));
         let attributes = [("from", name.as_str()), ("type", "groupchat")];
-        let message = Routed::made(Kind::Message, &attributes, &payload);
-        let full = tell_each(cx, name, |_, _, _| Some((0, message.clone())));
+        let message = RoutedStanza::made(Kind::Message, &attributes, &payload);
+        let full = broadcast_each(cx, name, |_, _, _| Some((0, message.clone())));
         remove_full(cx, name, full);
     }
 }
@@ -157,7 +159,7 @@ fn end_room(cx: &mut Effects<'_>, name: BareJid<'_>, destroy: Option<&Xml>, code
         };
         let from = format!("{address}/{nick}");
         let attributes = [("from", from.as_str()), ("type", "unavailable")];
-        let presence = Routed::made(Kind::Presence, &attributes, "");
+        let presence = RoutedStanza::made(Kind::Presence, &attributes, "");
         let notice = Notice {
             role: Role::None,
             presence: &presence,
@@ -165,7 +167,7 @@ fn end_room(cx: &mut Effects<'_>, name: BareJid<'_>, destroy: Option<&Xml>, code
             ending: destroy,
             ..Notice::of(&nick, &occupant, Affiliation::None)
         };
-        tell_finally(cx, &occupant, &notice.seen(false, true));
+        broadcast_final(cx, &occupant, &notice.seen(false, true));
     }
     cx.change_state(THIS, |rooms| rooms.remove(name));
 }

@@ -10,27 +10,27 @@
 //! limit of the rooms, at which rooms admit nobody.
 
 use super::THIS;
+use super::broadcast::broadcast_each;
 use super::departures::remove_full;
 use super::room::Counts;
-use super::telling::tell_each;
 use crate::jid::BareJid;
 use crate::router::{ChecksumHasher, ChecksumInput, Effects, Level, Router};
-use crate::stanza::Routed;
+use crate::stanza::RoutedStanza;
 
 /// The stanzas about departures after which a command puts further ones off.
 const AT_ONCE: usize = 4096;
 
 /// The presence that says that an occupant has left: without its real address, and with it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Departed(pub(crate) [Routed; 2]);
+pub(crate) struct DeferredLeave(pub(crate) [RoutedStanza; 2]);
 
-impl Counts for Departed {
+impl Counts for DeferredLeave {
     fn bytes(&self) -> usize {
         self.0.iter().map(|form| form.bytes.len()).sum()
     }
 }
 
-impl ChecksumInput for Departed {
+impl ChecksumInput for DeferredLeave {
     fn feed(&self, hasher: &mut ChecksumHasher) {
         self.0.iter().for_each(|form| hasher.bytes(&form.bytes));
     }
@@ -42,39 +42,40 @@ pub(super) fn key(room: BareJid<'_>, nick: &str) -> String {
 }
 
 /// Whether a room still believes that somebody has this nick who has left.
-pub(super) fn is_departed(router: &Router, room: BareJid<'_>, nick: &str) -> bool {
+pub(super) fn is_leave_deferred(router: &Router, room: BareJid<'_>, nick: &str) -> bool {
     router.state(THIS).departed.contains_key(&key(room, nick))
 }
 
 /// Whether the current command has told enough.
-pub(super) fn must_put_off(cx: &mut Effects<'_>) -> bool {
+pub(super) fn must_defer(cx: &mut Effects<'_>) -> bool {
     cx.level() >= Level::DEPARTURES && cx.add_work(0) >= AT_ONCE
 }
 
-pub(super) fn put_off(cx: &mut Effects<'_>, room: BareJid<'_>, nick: &str, departed: Departed) {
+pub(super) fn defer(cx: &mut Effects<'_>, room: BareJid<'_>, nick: &str, departed: DeferredLeave) {
     cx.change_state(THIS, |all| all.departed.insert(&key(room, nick), departed));
 }
 
 /// Tells as many departures as one command may.
 pub(crate) fn tell_departures(cx: &mut Effects<'_>) {
-    while !must_put_off(cx)
+    while !must_defer(cx)
         && let Some(first) = cx.state(THIS).departed.keys().next().cloned()
         && let Some((name, nick)) = first.split_once('/')
         && let Some(jid) = cx.state(THIS).jid_named(name)
         && let Some(room) = jid.entity()
     {
-        tell_departed(cx, room, nick);
+        broadcast_deferred_leave(cx, room, nick);
     }
 }
 
 /// Tells a room that this nick has left, if that was put off.
-pub(super) fn tell_departed(cx: &mut Effects<'_>, room: BareJid<'_>, nick: &str) {
-    let Some(Departed(forms)) = cx.change_state(THIS, |all| all.departed.remove(&key(room, nick)))
+pub(super) fn broadcast_deferred_leave(cx: &mut Effects<'_>, room: BareJid<'_>, nick: &str) {
+    let Some(DeferredLeave(forms)) =
+        cx.change_state(THIS, |all| all.departed.remove(&key(room, nick)))
     else {
         return;
     };
     cx.add_work(cx.state(THIS).size_of_room(room).max(1));
-    let full = tell_each(cx, room, |room, _, occupant| {
+    let full = broadcast_each(cx, room, |room, _, occupant| {
         let form = room.shows_addresses_to(occupant.role);
         Some((form.into(), forms[usize::from(form)].clone()))
     });

@@ -5,36 +5,38 @@
 //! does too, unless the other one waits to be resumed and gives the nick up. An owner of all rooms always gets its nick,
 //! because clients know a program such as Jitsi's focus by it.
 
+use super::admin::removed;
 use super::blocking::is_blocked_by;
-use super::departed::{is_departed, tell_departed};
+use super::broadcast::{
+    Notice, absent, broadcast, broadcast_final, broadcast_notice, broadcast_of, put_occupant,
+};
+use super::deferred_leaves::{broadcast_deferred_leave, is_leave_deferred};
 use super::departures::{remove_full, remove_occupants, take_occupant};
 use super::guards::{has_guards, is_banned};
 use super::history::Wanted;
-use super::lists::removed;
 use super::presence::{introduction, presence_in_room};
 use super::shared_nicks::{put_client, shares_nick};
-use super::telling::{Notice, absent, put_occupant, tell, tell_finally, tell_notice, tell_of};
 use super::{
-    Affiliation, Occupant, ROOMS, ROOMS_OF_ONE, ROOMS_OF_TEMPORARY, Role, Room, THIS, Visit,
+    Affiliation, Occupant, ROOMS, ROOMS_OF_ANONYMOUS, ROOMS_OF_ONE, Role, Room, RoomRequest, THIS,
     change_room,
 };
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, MAX_PART_BYTES};
 use crate::ns;
 use crate::router::{Effects, Level, Router, Session};
-use crate::stanza::{Kind, Routed};
+use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::element;
 
 /// The highest number behind a nick.
 const SAME_NICKS: usize = 9;
 
 /// Lets somebody into a room, which is created if it does not exist.
-pub(super) fn enter(
+pub(super) fn join(
     cx: &mut Effects<'_>,
-    visit: &Visit<'_>,
+    request: &RoomRequest<'_>,
     wanted: &str,
 ) -> Result<(), StanzaCondition> {
-    let mut children = visit.stanza.children();
+    let mut children = request.stanza.children();
     // Without this element, the client believes that it is in the room.
     let x = children.find(|child| child.is("x", ns::MUC));
     let x = match x {
@@ -42,45 +44,45 @@ pub(super) fn enter(
         None if cx.level() < Level::V0_3 => return Err(StanzaCondition::ItemNotFound),
         // Clients act on a kick, but not on an error (XEP-0045, 7.2.18).
         None => {
-            let from = format!("{}/{wanted}", visit.room);
-            let kick = absent(&from, &[110, 307, 333]).with(Some(visit.from.as_str()), "");
-            cx.send(visit.sender, kick);
+            let from = format!("{}/{wanted}", request.room);
+            let kick = absent(&from, &[110, 307, 333]).with(Some(request.from.as_str()), "");
+            cx.send(request.sender, kick);
             return Ok(());
         }
     };
-    let bare = visit.bare();
-    let elsewhere = cx.state(THIS).places(&visit.from).count();
-    let most = match cx.is_temporary(visit.sender) {
-        true => ROOMS_OF_TEMPORARY,
+    let bare = request.bare();
+    let elsewhere = cx.state(THIS).places(&request.from).count();
+    let most = match cx.is_temporary(request.sender) {
+        true => ROOMS_OF_ANONYMOUS,
         false => ROOMS_OF_ONE,
     };
     if cx.budget(THIS).is_full() || elsewhere >= most && !cx.state(THIS).owns_all(bare) {
         return Err(StanzaCondition::ResourceConstraint);
     }
-    if is_banned(cx, visit.room, &visit.from) {
+    if is_banned(cx, request.room, &request.from) {
         return Err(StanzaCondition::Forbidden);
     }
-    vacate(cx, visit, wanted);
+    vacate(cx, request, wanted);
     if let Some(room) = cx
         .state(THIS)
-        .get(visit.room)
-        .filter(|_| shares_nick(cx, visit, wanted))
+        .get(request.room)
+        .filter(|_| shares_nick(cx, request, wanted))
     {
         room.admits(
-            cx.state(THIS).affiliation(visit.room, bare),
+            cx.state(THIS).affiliation(request.room, bare),
             x.text_of("password").as_deref(),
         )?;
-        put_client(cx, visit, wanted);
-        let codes = codes_of_entry(cx, visit, wanted, false);
+        put_client(cx, request, wanted);
+        let codes = join_codes(cx, request, wanted, false);
         let history = Wanted::read(&x, cx.now());
-        introduce(cx, visit.room, wanted, &codes, &history);
+        introduce(cx, request.room, wanted, &codes, &history);
         return Ok(());
     }
-    let replaced = own_occupant(cx, visit, wanted);
+    let replaced = own_occupant(cx, request, wanted);
     let replaced = replaced.filter(|old| has_guards(cx) && is_detached(cx, old));
     let inherited = replaced.map(|old| (old.role, old.shown));
-    let affiliation = cx.state(THIS).affiliation(visit.room, bare);
-    let found = cx.state(THIS).get(visit.room);
+    let affiliation = cx.state(THIS).affiliation(request.room, bare);
+    let found = cx.state(THIS).get(request.room);
     let created = found.is_none();
     let nick = match found {
         Some(room) => {
@@ -88,51 +90,51 @@ pub(super) fn enter(
             if inherited.is_none() && !room.has_place_for(affiliation) {
                 return Err(StanzaCondition::ServiceUnavailable);
             }
-            free_nick(cx, visit, wanted)?
+            free_nick(cx, request, wanted)?
         }
         None => {
-            create_room(cx, visit)?;
+            create_room(cx, request)?;
             wanted.to_owned()
         }
     };
-    let affiliation = cx.state(THIS).affiliation(visit.room, bare);
-    let settings = cx.state(THIS).get(visit.room).map(|room| &room.settings);
+    let affiliation = cx.state(THIS).affiliation(request.room, bare);
+    let settings = cx.state(THIS).get(request.room).map(|room| &room.settings);
     let settings = settings.cloned().unwrap_or_default();
-    let client = cx.session(visit.sender).is_some_and(Session::is_client);
+    let client = cx.session(request.sender).is_some_and(Session::is_client);
     let role = affiliation.first_role(settings.moderated);
     let (role, shown) = inherited.unwrap_or_else(|| (role, settings.shows(role)));
     let occupant = Occupant {
-        address: visit.from.clone(),
-        session: client.then_some(visit.sender),
+        address: request.from.clone(),
+        session: client.then_some(request.sender),
         role,
         shown,
-        presence: presence_in_room(cx, visit, &nick),
+        presence: presence_in_room(cx, request, &nick),
         introduction: introduction(cx, affiliation),
         others: Vec::new(),
     };
-    put_occupant(cx, visit.room, &nick, occupant);
-    let codes = codes_of_entry(cx, visit, &nick, created);
+    put_occupant(cx, request.room, &nick, occupant);
+    let codes = join_codes(cx, request, &nick, created);
     let wanted = Wanted::read(&x, cx.now());
-    introduce(cx, visit.room, &nick, &codes, &wanted);
+    introduce(cx, request.room, &nick, &codes, &wanted);
     Ok(())
 }
 
 /// The status codes for an occupant that enters, beside 110.
-pub(super) fn codes_of_entry(
+pub(super) fn join_codes(
     router: &Router,
-    visit: &Visit<'_>,
+    request: &RoomRequest<'_>,
     nick: &str,
     created: bool,
 ) -> Vec<u16> {
     let settings = router
         .state(THIS)
-        .get(visit.room)
+        .get(request.room)
         .map(|room| &room.settings);
     let codes = [
         (settings.is_some_and(|it| it.shows_addresses), 100),
         (settings.is_some_and(|it| it.logged), 170),
         (created, 201),
-        (Some(nick) != visit.nick, 210),
+        (Some(nick) != request.nick, 210),
     ];
     let codes = codes.into_iter().filter(|(applies, _)| *applies);
     codes.map(|(_, code)| code).collect()
@@ -141,11 +143,11 @@ pub(super) fn codes_of_entry(
 /// The occupant of this nick, if it is a client of the sender's user.
 pub(super) fn own_occupant<'a>(
     router: &'a Router,
-    visit: &Visit<'_>,
+    request: &RoomRequest<'_>,
     nick: &str,
 ) -> Option<&'a Occupant> {
-    let holder = router.state(THIS).get(visit.room)?.occupants.get(nick);
-    holder.filter(|one| one.address.bare_str() == visit.bare())
+    let holder = router.state(THIS).get(request.room)?.occupants.get(nick);
+    holder.filter(|one| one.address.bare_str() == request.bare())
 }
 
 fn is_detached(router: &Router, occupant: &Occupant) -> bool {
@@ -154,10 +156,10 @@ fn is_detached(router: &Router, occupant: &Occupant) -> bool {
 }
 
 /// For an owner of all rooms, takes a nick away from everybody who is none.
-pub(super) fn vacate(cx: &mut Effects<'_>, visit: &Visit<'_>, nick: &str) {
+pub(super) fn vacate(cx: &mut Effects<'_>, request: &RoomRequest<'_>, nick: &str) {
     let (name, entitled) = (
-        visit.room,
-        has_guards(cx) && cx.state(THIS).owns_all(visit.bare()),
+        request.room,
+        has_guards(cx) && cx.state(THIS).owns_all(request.bare()),
     );
     let Some(room) = cx.state(THIS).get(name).filter(|_| entitled) else {
         return;
@@ -171,20 +173,20 @@ pub(super) fn vacate(cx: &mut Effects<'_>, visit: &Visit<'_>, nick: &str) {
     if held {
         let why = ("", "an owner of all rooms needs this nick");
         remove_occupants(cx, name, vec![removed(nick, 307, why)]);
-        tell_departed(cx, name, nick);
+        broadcast_deferred_leave(cx, name, nick);
     }
 }
 
-fn create_room(cx: &mut Effects<'_>, visit: &Visit<'_>) -> Result<(), StanzaCondition> {
-    if !cx.state(THIS).may_create(visit.bare()) {
+fn create_room(cx: &mut Effects<'_>, request: &RoomRequest<'_>) -> Result<(), StanzaCondition> {
+    if !cx.state(THIS).may_create(request.bare()) {
         return Err(StanzaCondition::NotAllowed);
     }
     if cx.state(THIS).len() >= ROOMS {
         return Err(StanzaCondition::ResourceConstraint);
     }
-    put_new_room(cx, visit.room);
+    put_new_room(cx, request.room);
     cx.change_state(THIS, |rooms| {
-        rooms.affiliate(visit.room, visit.bare(), Affiliation::Owner)
+        rooms.affiliate(request.room, request.bare(), Affiliation::Owner)
     });
     Ok(())
 }
@@ -202,28 +204,28 @@ pub(super) fn put_new_room(cx: &mut Effects<'_>, name: BareJid<'_>) {
 /// The nick that a newcomer gets: the wanted one, or one with a number if another client of the same user has it.
 fn free_nick(
     cx: &mut Effects<'_>,
-    visit: &Visit<'_>,
+    request: &RoomRequest<'_>,
     wanted: &str,
 ) -> Result<String, StanzaCondition> {
-    let found = cx.state(THIS).get(visit.room);
-    if found.is_some_and(|room| room.keeps_nick_from(wanted, visit.bare())) {
+    let found = cx.state(THIS).get(request.room);
+    if found.is_some_and(|room| room.keeps_nick_from(wanted, request.bare())) {
         return Err(StanzaCondition::Conflict);
     }
     let Some((room, holder)) = found.and_then(|room| Some((room, room.occupants.get(wanted)?)))
     else {
         return Ok(wanted.to_owned());
     };
-    if holder.address.bare_str() != visit.bare() {
+    if holder.address.bare_str() != request.bare() {
         return Err(StanzaCondition::Conflict);
     }
     if is_detached(cx, holder) {
-        replace_occupant(cx, visit.room, wanted);
+        replace_occupant(cx, request.room, wanted);
         return Ok(wanted.to_owned());
     }
     let mut others = (2..=SAME_NICKS).map(|number| format!("{wanted} {number}"));
     let free = |nick: &String| {
-        let taken = room.occupants.contains_key(nick) || is_departed(cx, visit.room, nick);
-        nick.len() <= MAX_PART_BYTES && !taken && !room.keeps_nick_from(nick, visit.bare())
+        let taken = room.occupants.contains_key(nick) || is_leave_deferred(cx, request.room, nick);
+        nick.len() <= MAX_PART_BYTES && !taken && !room.keeps_nick_from(nick, request.bare())
     };
     others.find(free).ok_or(StanzaCondition::Conflict)
 }
@@ -235,13 +237,13 @@ fn replace_occupant(cx: &mut Effects<'_>, room: BareJid<'_>, nick: &str) {
     };
     let from = format!("{}/{nick}", room);
     let attributes = [("from", from.as_str()), ("type", "unavailable")];
-    let presence = Routed::made(Kind::Presence, &attributes, "");
+    let presence = RoutedStanza::made(Kind::Presence, &attributes, "");
     let notice = Notice {
         role: Role::None,
         presence: &presence,
         ..Notice::of(nick, &old, Affiliation::None)
     };
-    tell_finally(cx, &old, &notice.seen(false, true));
+    broadcast_final(cx, &old, &notice.seen(false, true));
 }
 
 /// Tells a newcomer who is there, all others that it has come, and the newcomer what was said: in this order
@@ -263,7 +265,7 @@ pub(super) fn introduce(
     let (to, mut fits) = (newcomer.recipient(), true);
     let others = room.occupants.iter();
     for (other, occupant) in others.filter(|(other, one)| *other != nick && one.shown) {
-        fits &= tell_of(cx, to, (other, occupant), with_address);
+        fits &= broadcast_of(cx, to, (other, occupant), with_address);
     }
     let notice = Notice {
         own_codes,
@@ -274,25 +276,25 @@ pub(super) fn introduce(
                 .affiliation(name, newcomer.address.bare_str()),
         )
     };
-    let mut full = tell_notice(cx, name, &notice);
+    let mut full = broadcast_notice(cx, name, &notice);
 
     // Clients wait for some subject, since it ends the history.
     let subject = room.subject.as_ref();
     let subject = match subject.filter(|it| !is_blocked_by(cx, to, &it.stanza)) {
-        Some(subject) => subject.told_later(name),
+        Some(subject) => subject.with_delay(name),
         None => {
             let attributes = [("from", name.as_str()), ("type", "groupchat")];
-            Routed::made(Kind::Message, &attributes, &element("subject").empty())
+            RoutedStanza::made(Kind::Message, &attributes, &element("subject").empty())
         }
     };
     let said = room
         .history
         .wanted(wanted)
-        .map(|said| said.told_later(name));
+        .map(|said| said.with_delay(name));
     for message in said.chain([subject]) {
         // A JID at a bridge gets its position from the kernel.
         let position = cx.reserve(u32::from(to.session.is_some()));
-        fits &= tell(cx, to, &message, position);
+        fits &= broadcast(cx, to, &message, position);
     }
     if !fits && !full.contains(to.address) {
         full.push(to.address.clone());

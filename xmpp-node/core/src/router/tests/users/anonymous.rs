@@ -1,4 +1,4 @@
-//! Temporary users: they end with their sessions, and the id of a session is their only secret.
+//! Anonymous users: they end with their sessions, and the id of a session is their only secret.
 
 use proptest::prelude::*;
 
@@ -14,7 +14,7 @@ fn address(session: u128) -> String {
     format!("t{session}@{DOMAIN}")
 }
 
-/// A cluster with two temporary users at most from one address, and three in all.
+/// A cluster with two anonymous users at most from one address, and three in all.
 struct Guests {
     harness: Harness,
 }
@@ -26,12 +26,12 @@ impl Guests {
         Self { harness }
     }
 
-    fn admit(&mut self, session: u128, visitor: Visitor<'_>) -> u64 {
+    fn admit(&mut self, session: u128, claims: AnonymousClaims<'_>) -> u64 {
         let username = name(session);
         let command = Command::BindTemporary {
             session: id(session),
             username: &username,
-            visitor,
+            claims,
             most: 3,
             most_of_origin: 2,
         };
@@ -39,11 +39,11 @@ impl Guests {
     }
 
     fn come(&mut self, session: u128, origin: u64) -> u64 {
-        let visitor = Visitor {
+        let claims = AnonymousClaims {
             origin,
-            ..Visitor::default()
+            ..AnonymousClaims::default()
         };
-        self.admit(session, visitor)
+        self.admit(session, claims)
     }
 
     /// A user whose session can be resumed.
@@ -59,7 +59,7 @@ impl Guests {
     }
 
     fn resume(&mut self, node: u64, session: u128, name: &str, generation: u32) -> Option<Refusal> {
-        self.harness.take_news();
+        self.harness.take_events();
         let command = Command::Resume {
             session: id(session),
             name,
@@ -148,7 +148,7 @@ fn its_session_is_resumed_by_its_id_alone_at_any_node_and_no_other_session_is() 
 fn there_are_no_more_than_may_be_in_all_and_from_one_address() {
     let mut guests = Guests::new();
     let refused = |guests: &mut Guests, session, origin| {
-        guests.harness.take_news();
+        guests.harness.take_events();
         guests.come(session, origin);
         guests.harness.refusals() == [(id(session), Refusal::TooManyUsers)]
     };
@@ -180,10 +180,10 @@ fn there_are_no_more_than_may_be_in_all_and_from_one_address() {
             most: 2,
         };
         guests.harness.propose(1, &put);
-        let news = guests.harness.take_news().pop();
+        let events = guests.harness.take_events().pop();
         assert!(
-            matches!(news, Some(News::Configured { result, .. }) if result == expected),
-            "{name}: {news:?}"
+            matches!(events, Some(ApplyEvent::Configured { result, .. }) if result == expected),
+            "{name}: {events:?}"
         );
     }
 }
@@ -238,7 +238,7 @@ fn below_level_2_there_are_none() {
     let mut guests = Guests {
         harness: Harness::new(),
     };
-    guests.harness.take_news();
+    guests.harness.take_events();
     guests.come(1, 7);
     assert_eq!(guests.harness.refusals(), [(id(1), Refusal::NotAuthorized)]);
 }

@@ -5,14 +5,14 @@
 
 use std::collections::BTreeMap;
 
+use super::broadcast::send_to_occupant;
 use super::departures::{Departure, remove_occupants};
 use super::guards::{guard_changes, has_guards, is_banned};
 use super::presence::change_occupant;
 use super::registration::may_reserve;
-use super::telling::tell_occupant;
 use super::{
-    AFFILIATION_BYTES, AFFILIATIONS, Affiliation, Role, THIS, Visit, bare_address, change_room,
-    may_replace,
+    AFFILIATION_BYTES, AFFILIATIONS, Affiliation, Role, RoomRequest, THIS, bare_address,
+    change_room, may_replace,
 };
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
@@ -34,15 +34,18 @@ pub(super) enum Change {
 }
 
 /// Answers who has a role or an affiliation.
-pub(super) fn show_list(router: &Router, visit: &Visit<'_>) -> Result<Outcome, StanzaCondition> {
+pub(super) fn handle_admin_get(
+    router: &Router,
+    request: &RoomRequest<'_>,
+) -> Result<Outcome, StanzaCondition> {
     let bad = StanzaCondition::BadRequest;
-    let room = router.state(THIS).get(visit.room);
+    let room = router.state(THIS).get(request.room);
     let room = room.ok_or(StanzaCondition::ItemNotFound)?;
-    let query = visit.stanza.children().next();
+    let query = request.stanza.children().next();
     let item = query.and_then(|query| query.child("item")).ok_or(bad)?;
-    let nick = router.state(THIS).nick(&visit.from, visit.room);
+    let nick = router.state(THIS).nick(&request.from, request.room);
     let occupant = nick.and_then(|nick| room.occupants.get(nick));
-    let own = router.state(THIS).affiliation(visit.room, visit.bare());
+    let own = router.state(THIS).affiliation(request.room, request.bare());
     let mut items = Xml::default();
     if let Some(wanted) = item.value("affiliation") {
         let wanted = Affiliation::from_name(&wanted).ok_or(bad)?;
@@ -77,7 +80,7 @@ pub(super) fn show_list(router: &Router, visit: &Visit<'_>) -> Result<Outcome, S
         for (nick, occupant) in listed.filter(|(_, occupant)| occupant.role == wanted) {
             let affiliation = router
                 .state(THIS)
-                .affiliation(visit.room, occupant.address.bare_str());
+                .affiliation(request.room, occupant.address.bare_str());
             items += element("item")
                 .attr("affiliation", affiliation.as_str())
                 .attr("role", wanted.as_str())
@@ -91,11 +94,11 @@ pub(super) fn show_list(router: &Router, visit: &Visit<'_>) -> Result<Outcome, S
 }
 
 /// Changes roles and affiliations.
-pub(super) fn change_lists(
+pub(super) fn handle_admin_set(
     cx: &mut Effects<'_>,
-    visit: &Visit<'_>,
+    request: &RoomRequest<'_>,
 ) -> Result<Outcome, StanzaCondition> {
-    let query = visit.stanza.children().next();
+    let query = request.stanza.children().next();
     let query = query.ok_or(StanzaCondition::BadRequest)?;
     let items: Vec<Child<'_>> = query.children().filter(|it| it.name == "item").collect();
     if items.is_empty() || items.len() > CHANGES {
@@ -103,14 +106,14 @@ pub(super) fn change_lists(
     }
     let changes: Result<Vec<Change>, StanzaCondition> = items
         .iter()
-        .map(|item| permitted(cx, visit, item))
+        .map(|item| permitted(cx, request, item))
         .collect();
     let changes = changes?;
-    guard_changes(cx, visit, &changes)?;
-    let nicks = nicks_to_reserve(cx, visit, &changes, &items)?;
+    guard_changes(cx, request, &changes)?;
+    let nicks = nicks_to_reserve(cx, request, &changes, &items)?;
     let actor = cx
         .state(THIS)
-        .nick(&visit.from, visit.room)
+        .nick(&request.from, request.room)
         .unwrap_or_default()
         .to_owned();
     for (change, item) in changes.into_iter().zip(items) {
@@ -118,14 +121,14 @@ pub(super) fn change_lists(
         let why = (actor.as_str(), reason.as_str());
         match change {
             Change::Role(nick, role) => {
-                change_role(cx, visit.room, &nick, role, why);
+                change_role(cx, request.room, &nick, role, why);
             }
             Change::Affiliation(address, affiliation) => {
-                change_affiliation(cx, visit.room, &address, affiliation, why);
+                change_affiliation(cx, request.room, &address, affiliation, why);
             }
         }
     }
-    change_room(cx, visit.room, |room| {
+    change_room(cx, request.room, |room| {
         for (nick, address) in nicks {
             if room.affiliations.get(&address) >= Some(&Affiliation::Member) {
                 room.reserve(&nick, &address);
@@ -138,14 +141,14 @@ pub(super) fn change_lists(
 /// The nicks that items name beside an address, with these addresses (XEP-0045, 9.3 and 9.5).
 fn nicks_to_reserve(
     router: &Router,
-    visit: &Visit<'_>,
+    request: &RoomRequest<'_>,
     changes: &[Change],
     items: &[Child<'_>],
 ) -> Result<Vec<(String, String)>, StanzaCondition> {
     let mut nicks: Vec<(String, String)> = Vec::new();
     let Some(room) = router
         .state(THIS)
-        .get(visit.room)
+        .get(request.room)
         .filter(|_| router.level() >= Level::V0_3)
     else {
         return Ok(nicks);
@@ -172,13 +175,13 @@ fn nicks_to_reserve(
 /// Reads one change, if the sender may make it.
 fn permitted(
     router: &Router,
-    visit: &Visit<'_>,
+    request: &RoomRequest<'_>,
     item: &Child<'_>,
 ) -> Result<Change, StanzaCondition> {
     let bad = StanzaCondition::BadRequest;
-    let room = router.state(THIS).get(visit.room);
+    let room = router.state(THIS).get(request.room);
     let room = room.ok_or(StanzaCondition::ItemNotFound)?;
-    let own = router.state(THIS).affiliation(visit.room, visit.bare());
+    let own = router.state(THIS).affiliation(request.room, request.bare());
     let nick = item.value("nick");
     let target = nick.as_deref().and_then(|nick| room.occupants.get(nick));
     if let Some(role) = item.value("role") {
@@ -186,7 +189,7 @@ fn permitted(
         // An item changes either a role or an affiliation (XEP-0045, 17.4).
         let is_clear = !interop || item.attribute("affiliation").is_none();
         let role = Role::from_name(&role).filter(|_| is_clear).ok_or(bad)?;
-        let actor = router.state(THIS).nick(&visit.from, visit.room);
+        let actor = router.state(THIS).nick(&request.from, request.room);
         let actor = actor.and_then(|actor| room.occupants.get(actor));
         if actor.is_none_or(|actor| actor.role < Role::Moderator) {
             return Err(StanzaCondition::Forbidden);
@@ -194,7 +197,7 @@ fn permitted(
         let target = target.ok_or(StanzaCondition::ItemNotFound)?;
         let theirs = router
             .state(THIS)
-            .affiliation(visit.room, target.address.bare_str());
+            .affiliation(request.room, target.address.bare_str());
         own.may_change_role(theirs, target.role, role)?;
         // Nobody takes the voice of an equal (XEP-0045, 8.4).
         if interop && role == Role::Visitor && theirs >= own {
@@ -211,9 +214,9 @@ fn permitted(
         None => target.ok_or(StanzaCondition::ItemNotFound)?.address.bare(),
     };
     let address = address.as_str();
-    let old = router.state(THIS).affiliation(visit.room, address);
+    let old = router.state(THIS).affiliation(request.room, address);
     own.may_change(old, new)?;
-    if new == Affiliation::Outcast && address == visit.bare() {
+    if new == Affiliation::Outcast && address == request.bare() {
         return Err(StanzaCondition::Conflict);
     }
     let owners = room
@@ -224,7 +227,7 @@ fn permitted(
     if old == Affiliation::Owner && new < old && owners <= 1 {
         return Err(StanzaCondition::Conflict);
     }
-    check_space_for_affiliation(router, visit.room, address, new)?;
+    check_space_for_affiliation(router, request.room, address, new)?;
     Ok(Change::Affiliation(address.to_owned(), new))
 }
 
@@ -261,7 +264,7 @@ pub(super) fn change_role(
         return remove_occupants(cx, room, vec![kicked]);
     }
     change_occupant(cx, room, nick, |occupant| occupant.role = role);
-    tell_occupant(cx, room, nick, why);
+    send_to_occupant(cx, room, nick, why);
 }
 
 /// Gives an address another affiliation. Its occupants get the role that goes with it, or leave.

@@ -16,7 +16,7 @@ use super::{Affiliation, Occupant, Role, Room, THIS, change_room};
 use crate::jid::{BareJid, Jid};
 use crate::ns;
 use crate::router::{Effects, Position, Router};
-use crate::stanza::{Kind, Routed};
+use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::{Xml, element};
 
 /// The most forms of one event.
@@ -41,7 +41,7 @@ pub(super) struct Notice<'a> {
     pub(super) role: Role,
     pub(super) audience: Audience,
     /// From the address in the room, and to nobody.
-    pub(super) presence: &'a Routed,
+    pub(super) presence: &'a RoutedStanza,
     /// The nick that the occupant has from now on.
     pub(super) new_nick: Option<&'a str>,
     /// The nick of who caused the change.
@@ -78,7 +78,7 @@ impl<'a> Notice<'a> {
     }
 
     /// The presence for one of its recipients.
-    pub(super) fn seen(&self, with_address: bool, own: bool) -> Routed {
+    pub(super) fn seen(&self, with_address: bool, own: bool) -> RoutedStanza {
         let item = element("item")
             .attr("affiliation", self.affiliation.as_str())
             .attr("role", self.role.as_str())
@@ -99,14 +99,14 @@ impl<'a> Notice<'a> {
 }
 
 /// The presence that says that nobody is at this address in a room.
-pub(super) fn absent(address: &str, codes: &[u16]) -> Routed {
+pub(super) fn absent(address: &str, codes: &[u16]) -> RoutedStanza {
     let item = element("item")
         .attr("affiliation", "none")
         .attr("role", "none");
     let x = element("x")
         .ns(ns::MUC_USER)
         .children([item.empty(), statuses(codes)]);
-    Routed::made(
+    RoutedStanza::made(
         Kind::Presence,
         &[("from", address), ("type", "unavailable")],
         &x,
@@ -122,10 +122,10 @@ pub(super) fn statuses<'a>(codes: impl IntoIterator<Item = &'a u16>) -> Xml {
 }
 
 /// Queues a stanza for a recipient. Clients share it by its `position`. Returns false if there is no space for it.
-pub(super) fn tell(
+pub(super) fn broadcast(
     cx: &mut Effects<'_>,
     to: Recipient<'_>,
-    stanza: &Routed,
+    stanza: &RoutedStanza,
     position: Position,
 ) -> bool {
     match to.session {
@@ -135,7 +135,7 @@ pub(super) fn tell(
 }
 
 /// Tells a newcomer who is in the room. Returns false if there is no space for it.
-pub(super) fn tell_of(
+pub(super) fn broadcast_of(
     cx: &mut Effects<'_>,
     newcomer: Recipient<'_>,
     (nick, occupant): (&str, &Occupant),
@@ -144,18 +144,18 @@ pub(super) fn tell_of(
     let introduction = &occupant.introduction;
     let make = || Notice::of(nick, occupant, introduction.affiliation).seen(with_address, false);
     let (text, place) = introduction.text(with_address, make);
-    tell(cx, newcomer, text, place)
+    broadcast(cx, newcomer, text, place)
 }
 
 /// Tells an occupant for the last time, for which there is more space.
-pub(super) fn tell_finally(cx: &mut Effects<'_>, occupant: &Occupant, stanza: &Routed) {
+pub(super) fn broadcast_final(cx: &mut Effects<'_>, occupant: &Occupant, stanza: &RoutedStanza) {
     for to in occupant.recipients() {
-        tell_one_finally(cx, to, stanza);
+        send_final(cx, to, stanza);
     }
 }
 
 /// The same for one of those that share its nick.
-pub(super) fn tell_one_finally(cx: &mut Effects<'_>, to: Recipient<'_>, stanza: &Routed) {
+pub(super) fn send_final(cx: &mut Effects<'_>, to: Recipient<'_>, stanza: &RoutedStanza) {
     match to.session {
         // A presence is the occupant's own, which it must get whatever it has blocked.
         Some(_) if stanza.kind != Kind::Presence && is_blocked_by(cx, to, stanza) => {}
@@ -171,7 +171,7 @@ pub(super) fn tell_one_finally(cx: &mut Effects<'_>, to: Recipient<'_>, stanza: 
 
 /// Tells everybody the presence of an occupant. Returns the real addresses of those who have no space for it.
 #[must_use]
-pub(super) fn tell_presence(cx: &mut Effects<'_>, room: BareJid<'_>, nick: &str) -> Vec<Jid> {
+pub(super) fn broadcast_presence(cx: &mut Effects<'_>, room: BareJid<'_>, nick: &str) -> Vec<Jid> {
     let Some(occupant) = cx
         .state(THIS)
         .get(room)
@@ -183,18 +183,18 @@ pub(super) fn tell_presence(cx: &mut Effects<'_>, room: BareJid<'_>, nick: &str)
     let affiliation = cx
         .state(THIS)
         .affiliation(room, occupant.address.bare_str());
-    tell_notice(cx, room, &Notice::of(nick, &occupant, affiliation))
+    broadcast_notice(cx, room, &Notice::of(nick, &occupant, affiliation))
 }
 
 /// Tells a notice to its audience. Returns the real addresses of those who have no space for it.
 #[must_use]
-pub(super) fn tell_notice(
+pub(super) fn broadcast_notice(
     cx: &mut Effects<'_>,
     room: BareJid<'_>,
     notice: &Notice<'_>,
 ) -> Vec<Jid> {
     let (mut hidden, mut open) = (None, None);
-    tell_each(cx, room, |room, nick, occupant| {
+    broadcast_each(cx, room, |room, nick, occupant| {
         let own = nick == notice.nick;
         match notice.audience {
             Audience::Itself if !own => return None,
@@ -217,10 +217,10 @@ pub(super) fn tell_notice(
 /// Tells each occupant what `choose` returns for it, if anything: one of several texts, with its number below
 /// [`FORMS`]. Returns the real addresses of those who have no space for it.
 #[must_use]
-pub(super) fn tell_each(
+pub(super) fn broadcast_each(
     cx: &mut Effects<'_>,
     room: BareJid<'_>,
-    mut choose: impl FnMut(&Room, &str, &Occupant) -> Option<(u32, Routed)>,
+    mut choose: impl FnMut(&Room, &str, &Occupant) -> Option<(u32, RoutedStanza)>,
 ) -> Vec<Jid> {
     let Some(room) = cx.state(THIS).handle(room) else {
         return Vec::new();
@@ -233,7 +233,7 @@ pub(super) fn tell_each(
         };
 
         for to in occupant.recipients() {
-            if !tell(cx, to, &stanza, (index, first + number)) {
+            if !broadcast(cx, to, &stanza, (index, first + number)) {
                 full.push(to.address.clone());
             }
         }
@@ -244,7 +244,7 @@ pub(super) fn tell_each(
 
 /// Tells all occupants the present state of one of them. If its role is one whose presences others do not get, they see
 /// it leave.
-pub(super) fn tell_occupant(
+pub(super) fn send_to_occupant(
     cx: &mut Effects<'_>,
     room: BareJid<'_>,
     nick: &str,
@@ -269,21 +269,21 @@ pub(super) fn tell_occupant(
         let from = format!("{}/{nick}", room);
         let attributes = [("from", from.as_str()), ("type", "unavailable")];
         let id = occupant_id(cx, room, occupant.address.bare_str());
-        let gone = Routed::made(Kind::Presence, &attributes, &id);
+        let gone = RoutedStanza::made(Kind::Presence, &attributes, &id);
         let notice = Notice {
             role: Role::None,
             audience: Audience::Others,
             presence: &gone,
             ..Notice::of(nick, &occupant, affiliation)
         };
-        full = tell_notice(cx, room, &notice);
+        full = broadcast_notice(cx, room, &notice);
     }
     let notice = Notice {
         actor,
         reason,
         ..Notice::of(nick, &occupant, affiliation)
     };
-    full.extend(tell_notice(cx, room, &notice));
+    full.extend(broadcast_notice(cx, room, &notice));
     remove_full(cx, room, full);
 }
 

@@ -2,9 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::entering::put_new_room;
-use super::lists::change_affiliation;
-use super::owners::{configure_room, destroy_room, end_rooms};
+use super::admin::change_affiliation;
+use super::join::put_new_room;
+use super::owner::{configure_room, destroy_room, end_rooms};
 use super::{
     AFFILIATION_BYTES, AFFILIATIONS, Affiliation, Muc, ROOMS, Room, RoomService, RoomSettings, THIS,
 };

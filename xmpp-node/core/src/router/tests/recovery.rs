@@ -84,7 +84,7 @@ fn no_session_is_resumed_at_a_survivor_that_did_not_lead() {
     check(&cluster.router);
     cluster.restart(1);
     // The bridge may have counted a stanza that only the lost nodes knew.
-    cluster.take_news();
+    cluster.take_events();
     cluster.resume(1, 1, "a", 1);
     assert_eq!(cluster.refusals(), [(id(1), Refusal::ItemNotFound)]);
     let stream = cluster.bind(1, 8, "a", true);
@@ -105,7 +105,7 @@ fn in_a_restored_cluster_everything_still_waits_and_nothing_is_resumed() {
     assert_eq!(waiting_for_user(&cluster), ["m3"]);
 
     // Nodes count their runs and requests from 1 again.
-    cluster.take_news();
+    cluster.take_events();
     let mut anew = Harness::new();
     (anew.router, anew.index) = (cluster.router, cluster.index);
     anew.resume(9, 1, "a", 0);
