@@ -26,14 +26,14 @@ from diagnosis import MACHINE, read
 from hosts import ROOT, eventually, network
 from lone import Authority
 
-DOMAIN = "tptac9.com"
+DOMAIN = "example.test"
 NAMES = ["xmpp1", "xmpp2", "xmpp3"]
-NET = "10.106.81" if ROOT else "127.0.1"
+NET = "198.51.100" if ROOT else "127.0.1"
 ADDRESSES = [f"{NET}.{host}" for host in (30, 31, 32)]
 BRIDGES = ["cb1", "cb2", "cb3"]
 DNS_PORT = 53 if ROOT else 25353
 #: One block of `xmpp callbridge list`.
-BLOCK = r"\*\*\*\nCallbridge : (\S+)\nDomain     : tptac9\.com\nSecret     : (\S+)\n"
+BLOCK = r"\*\*\*\nCallbridge : (\S+)\nDomain     : example\.test\nSecret     : (\S+)\n"
 
 
 class Deployment:
@@ -61,19 +61,19 @@ class Deployment:
         """Each host asks for a certificate; it gets that, those of all hosts in one bundle, and the authority's."""
         for number, host in enumerate(self.hosts, 1):
             host.directory.mkdir(mode=0o700)
-            line = f"csr abhi{number} CN:{DOMAIN} subjectAltName:{host.name}.{DOMAIN}"
+            line = f"csr own{number} CN:{DOMAIN} subjectAltName:{host.name}.{DOMAIN}"
             done = host.run(binaries() / "pki", *line.split())
             assert done.returncode == 0, done
-            certificate = self.authority.sign((host.directory / f"abhi{number}.csr").read_bytes())
+            certificate = self.authority.sign((host.directory / f"own{number}.csr").read_bytes())
             for place in (host.directory, self.directory):
-                (place / f"abhi{number}.crt").write_bytes(certificate)
-        certificates = [(self.directory / f"abhi{number}.crt").read_text() for number in (1, 2, 3)]
+                (place / f"own{number}.crt").write_bytes(certificate)
+        certificates = [(self.directory / f"own{number}.crt").read_text() for number in (1, 2, 3)]
         for number, host in enumerate(self.hosts, 1):
-            (host.directory / "abhiall.cer").write_text("".join(certificates))
+            (host.directory / "cluster.cer").write_text("".join(certificates))
             shutil.copy(self.authority.certificate, host.directory)
             lines = host.run(binaries() / "pki", "list").stdout.splitlines()
             assert lines[0] == "User supplied certificates and keys:"
-            names = {f"abhi{number}.{kind}" for kind in ("crt", "csr", "key")} | {"abhiall.cer", "ca.crt"}
+            names = {f"own{number}.{kind}" for kind in ("crt", "csr", "key")} | {"cluster.cer", "ca.crt"}
             assert set(lines[1:]) == names, lines
 
     def configure(self, host):
@@ -85,8 +85,8 @@ class Deployment:
         for line in (
             f"domain {DOMAIN}{name}",
             "listen a",
-            f"certs abhi{number}.key abhi{number}.crt ca.crt",
-            "cluster trust abhiall.cer",
+            f"certs own{number}.key own{number}.crt ca.crt",
+            "cluster trust cluster.cer",
         ):
             assert self.xmpp(host, line).startswith("Success: "), line
 
@@ -221,9 +221,9 @@ def cluster_status(deployment, host):
     changed = re.fullmatch(r"Last state change: (\d{4}-[A-Z][a-z]{2}-\d\d \d\d:\d\d:\d\d)", lines[5])[1]
     assert datetime.strptime(changed, "%Y-%b-%d %H:%M:%S")
     assert lines[6:] == [
-        f"Key file           : abhi{number}.key",
-        f"Certificate file   : abhi{number}.crt",
-        "Trust bundle       : abhiall.cer",
+        f"Key file           : own{number}.key",
+        f"Certificate file   : own{number}.crt",
+        "Trust bundle       : cluster.cer",
     ]
     return state, [peer[1] for peer in peers], [peer[1] for peer in peers if peer[2]]
 
@@ -324,7 +324,7 @@ def test_a_wrong_secret_is_told_at_both_ends_and_mended_by_the_right_one(deploym
 MANAGED = [
     "domain other.test",
     "listen a",
-    "certs abhi1.key abhi1.crt",
+    "certs own1.key own1.crt",
     "enable",
     "disable",
     "reset --yes",
@@ -337,7 +337,7 @@ MANAGED = [
     "cluster initialize",
     "cluster join 192.0.2.1",
     "cluster remove",
-    "cluster trust abhiall.cer",
+    "cluster trust cluster.cer",
 ]
 
 
@@ -360,19 +360,19 @@ def test_what_cannot_be_is_refused_with_what_to_do(deployment, tmp_path):
         ("listen nowhere", 2, "no interface nowhere"),
         ("cluster disable", 1, "xmpp disable"),
         ("domain other.test", 1, "xmpp reset"),
-        ("certs abhi1.key abhi2.crt", 2, "abhi2.crt"),
+        ("certs own1.key own2.crt", 2, "own2.crt"),
         ("callbridge add cb1", 1, "already"),
         ("--socket x domain other.test", 2, "--node"),
     ]:
         done = deployment.try_xmpp(host, line)
         assert done.returncode == code and words in done.stderr, (line, done)
-    shutil.copy(deployment.directory / "abhi2.crt", host.directory / "other.crt")
-    unpaired = deployment.try_xmpp(host, "certs abhi1.key other.crt")
+    shutil.copy(deployment.directory / "own2.crt", host.directory / "other.crt")
+    unpaired = deployment.try_xmpp(host, "certs own1.key other.crt")
     assert unpaired.returncode == 1 and "does not match the certificate" in unpaired.stderr, unpaired
     for line, words in [
         ("", "xmpp domain <domain>"),
         ("enable", "xmpp domain <domain>"),
-        ("domain tptac9.com --name xmpp9", None),
+        ("domain example.test --name xmpp9", None),
         ("enable", "xmpp listen <interface>"),
         ("listen lo", None),
         ("enable", "xmpp certs <key> <certificate>"),
@@ -382,24 +382,24 @@ def test_what_cannot_be_is_refused_with_what_to_do(deployment, tmp_path):
         done = deployment.try_xmpp(host, line, **other)
         assert (done.returncode == 0) == (words is None) and (words or "") in done.stderr, (line, done)
     # It is complete now, and its address is the running node's.
-    for name in ("abhi1.key", "abhi1.crt", "abhiall.cer"):
+    for name in ("own1.key", "own1.crt", "cluster.cer"):
         shutil.copy(host.directory / name, tmp_path)
-    for line in ("listen a", "certs abhi1.key abhi1.crt", "cluster trust abhiall.cer"):
+    for line in ("listen a", "certs own1.key own1.crt", "cluster trust cluster.cer"):
         deployment.xmpp(host, line, **other)
     taken = deployment.try_xmpp(host, "enable", **other)
     assert taken.returncode == 1 and host.address in taken.stderr and "in use" in taken.stderr, taken
     assert deployment.xmpp(host, "disable", **other) == "Success: xmpp is disabled; it was not enabled\n"
-    (tmp_path / "abhi1.key").unlink()
-    assert "abhi1.key: cannot be read" in deployment.try_xmpp(host, "enable", **other).stderr
+    (tmp_path / "own1.key").unlink()
+    assert "own1.key: cannot be read" in deployment.try_xmpp(host, "enable", **other).stderr
 
 
 def test_bridges_and_clients_are_served_at_each_interface_that_is_named(deployment, tmp_path):
     host = deployment.hosts[0]
     other = {"XMPP_NODE": str(tmp_path)}
-    for name in ("abhi1.key", "abhi1.crt"):
+    for name in ("own1.key", "own1.crt"):
         shutil.copy(host.directory / name, tmp_path)
     first, second = "127.0.3.1", "127.0.3.2"
-    for line in (f"domain {DOMAIN} --name xmpp9", f"listen {first} b --interface b={second}", "certs abhi1.key abhi1.crt"):
+    for line in (f"domain {DOMAIN} --name xmpp9", f"listen {first} b --interface b={second}", "certs own1.key own1.crt"):
         assert deployment.xmpp(host, line, **other).startswith("Success: "), line
     assert f"Listening on       : {first}:5223, {second}\n" in deployment.xmpp(host, "", **other)
 
@@ -419,9 +419,9 @@ def test_bridges_and_clients_are_served_at_each_interface_that_is_named(deployme
 def test_a_lone_node_that_is_not_taken_in_has_all_that_it_had(deployment, tmp_path):
     host = deployment.hosts[0]
     other = {"XMPP_NODE": str(tmp_path)}
-    for name in ("abhi1.key", "abhi1.crt"):
+    for name in ("own1.key", "own1.crt"):
         shutil.copy(host.directory / name, tmp_path)
-    lines = [f"domain {DOMAIN} --name xmpp9", "listen 127.0.3.1", "certs abhi1.key abhi1.crt", "cluster enable"]
+    lines = [f"domain {DOMAIN} --name xmpp9", "listen 127.0.3.1", "certs own1.key own1.crt", "cluster enable"]
     try:
         for line in lines[:-1] + ["enable", "callbridge add cb9"]:
             deployment.xmpp(host, line, **other)
@@ -489,10 +489,10 @@ def test_a_certificate_that_the_others_were_not_given_is_found_and_mended_as_pri
         assert diagnosis(deployment, host) == [], host.name
     renewed = next(host for host in deployment.hosts if host.address != leader)
     number = NAMES.index(renewed.name) + 1
-    line = f"csr abhi{number} CN:{DOMAIN} subjectAltName:{renewed.name}.{DOMAIN} --force"
+    line = f"csr own{number} CN:{DOMAIN} subjectAltName:{renewed.name}.{DOMAIN} --force"
     assert renewed.run(binaries() / "pki", *line.split()).returncode == 0
-    certificate = deployment.authority.sign((renewed.directory / f"abhi{number}.csr").read_bytes())
-    (renewed.directory / f"abhi{number}.crt").write_bytes(certificate)
+    certificate = deployment.authority.sign((renewed.directory / f"own{number}.csr").read_bytes())
+    (renewed.directory / f"own{number}.crt").write_bytes(certificate)
     deployment.become(renewed, "disable", "enable")
 
     def refused(host):
@@ -505,9 +505,9 @@ def test_a_certificate_that_the_others_were_not_given_is_found_and_mended_as_pri
             fix = eventually(lambda: refused(host), "the refusal is told with its reason")
             bundle = Path(fix.split(" to ")[-1].split(";")[0])
             assert fix.startswith(f"on {host.name}: append the certificate of {renewed.name}"), fix
-            assert bundle == host.directory / "abhiall.cer" and "xmpp reload" in fix
+            assert bundle == host.directory / "cluster.cer" and "xmpp reload" in fix
     for host in deployment.hosts:
-        with (host.directory / "abhiall.cer").open("ab") as bundle:
+        with (host.directory / "cluster.cer").open("ab") as bundle:
             bundle.write(certificate)
         deployment.xmpp(host, "reload")
     eventually(lambda: agree(deployment), "all agree, and list three")

@@ -21,7 +21,7 @@ SCRIPTS = Path(__file__).resolve().parents[2] / "scripts"
 UNIT = "xmpp-node@var-lib-xmpp.service"
 #: The trigger of man-db would index all manual pages of the machine.
 DPKG = "dpkg --no-triggers"
-CERTIFICATE = "selfsigned abhi CN:tptac9.com subjectAltName:xmpp1.tptac9.com"
+CERTIFICATE = "selfsigned own CN:example.test subjectAltName:xmpp1.example.test"
 
 pytestmark = pytest.mark.skipif(MISSING is not None, reason=str(MISSING))
 
@@ -56,9 +56,9 @@ def host(package):
         for line in (
             f"{DPKG} --install /root/first.deb",
             f"pki {CERTIFICATE}",
-            "xmpp domain tptac9.com --name xmpp1",
+            "xmpp domain example.test --name xmpp1",
             "xmpp listen lo",
-            "xmpp certs abhi.key abhi.crt",
+            "xmpp certs own.key own.crt",
             "xmpp callbridge add cb1",
             "xmpp cluster enable",
             "xmpp cluster initialize",
@@ -133,10 +133,10 @@ def test_an_enabled_node_comes_back_with_the_host_and_a_disabled_one_does_not(ho
 def test_what_keeps_the_service_from_starting_is_told(host):
     do(host, "xmpp disable")
     # Whoever types may read it, the service may not.
-    do(host, "chown root: /var/lib/xmpp/abhi.key")
+    do(host, "chown root: /var/lib/xmpp/own.key")
     failed = host.run("xmpp", "enable")
-    do(host, "chown xmpp: /var/lib/xmpp/abhi.key")
-    assert failed.returncode == 1 and "abhi.key: cannot be read: Permission denied" in failed.stderr, failed
+    do(host, "chown xmpp: /var/lib/xmpp/own.key")
+    assert failed.returncode == 1 and "own.key: cannot be read: Permission denied" in failed.stderr, failed
     do(host, "xmpp enable")
 
 

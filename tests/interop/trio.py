@@ -21,7 +21,7 @@ from lone import Authority
 HERE = Path(__file__).parent
 DOMAIN = "example.test"
 NAMES = ["xmpp1", "xmpp2", "xmpp3"]
-NET = "10.106.82" if ROOT else "127.0.2"
+NET = "203.0.113" if ROOT else "127.0.2"
 DNS_PORT = 53 if ROOT else 25453
 #: Where a node listens: everywhere as usual, unless others share its addresses.
 ANYWHERE = "[::]" if ROOT else None

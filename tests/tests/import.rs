@@ -12,7 +12,7 @@ use zeroize::Zeroizing;
 
 /// Names that YAML could read as another type, and secrets that need quoting.
 const BRIDGES: [(&str, &str); 8] = [
-    ("cb1", "kvgP1SRzWVabhiPVAb1"),
+    ("cb1", "DummySecretNumber01"),
     ("123", "123"),
     ("true", "no"),
     ("null", "~"),
@@ -31,7 +31,7 @@ const STATUS: &str = "State: LEADER\nList of peers\n10.0.0.1:5222\n10.0.0.2:5222
 #[test]
 fn an_imported_manifest_is_one_that_the_resource_takes() -> Result<()> {
     let list = BRIDGES.map(|(name, secret)| {
-        format!("***\nCallbridge : {name}\nDomain     : 12.tptac9.com\nSecret     : {secret}\n")
+        format!("***\nCallbridge : {name}\nDomain     : 12.example.test\nSecret     : {secret}\n")
     });
     let inputs = [list.concat(), STATUS.to_owned()].map(|text| Input {
         name: "pasted".to_owned(),
@@ -47,7 +47,7 @@ fn an_imported_manifest_is_one_that_the_resource_takes() -> Result<()> {
     let mut documents: Vec<&str> = yaml.split("---\n").collect();
     let cluster: XmppCluster = serde_saphyr::from_str(documents.pop().context("a cluster")?)?;
     ensure!(cluster.metadata.name.as_deref() == Some("conf"));
-    ensure!((cluster.spec.domain.as_str(), cluster.spec.replicas) == ("12.tptac9.com", 3));
+    ensure!((cluster.spec.domain.as_str(), cluster.spec.replicas) == ("12.example.test", 3));
 
     let mut secrets = BTreeMap::new();
     for document in documents {

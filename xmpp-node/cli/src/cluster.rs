@@ -295,12 +295,12 @@ mod tests {
         let serves = status.serves.as_mut().expect("the sample serves both");
         serves.client = None;
         serves.component.set_port(5275);
-        assert!(text::cluster_status(&status).contains("10.106.81.32:5275\n"));
+        assert!(text::cluster_status(&status).contains("198.51.100.32:5275\n"));
         status.peers[0].served_port = Some(6222);
         let told = format!("{}:6222", status.peers[0].address.host());
         assert!(text::cluster_status(&status).contains(&told));
         // On one host, the members tell each other apart by their ports.
         status.address = status.address.with_port(7301);
-        assert!(text::cluster_status(&status).contains("10.106.81.32:7301\n"));
+        assert!(text::cluster_status(&status).contains("198.51.100.32:7301\n"));
     }
 }

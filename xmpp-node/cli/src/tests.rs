@@ -48,13 +48,13 @@ async fn cluster_status_has_the_seeds_shape_to_the_letter() {
     let seed = "\
 State: FOLLOWER
 List of peers
-10.106.81.30:5222 (Leader)
-10.106.81.31:5222
-10.106.81.32:5222
+198.51.100.30:5222 (Leader)
+198.51.100.31:5222
+198.51.100.32:5222
 Last state change: 2017-Aug-13 07:27:58
-Key file           : abhiall.key
-Certificate file   : abhiall.cer
-Trust bundle       : abhiall.cer
+Key file           : cluster.key
+Certificate file   : cluster.cer
+Trust bundle       : cluster.cer
 ";
     let answer = xmpp(&dir, "cluster status")
         .await
@@ -74,7 +74,7 @@ fn the_node_itself_may_bear_the_mark_and_is_last() {
     let text = text::cluster_status(&status);
     assert!(text.starts_with("State: LEADER\n"), "{text}");
     assert!(
-        text.contains("10.106.81.30:5222\n10.106.81.31:5222\n10.106.81.32:5222 (Leader)\n"),
+        text.contains("198.51.100.30:5222\n198.51.100.31:5222\n198.51.100.32:5222 (Leader)\n"),
         "{text}"
     );
 }
@@ -130,11 +130,11 @@ fn a_node_without_a_cluster_has_lost_nothing() {
 async fn callbridge_list_has_the_seeds_shape_and_masks_secrets_unless_asked() {
     let (dir, _) = node().await;
     let block = |name: &str, secret: &str| {
-        format!("***\nCallbridge : {name}\nDomain     : tptac9.com\nSecret     : {secret}\n")
+        format!("***\nCallbridge : {name}\nDomain     : example.test\nSecret     : {secret}\n")
     };
     let masked = block("cb1", "********") + &block("cb2", "********");
     assert_eq!(text(&dir, "callbridge list").await, masked);
-    let secret = "kvgP1SRzWVabhiPVAb1";
+    let secret = "DummySecretNumber01";
     let revealed = block("cb1", secret) + &block("cb2", secret);
     assert_eq!(text(&dir, "callbridge list --reveal").await, revealed);
     assert_eq!(text(&dir, "callbridge add cb1").await, block("cb1", secret));
@@ -287,7 +287,7 @@ fn connections_of_a_shared_bridge_are_told_with_their_nodes() {
     bridge.connections = vec![at("xmpp2"), lost, at("xmpp1")];
     let text = text::node_status(&status);
     let line =
-        "cb1.tptac9.com, shared by 2 connections at xmpp2, xmpp1 (1 lost, may resume), 2 queued";
+        "cb1.example.test, shared by 2 connections at xmpp2, xmpp1 (1 lost, may resume), 2 queued";
     assert!(text.contains(line), "{text}");
 }
 
@@ -300,7 +300,7 @@ fn one_nodes_status_is_told_for_people() {
         "State                 : FOLLOWER, term 4, led by xmpp1",
         "Votes                 : 3 seen, 2 needed",
         "Unaccounted           : 0",
-        "Callbridge            : cb1.tptac9.com, attached to xmpp2 since 2017-Aug-13 07:27:58, 2 queued",
+        "Callbridge            : cb1.example.test, attached to xmpp2 since 2017-Aug-13 07:27:58, 2 queued",
     ] {
         assert!(text.lines().any(|found| found == line), "{line} in\n{text}");
     }
@@ -327,7 +327,8 @@ async fn imported(text: &str, options: &[&str]) -> Result<String, String> {
 
 #[tokio::test]
 async fn what_a_former_system_printed_becomes_a_manifest_or_commands() {
-    let list = "***\nCallbridge : cb1\nDomain     : tptac9.com\nSecret     : kvgP1SRzWVabhiPVAb1\n";
+    let list =
+        "***\nCallbridge : cb1\nDomain     : example.test\nSecret     : DummySecretNumber01\n";
     let manifest = imported(list, &["--name", "conf"]).await.expect("good");
     assert!(
         manifest.contains("  name: \"conf-imported-cb1\"\n"),

@@ -117,7 +117,7 @@ mod tests {
 
     #[test]
     fn a_value_is_the_same_in_each_encoding() {
-        for text in ["kvgP1SRzWVabhiPVAb1", "Ünïcode 🤔"] {
+        for text in ["DummySecretNumber01", "Ünïcode 🤔"] {
             let marked = format!("{MARK}{text}\r\n");
             for bytes in [
                 text.as_bytes().to_vec(),

@@ -42,11 +42,11 @@ impl Control for TestControl {
             Request::PutBridge { name, secret } | Request::RotateBridge { name, secret } => {
                 let secret = secret
                     .clone()
-                    .unwrap_or_else(|| Secret::new("kvgP1SRzWVabhiPVAb1".into()));
+                    .unwrap_or_else(|| Secret::new("DummySecretNumber01".into()));
                 Ok(Response::Bridge(bridge(name, Some(secret))))
             }
             Request::ListBridges { reveal } => {
-                let secret = reveal.then(|| Secret::new("kvgP1SRzWVabhiPVAb1".into()));
+                let secret = reveal.then(|| Secret::new("DummySecretNumber01".into()));
                 Ok(Response::Bridges(vec![
                     bridge("cb1", secret.clone()),
                     bridge("cb2", secret),
@@ -115,7 +115,7 @@ fn bridge(name: &str, secret: Option<Secret>) -> Bridge {
     }];
     Bridge {
         name: name.to_owned(),
-        domain: "tptac9.com".to_owned(),
+        domain: "example.test".to_owned(),
         secrets,
         limits: BridgeLimits::default(),
         shared: false,
@@ -126,7 +126,7 @@ fn bridge(name: &str, secret: Option<Secret>) -> Bridge {
 pub fn status() -> NodeStatus {
     let since = Timestamp::from_unix_ms(1_502_609_278_000);
     let address = |number: u64| {
-        format!("10.106.81.{}:7222", 29 + number)
+        format!("198.51.100.{}:7222", 29 + number)
             .parse()
             .expect("an address")
     };
@@ -155,7 +155,7 @@ pub fn status() -> NodeStatus {
         last_state_change: since,
         bridges: vec![BridgeStatus {
             name: "cb1".to_owned(),
-            jid: "cb1.tptac9.com".to_owned(),
+            jid: "cb1.example.test".to_owned(),
             attached: Some(Attachment {
                 node: "xmpp2".to_owned(),
                 since,
@@ -180,11 +180,11 @@ pub fn status() -> NodeStatus {
             ..Ledger::default()
         },
         certificate: certificate("component", false),
-        peer_certificate: certificate("abhiall", true),
+        peer_certificate: certificate("cluster", true),
         uptime_seconds: 93_784,
         now: None,
         serves: Some(ServiceStatus {
-            domain: "tptac9.com".to_owned(),
+            domain: "example.test".to_owned(),
             component: port(5223),
             client: Some(port(5222)),
             client_direct: Some(port(5221)),

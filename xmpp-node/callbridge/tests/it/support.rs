@@ -15,7 +15,7 @@ use tokio::sync::{Notify, broadcast};
 
 pub use node::{Conduct, Node};
 
-pub const SECRET: &str = "kvgP1SRzWVabhiPVAb1";
+pub const SECRET: &str = "DummySecretNumber01";
 pub const DOMAIN: &str = "example.test";
 
 /// What all nodes know.

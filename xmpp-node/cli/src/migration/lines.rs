@@ -160,7 +160,7 @@ fn label_of(text: &str) -> String {
     words.collect::<Vec<_>>().join(" ")
 }
 
-/// Reads a line such as `10.106.81.30:5222 (Leader)`.
+/// Reads a line such as `198.51.100.30:5222 (Leader)`.
 fn peer(line: &str) -> Option<HostPort> {
     let mut words = line.split_whitespace();
     let address = words.next()?.parse().ok()?;

@@ -36,61 +36,61 @@ fn bridges(deployment: &Deployment) -> Vec<(&str, &str)> {
 
 const LIST: &str = "\
 login as: admin\r
-\x1b[32mcms1> \x1b[0mxmpp callbridge list\r
+\x1b[32mold1> \x1b[0mxmpp callbridge list\r
 ***\r
 Callbridge : cb1\r
-Domain     : tptac9.com\r
-Secret     : kvgP1SRzWVabhiPVAb1\r
+Domain     : example.test\r
+Secret     : DummySecretNumber01\r
 ***\r
 Callbridge : cb2\r
-Domain     : tptac9.com\r
-Secret     : uBiLLdIU8vVqj86CAb1\r
-cms1> \r
+Domain     : example.test\r
+Secret     : DummySecretNumber02\r
+old1> \r
 ";
 
 const STATUS: &str = "\
-cms1> xmpp cluster status
+old1> xmpp cluster status
 State: FOLLOWER
 List of peers
-10.106.81.30:5222 (Leader)
-10.106.81.31:5222
-10.106.81.32:5222
+198.51.100.30:5222 (Leader)
+198.51.100.31:5222
+198.51.100.32:5222
 Last state change: 2017-Aug-13 07:27:58
-Key file           : abhiall.key
-Certificate file   : abhiall.cer
-Trust bundle       : abhiall.cer
+Key file           : cluster.key
+Certificate file   : cluster.cer
+Trust bundle       : cluster.cer
 ";
 
 const FORM: &str = "\
 XMPP server settings
 Unique Call Bridge name\tcb3
-Domain\ttptac9.com
+Domain\texample.test
 Server address\t
-Shared secret\tRJTmSh4smhLYguGpAb1
-Confirm shared secret\tRJTmSh4smhLYguGpAb1
+Shared secret\tDummySecretNumber03
+Confirm shared secret\tDummySecretNumber03
 ";
 
 #[test]
 fn outputs_of_all_kinds_are_read_together() {
     let found = reading(&[LIST, STATUS, FORM]).expect("good");
-    assert_eq!(found.domain, "tptac9.com");
+    assert_eq!(found.domain, "example.test");
     let expected = [
-        ("cb1", "kvgP1SRzWVabhiPVAb1"),
-        ("cb2", "uBiLLdIU8vVqj86CAb1"),
-        ("cb3", "RJTmSh4smhLYguGpAb1"),
+        ("cb1", "DummySecretNumber01"),
+        ("cb2", "DummySecretNumber02"),
+        ("cb3", "DummySecretNumber03"),
     ];
     assert_eq!(bridges(&found), expected);
     let peers: Vec<_> = found.peers.iter().map(ToString::to_string).collect();
     assert_eq!(
         peers,
         [
-            "10.106.81.30:5222",
-            "10.106.81.31:5222",
-            "10.106.81.32:5222"
+            "198.51.100.30:5222",
+            "198.51.100.31:5222",
+            "198.51.100.32:5222"
         ]
     );
-    assert_eq!(found.files.key.as_deref(), Some("abhiall.key"));
-    assert_eq!(found.files.bundle.as_deref(), Some("abhiall.cer"));
+    assert_eq!(found.files.key.as_deref(), Some("cluster.key"));
+    assert_eq!(found.files.bundle.as_deref(), Some("cluster.cer"));
     assert_eq!(found.notes, Vec::<String>::new());
     // The login, and the prompts with or without a command.
     assert_eq!(found.skipped, ["one: line 1, 2, 11", "two: line 1"]);
@@ -144,7 +144,7 @@ fn what_contradicts_itself_is_refused_by_name_and_without_a_secret() {
         ),
         (
             vec![LIST, &other_domain],
-            "domain b.test at two:2, but tptac9.com at one:5",
+            "domain b.test at two:2, but example.test at one:5",
         ),
         (
             vec!["Callbridge : CB 1\nDomain : a.test\n"],
@@ -229,16 +229,16 @@ fn the_manifest_and_the_script_hold_what_was_read() {
     let yaml = manifest(&found, "conf");
     for line in [
         "  name: \"conf-imported-cb1\"\n",
-        "  secret: \"kvgP1SRzWVabhiPVAb1\"\n",
-        "  domain: \"tptac9.com\"\n",
+        "  secret: \"DummySecretNumber01\"\n",
+        "  domain: \"example.test\"\n",
         "  replicas: 3\n",
         "    - name: \"cb2\"\n      secretRef:\n        name: \"conf-imported-cb2\"\n",
-        "showed abhiall.cer with the key abhiall.key",
+        "showed cluster.cer with the key cluster.key",
     ] {
         assert!(yaml.contains(line), "{line} in {}", *yaml);
     }
     let script = commands(&found);
-    let block = "xmpp \"$@\" callbridge add cb1 --secret-file - <<' end of secret' >/dev/null\nkvgP1SRzWVabhiPVAb1\n end of secret\n";
+    let block = "xmpp \"$@\" callbridge add cb1 --secret-file - <<' end of secret' >/dev/null\nDummySecretNumber01\n end of secret\n";
     assert!(script.contains(block), "{}", *script);
 }
 
@@ -263,18 +263,18 @@ proptest! {
 #[test]
 fn a_secret_that_lost_its_line_ends_is_neither_changed_nor_told() {
     let joined = LIST.replace("\r\n", " ");
-    let glued = "Callbridge : cb1<br>Domain : a.test<br>Secret : kvgP1SRzWVabhiPVAb1";
-    let secret = "Callbridge : cb1\nSecret : kvgP1SRzWVabhiPVAb1 Callbridge : cb2\nDomain : a.test";
+    let glued = "Callbridge : cb1<br>Domain : a.test<br>Secret : DummySecretNumber01";
+    let secret = "Callbridge : cb1\nSecret : DummySecretNumber01 Callbridge : cb2\nDomain : a.test";
     for text in [joined.as_str(), glued, secret] {
         let said = reading(&[text]).expect_err("refused");
         assert!(said.contains("several lines have become one"), "{said}");
-        assert!(!said.contains("kvgP1"), "{said}");
+        assert!(!said.contains("Dummy"), "{said}");
     }
 }
 
 #[test]
 fn a_secret_that_a_terminal_broke_is_noted() {
-    let broken = LIST.replace("kvgP1SRzWVabhiPVAb1", "kvgP1SRzWV\r\nabhiPVAb1");
+    let broken = LIST.replace("DummySecretNumber01", "DummySecret\r\nNumber01");
     let found = reading(&[&broken]).expect("read");
     let note = found
         .notes
@@ -282,7 +282,7 @@ fn a_secret_that_a_terminal_broke_is_noted() {
         .find(|note| note.contains("follows its secret"));
     let note = note.expect("a note");
     assert!(
-        note.starts_with("bridge cb1: one:7") && !note.contains("abhi"),
+        note.starts_with("bridge cb1: one:7") && !note.contains("Number"),
         "{note}"
     );
     let found = reading(&[LIST]).expect("read");
