@@ -19,7 +19,8 @@ LOOK = 0.2
 COMMAND = 60
 SCRIPTS = Path(__file__).resolve().parents[1]
 ROOT = SCRIPTS.parents[1]
-MANUAL = ROOT / "docs/operator.md"
+#: The text of all pages about the operator.
+MANUAL = "\n".join(page.read_text() for page in sorted(ROOT.glob("docs/operator*.md")))
 #: Paths of the kinds that stories wait for. A process of kubectl for each look would keep a processor busy.
 POLLED = {
     "xmc": "/apis/xmppcluster.dev/v1alpha1/namespaces/{}/xmppclusters",
@@ -66,7 +67,7 @@ def run(*command, given=None, within=COMMAND):
 
 def example(words: str) -> str:
     """The one block of code in the manual that has these words."""
-    [block] = [block for block in MANUAL.read_text().split("```")[1::2] if words in block]
+    [block] = [block for block in MANUAL.split("```")[1::2] if words in block]
     return block.partition("\n")[2]
 
 

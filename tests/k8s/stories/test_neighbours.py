@@ -112,7 +112,7 @@ def test_members_take_each_certificate_of_cert_manager_without_a_restart(
 def test_a_bridge_outside_registers_by_what_external_dns_publishes(
     programs: Path, cluster: Cluster, tmp_path: Path
 ) -> None:
-    flags = re.search("`(--source=crd .+?)`", MANUAL.read_text())[1].split()
+    flags = re.search("`(--source=crd .+?)`", MANUAL)[1].split()
     flags += ["--provider=inmemory", f"--inmemory-zone={DOMAIN}", "--policy=sync"]
     published = run(programs / "external-dns", *flags, "--kubeconfig", os.environ["KUBECONFIG"]).splitlines()
     assert {line for line in published if " TXT " not in line} == set(cluster.status()["dns"]["zone"])

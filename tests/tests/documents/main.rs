@@ -11,7 +11,7 @@ use anyhow::{Context as _, Result};
 
 /// The documents with commands to run, in this order. The page of the admin API shows generations of secrets, which
 /// need a cluster without removed bridges.
-const DOCUMENTS: [&str; 30] = [
+const DOCUMENTS: [&str; 34] = [
     "README.md",
     "docs/demo.md",
     "docs/one-node.md",
@@ -33,6 +33,10 @@ const DOCUMENTS: [&str; 30] = [
     "docs/kubectl-xmpp.md",
     "docs/metrics.md",
     "docs/operator.md",
+    "docs/operator-bridges.md",
+    "docs/operator-clients.md",
+    "docs/operator-customizing.md",
+    "docs/operator-maintenance.md",
     "docs/performance.md",
     "docs/scale.md",
     "docs/security.md",
