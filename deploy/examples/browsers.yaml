@@ -30,7 +30,7 @@ spec:
         ttl: 12h
   rooms:
     enabled: true
-    # These addresses may create rooms, and only these.
+    # These JIDs may create rooms, and only these.
     creators:
       - focus@meet.example.test
       - jvb@meet.example.test

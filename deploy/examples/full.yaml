@@ -57,7 +57,7 @@ spec:
     enabled: true
     # Passwords may be sent as they are, inside TLS.
     plain: true
-    # Who shows a certificate of this CA with a user's address needs no password.
+    # Who shows a certificate of this CA with a user's JID needs no password.
     clientCA:
       configMapRef:
         name: people-ca
@@ -95,7 +95,7 @@ spec:
       tolerations:
         - key: example.com/pool
           value: calls
-      # Never two members on one machine.
+      # Never two members on one Node.
       topologySpreadConstraints:
         - topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: DoNotSchedule

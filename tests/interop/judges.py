@@ -50,12 +50,12 @@ JUDGES = {
     "aioxmpp": (lambda: python("aioxmpp"), "Python", "clients: messages, contacts, service discovery, a kill"),
     "xmpp.js client": (lambda: npm("@xmpp/client"), "JavaScript", "a client whose node is killed under it"),
     "xmpp.js WebSocket": (lambda: npm("@xmpp/client"), "JavaScript", "a client by WebSocket whose node is killed under it"),
-    "xmpp.js component": (lambda: npm("@xmpp/component"), "JavaScript", "a component behind the side-car, its node killed"),
+    "xmpp.js component": (lambda: npm("@xmpp/component"), "JavaScript", "a component behind the sidecar, its node killed"),
     "tokio-xmpp": (lambda: crate("tokio-xmpp"), "Rust", "a client with SCRAM-SHA-256-PLUS whose node is killed under it"),
     "libstrophe": (lambda: debian("libstrophe0"), "C", "a client whose node is killed under it"),
     "go-sendxmpp": (lambda: debian("go-sendxmpp"), "Go", "a client that sends its password itself (PLAIN)"),
-    "biboumi": (lambda: debian("biboumi"), "C++", "an IRC gateway, unmodified, behind the side-car; leader and nodes killed"),
-    "slidge": (slidge, "Python", "gateways to other networks, unmodified, behind the side-car: registration, chats; leader and nodes killed"),
+    "biboumi": (lambda: debian("biboumi"), "C++", "an IRC gateway, unmodified, behind the sidecar; leader and nodes killed"),
+    "slidge": (slidge, "Python", "gateways to other networks, unmodified, behind the sidecar: registration, chats; leader and nodes killed"),
     "testssl.sh": (lambda: debian("testssl.sh"), "", "what TLS of the client ports is worth"),
     "sslscan": (lambda: debian("sslscan"), "", "versions and ciphers of TLS"),
     "xmpp-dns": (lambda: debian("xmpp-dns"), "Go", "SRV records of clients, and a connection to each node both ways"),
@@ -66,12 +66,12 @@ JUDGES = {
     "websockets": (lambda: python("websockets"), "Python", "fragments, bad frames, floods of pings, silence"),
     "HAProxy": (lambda: debian("haproxy"), "C", "moves clients that never ping away from a node that is silent; PROXY protocol 1 and 2"),
     "nginx": (lambda: debian("nginx"), "C", "reports the addresses of browsers, with and without TLS to the node"),
-    "Chromium": (lambda: debian("chromium"), "C++", "the web pages: log-in, live status, form, log; also at the width of a phone"),
+    "Chromium": (lambda: debian("chromium"), "C++", "the web pages: login, live status, form, log; also at the width of a phone"),
     "axe-core": (lambda: "", "JavaScript", "whether everybody can use the web pages (WCAG 2.2 AA)"),
     "streams by hand": (lambda: "", "", "what a well-behaved library does not send: bad XML, bad handshakes, floods, silence"),
 }
 
-HEAD = """# Foreign software
+HEAD = """# Third-party software
 
 Written by `make interop`, which attaches all of this to three real nodes; each test passed in the run that wrote the page.
 The failures of Smack that are expected, each with its reason, are in
