@@ -7,7 +7,7 @@ use std::path::Path;
 use anyhow::{Context as _, Result};
 
 use super::tables::{self, markdown};
-use super::{Figure, Record, goals, plot};
+use super::{Figure, Record, plot};
 use crate::beside::Part;
 
 /// Writes the plots into `folder`, and the page beside it.
@@ -16,11 +16,7 @@ pub(super) fn write(folder: &Path, records: &[Record]) -> Result<()> {
         .file_name()
         .context("the folder has no name")?
         .display();
-    let mut blocks = vec![
-        "## Goals".to_owned(),
-        GOALS.to_owned(),
-        markdown(&goals::rows(records)),
-    ];
+    let mut blocks: Vec<String> = Vec::new();
     for records in records.chunk_by(|one, next| one.part == next.part) {
         let record = &records[0];
         let (title, method, plotted) = section(record.part);
@@ -152,6 +148,5 @@ const fn section(part: Part) -> (&'static str, &'static str, &'static [Figure]) 
     }
 }
 
-const GOALS: &str = "The goals for bridges compare our three nodes with TLS to ejabberd's three nodes in plain text.";
 const BEGIN: &str = "<!-- From here on, `xmpp-bench --keep` writes this page. -->\n";
 const END: &str = "<!-- Up to here, `xmpp-bench --keep` writes this page. -->\n";
