@@ -11,7 +11,7 @@ use anyhow::{Context as _, Result};
 
 /// The documents with commands to run, in this order. The page of the admin API shows generations of secrets, which
 /// need a cluster without removed bridges.
-const DOCUMENTS: [&str; 34] = [
+const DOCUMENTS: [&str; 37] = [
     "README.md",
     "docs/demo.md",
     "docs/one-node.md",
@@ -46,6 +46,9 @@ const DOCUMENTS: [&str; 34] = [
     "docs/monitoring.md",
     "docs/limits.md",
     "docs/conditions.md",
+    "docs/quick-start.md",
+    "docs/tested.md",
+    "docs/troubleshooting.md",
 ];
 
 /// The root of the tree.
