@@ -50,7 +50,6 @@ class Terminal:
 def terminal(bed: Bed, namespace: str, tmp_path: Path) -> Iterator[Terminal]:
     yield Terminal(bed, namespace, tmp_path)
     bed.kubectl("delete", "xmc", "--all", "--namespace", namespace, "--wait", within=CHANGE)
-    # The release has ClusterRoles, which would outlive the namespace.
     bed.helm("uninstall", RELEASE, "--namespace", namespace, "--ignore-not-found")
 
 
