@@ -63,7 +63,7 @@ verify: ## check format, lints, documentation, dependencies and files; changes n
 	@scripts/require python && scripts/claim && scripts/verify
 
 fix: ## correct what `make verify` can correct, and write the generated documents
-	@scripts/require && scripts/claim && scripts/fix
+	@scripts/require python && scripts/claim && scripts/fix
 
 bench: dist ## measure throughput, latency, CPU time and memory of one node and of three; ARGS=--beside compares with other servers
 	$(TARGET)/dist/xmpp-bench $(ARGS)

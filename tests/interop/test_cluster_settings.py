@@ -1,11 +1,12 @@
 """Limits, budgets and contact addresses change on a running cluster, and slixmpp reads the small extensions."""
 
 import datetime
+import urllib.request
 
 import pytest
 from slixmpp.exceptions import IqError
 
-from harness import Cluster, eventually, printed
+from harness import CEILING, Cluster, eventually, printed
 from test_rooms import PASSWORD, Occupant, end
 
 
@@ -48,6 +49,9 @@ async def test_limits_change_wholly_or_not_at_all(cluster: Cluster) -> None:
     try:
         cluster.xmpp(first, "cluster", "limits", "--state-bytes", "1GiB")
         assert "1.0 GiB" in printed(cluster, second, "cluster", "limits")
+        with urllib.request.urlopen("http://{}:{}/metrics".format(*second.metrics), timeout=CEILING) as answer:
+            metrics = answer.read().decode()
+        assert f'xmpp_limit{{name="state_bytes"}} {1 << 30}' in metrics and f'xmpp_module_budget_bytes{{name="muc"}} {1 << 28}' in metrics
     finally:
         cluster.xmpp(first, "cluster", "limits", "--state-bytes", str(before))
 

@@ -72,8 +72,11 @@ pub struct Metrics {
     pub snapshot_index: Gauge,
     /// Bytes that wait in all queues, as `limits.state_bytes` counts them.
     pub state_bytes: Gauge,
-    /// Bytes of contacts and presences of all users, and of chat rooms.
+    /// Bytes that all modules store.
     pub kept_bytes: Gauge,
+    limit: Family<Named, Gauge>,
+    module_bytes: Family<Named, Gauge>,
+    module_budget_bytes: Family<Named, Gauge>,
     /// Users that administrators have added.
     pub users: Gauge,
     /// Temporary users.
@@ -168,6 +171,9 @@ impl Metrics {
             snapshot_index: Gauge::default(),
             state_bytes: Gauge::default(),
             kept_bytes: Gauge::default(),
+            limit: Family::default(),
+            module_bytes: Family::default(),
+            module_budget_bytes: Family::default(),
             users: Gauge::default(),
             temporary_users: Gauge::default(),
             clients: Gauge::default(),

@@ -268,7 +268,7 @@ impl Router {
 
     /// Bytes that modules store, and of requests whose answers shared bridges await. See [`Self::budgets`].
     #[must_use]
-    pub fn kept_bytes(&self) -> u64 {
+    pub fn persistent_bytes(&self) -> u64 {
         self.persistent_bytes
     }
 

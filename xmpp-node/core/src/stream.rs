@@ -219,6 +219,24 @@ pub struct Server {
     pub capabilities: String,
 }
 
+/// The number and the name of each XEP that streams and the kernel implement. [`crate::modules`] has the others.
+pub const XEPS: &[(u16, &str)] = &[
+    (114, "Jabber Component Protocol"),
+    (156, "Discovering Alternative XMPP Connection Methods"),
+    (175, "Best Practices for Use of SASL ANONYMOUS"),
+    (
+        178,
+        "Best Practices for Use of SASL EXTERNAL with Certificates",
+    ),
+    (198, "Stream Management"),
+    (203, "Delayed Delivery"),
+    (352, "Client State Indication"),
+    (359, "Unique and Stable Stanza IDs"),
+    (368, "SRV records for XMPP over TLS"),
+    (440, "SASL Channel-Binding Type Capability"),
+    (478, "Stream Limits Advertisement"),
+];
+
 /// The error for a peer that claims to have handled more stanzas than it was sent (XEP-0198, 4).
 #[must_use]
 pub fn handled_too_high(h: u32, sent: u32) -> StreamError {

@@ -13,6 +13,25 @@ use super::{Metrics, Named, signed, web};
 use crate::proposals::FAN_OUT;
 
 impl Metrics {
+    /// Shows the limits and budgets of the replicated state, which overrule the configuration.
+    pub fn show_quotas(&self, router: &xmpp_core::router::Router) {
+        let set = |family: &Family<Named, Gauge>, name, value| {
+            family.get_or_create(&Named { name }).set(signed(value))
+        };
+        let limits = router.limits();
+        set(
+            &self.limit,
+            "session_queue_stanzas",
+            limits.queue_stanzas.into(),
+        );
+        set(&self.limit, "session_queue_bytes", limits.queue_bytes);
+        set(&self.limit, "state_bytes", limits.state_bytes);
+        for (module, budget) in router.budgets() {
+            set(&self.module_bytes, module, budget.used);
+            set(&self.module_budget_bytes, module, budget.limit);
+        }
+    }
+
     /// Gives every metric its name and its help text.
     pub(super) fn register(&mut self, limits: &Limits, clients: &Clients) {
         let r = &mut self.registry;
@@ -26,13 +45,23 @@ impl Metrics {
             "Level of the cluster, which rises when all members run newer releases",
             self.level.clone(),
         );
-        let limit = Family::<Named, Gauge>::default();
+        let limit = self.limit.clone();
         for (name, value) in limits.entries().chain(others(limits, clients)) {
             limit.get_or_create(&Named { name }).set(signed(value));
         }
         for (name, value) in web::LIMITS.into_iter().chain(ROOM_LIMITS) {
             limit.get_or_create(&Named { name }).set(signed(value));
         }
+        r.register(
+            "module_bytes",
+            "Bytes that a module stores",
+            self.module_bytes.clone(),
+        );
+        r.register(
+            "module_budget_bytes",
+            "Bytes that a module may store",
+            self.module_budget_bytes.clone(),
+        );
         self.web.register(r);
         self.health.register(r);
         r.register(

@@ -46,7 +46,12 @@ impl Node {
         let signed = |value: u64| i64::try_from(value).unwrap_or(i64::MAX);
         let router = self.streams.applied.router();
         self.metrics.state_bytes.set(signed(router.queued_bytes()));
-        self.metrics.kept_bytes.set(signed(router.kept_bytes()));
+        self.metrics
+            .kept_bytes
+            .set(signed(router.persistent_bytes()));
+        if !router.cluster().is_empty() {
+            self.metrics.show_quotas(&router);
+        }
         let (users, clients, offline) = router.users().fold((0, 0, 0), |sums, (_, user)| {
             let (users, clients, offline) = sums;
             let waiting = user.offline.len() as u64;

@@ -459,9 +459,9 @@ pub(super) fn check(router: &Router) {
                     "a conversation waits at one session"
                 );
             }
-            requests += shared.kept_bytes();
+            requests += shared.persistent_bytes();
             assert!(
-                shared.kept_bytes()
+                shared.persistent_bytes()
                     <= (super::bridges::shared::MAX_REQUESTS as u64)
                         * super::bridges::shared::REQUEST_COST
             );
@@ -549,7 +549,10 @@ pub(super) fn check(router: &Router) {
     check_rooms(router);
     let counted = each_module!(M => router.count::<M>());
     assert_eq!(each_module!(M => M::entry(&router.modules).used), counted);
-    assert_eq!(router.kept_bytes(), counted.iter().sum::<u64>() + requests);
+    assert_eq!(
+        router.persistent_bytes(),
+        counted.iter().sum::<u64>() + requests
+    );
     let bridges = router.bridges.iter();
     let mut indexed = bridges
         .map(|(domain, bridge)| (domain.clone(), bridge.outline()))

@@ -99,7 +99,10 @@ fn nearly_full(limit: &LimitUsage) -> Option<Finding> {
             "occupants of the largest room",
             "spread the people over several rooms; xmpp room list shows the size of each",
         ),
-        "kept_bytes" => ("bytes of rooms, contacts and presences", destroy),
+        "kept_bytes" => (
+            "bytes of the budget of rooms",
+            "raise it by xmpp cluster limits --budget muc=SIZE, or end rooms that nobody needs by xmpp room destroy NAME",
+        ),
         other => (other, destroy),
     };
     let finding = Finding::new(

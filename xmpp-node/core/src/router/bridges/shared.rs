@@ -30,9 +30,9 @@
 //! # Bounds
 //! A bridge has at most [`MAX_CONNECTIONS`] sessions. The queues bound the conversations in the
 //! index. A session has at most [`MAX_REQUESTS`] requests in the table, beyond which the oldest is
-//! forgotten. Each counts as [`REQUEST_COST`] bytes in [`Router::kept_bytes`].
+//! forgotten. Each counts as [`REQUEST_COST`] bytes in [`Router::persistent_bytes`].
 //!
-//! [`Router::kept_bytes`]: crate::router::Router::kept_bytes
+//! [`Router::persistent_bytes`]: crate::router::Router::persistent_bytes
 
 pub(crate) mod conversation;
 mod routing;
@@ -146,8 +146,8 @@ impl SharedSession {
         (*checksum, requests.checksum())
     }
 
-    /// Bytes that count for [`Router::kept_bytes`](crate::router::Router::kept_bytes).
-    pub(crate) fn kept_bytes(&self) -> u64 {
+    /// Bytes that count for [`Router::persistent_bytes`](crate::router::Router::persistent_bytes).
+    pub(crate) fn persistent_bytes(&self) -> u64 {
         self.requests.len() as u64 * REQUEST_COST
     }
 }

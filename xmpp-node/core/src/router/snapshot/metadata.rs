@@ -179,7 +179,7 @@ impl<S, U> Metadata<S, U> {
             router.persistent_bytes += session
                 .shared
                 .as_deref()
-                .map_or(0, SharedSession::kept_bytes);
+                .map_or(0, SharedSession::persistent_bytes);
             router.sessions.insert(id, session);
         }
         for (name, it) in self.users {

@@ -306,7 +306,7 @@ fn of_a_request_that_is_too_long_to_be_kept_waits_that_there_is_one() {
             bare(1)
         ),
     );
-    assert!(place.harness.router.kept_bytes() < 1024);
+    assert!(place.harness.router.persistent_bytes() < 1024);
     place.streams[1] = place.harness.propose(2, &bind("v", session(1)));
     place.available(1);
     let heard = place.heard(1);

@@ -113,7 +113,7 @@ impl Router {
     pub(crate) fn remove_from_bridge(&mut self, id: SessionId, session: &Session) {
         let bridge = self.bridges.get_mut(session.name.as_str());
         let shared = session.shared.as_deref();
-        self.persistent_bytes -= shared.map_or(0, SharedSession::kept_bytes);
+        self.persistent_bytes -= shared.map_or(0, SharedSession::persistent_bytes);
         let Some(bridge) = bridge else {
             return;
         };
@@ -183,6 +183,6 @@ impl Router {
         }
         let session = stays.and_then(|id| self.sessions.get_mut(&id));
         let shared = session.and_then(|session| session.shared.take());
-        self.persistent_bytes -= shared.map_or(0, |shared| shared.kept_bytes());
+        self.persistent_bytes -= shared.map_or(0, |shared| shared.persistent_bytes());
     }
 }

@@ -157,7 +157,7 @@ fn the_answer_to_a_request_goes_to_whoever_asked() {
         cluster.send(3, at as u128 + 1, stream, &[&iq("get", us, them, &id)]);
     }
     assert_eq!(cluster.waiting(100), ["q0", "q1", "q2"]);
-    let kept = cluster.router.kept_bytes();
+    let kept = cluster.router.persistent_bytes();
     assert!(kept > 0);
     for (kind, at) in [("error", 2), ("result", 0), ("result", 1)] {
         let answer = iq(kind, them, us, &format!("q{at}"));
@@ -166,7 +166,11 @@ fn the_answer_to_a_request_goes_to_whoever_asked() {
     for session in 1..=3 {
         assert_eq!(cluster.waiting(session), [format!("q{}", session - 1)]);
     }
-    assert_eq!(cluster.router.kept_bytes(), 0, "nothing is waited for");
+    assert_eq!(
+        cluster.router.persistent_bytes(),
+        0,
+        "nothing is waited for"
+    );
 }
 
 #[test]
@@ -184,7 +188,7 @@ fn connections_that_use_the_same_ids_get_their_own_answers() {
         let answered = (1..=3).map(|at| cluster.waiting(at).len());
         assert!(answered.eq((1..=3).map(|at| usize::from(at <= session))));
     }
-    assert_eq!(cluster.router.kept_bytes(), 0);
+    assert_eq!(cluster.router.persistent_bytes(), 0);
 }
 
 #[test]
@@ -237,7 +241,7 @@ fn the_answer_for_one_that_is_gone_goes_to_those_that_stay() {
     cluster.send(2, 100, b, &[&iq("result", them, us, "q1")]);
     assert_eq!(cluster.waiting(1), ["q1"]);
     cluster.detach(3, 1, first, true);
-    assert_eq!(cluster.router.kept_bytes(), 0);
+    assert_eq!(cluster.router.persistent_bytes(), 0);
     cluster.send(2, 100, b, &[&iq("error", them, us, "q2")]);
     assert_eq!(cluster.waiting(2), ["q1", "q2"]);
 }
@@ -262,7 +266,7 @@ fn of_requests_that_are_never_answered_the_oldest_are_forgotten() {
     cluster.send(3, 2, asker, &texts);
     let full = crate::router::bridges::shared::MAX_REQUESTS as u64
         * crate::router::bridges::shared::REQUEST_COST;
-    assert_eq!(cluster.router.kept_bytes(), full);
+    assert_eq!(cluster.router.persistent_bytes(), full);
     let stream = cluster.session(100).stream;
     let answer = |number: usize| {
         iq(
@@ -279,7 +283,7 @@ fn of_requests_that_are_never_answered_the_oldest_are_forgotten() {
     cluster.send(2, 100, stream, &[&answer(1)]);
     assert_eq!(cluster.waiting(2), ["5", "2", "1"]);
     assert_eq!(
-        cluster.router.kept_bytes(),
+        cluster.router.persistent_bytes(),
         full - 2 * crate::router::bridges::shared::REQUEST_COST
     );
 }

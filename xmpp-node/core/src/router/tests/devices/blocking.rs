@@ -80,7 +80,7 @@ fn xep_0191_3_2_to_3_5_the_list_is_read_and_changed_and_other_clients_are_told()
         place.got(one);
         place.survives_a_snapshot();
     }
-    assert_eq!(place.harness.router.kept_bytes(), 0);
+    assert_eq!(place.harness.router.persistent_bytes(), 0);
 }
 
 #[test]
@@ -249,5 +249,5 @@ fn a_list_has_the_bounds_of_a_contact_list() {
     let answer = place.ask(client, "set", &request("block", &long));
     assert!(answer.contains(full), "{answer}");
     place.harness.propose(1, &Command::RemoveUser { name: "u" });
-    assert_eq!(place.harness.router.kept_bytes(), 0);
+    assert_eq!(place.harness.router.persistent_bytes(), 0);
 }

@@ -153,5 +153,5 @@ fn rooms_take_no_more_space_than_they_may() {
         refused += usize::from(place.heard("ann")[0] == "ann!resource-constraint");
     }
     assert!((5..25).contains(&refused), "{refused}");
-    assert!(place.harness.router.kept_bytes() < 10_000 + 3000);
+    assert!(place.harness.router.persistent_bytes() < 10_000 + 3000);
 }
