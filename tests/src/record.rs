@@ -1,10 +1,10 @@
 //! The results of a comparison: every single measurement, and the machine that made it.
 //!
-//! Tables, goals, plots and the page are computed from records alone, so parts that ran at different times make one page.
+//! Tables, plots and the page are computed from records alone, so parts that ran at different times make one page.
 //! A ratio never mixes two records.
 
 mod figure;
-mod goals;
+
 mod page;
 mod plot;
 mod tables;
@@ -199,7 +199,7 @@ impl Findings for Records {
             blocks.extend(tables::ratios(record).map(|rows| table(&rows)));
             blocks.push(table(&tables::medians(&[record])));
         }
-        blocks.push(table(&goals::rows(&self.parts)));
+
         blocks.join("\n")
     }
 

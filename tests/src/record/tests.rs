@@ -1,9 +1,6 @@
-//! Medians, goals and the page, from invented measurements.
+//! Medians and the page, from invented measurements.
 
 use super::*;
-use crate::peers::Peer;
-
-const CLUSTER: &str = Peer::EjabberdCluster.name();
 
 fn record(part: Part, figure: Figure, runs: &[(&str, &str, f64)]) -> Record {
     let mut record = Record {
@@ -22,14 +19,6 @@ fn record(part: Part, figure: Figure, runs: &[(&str, &str, f64)]) -> Record {
         record.note(case, server, Ok([(figure, value)].into()));
     }
     record
-}
-
-/// Value and verdict of each goal that has a value.
-fn verdicts(record: Record) -> Vec<String> {
-    let rows = goals::rows(&[record]).into_iter().skip(1);
-    rows.filter(|row| !row[2].is_empty())
-        .map(|row| row[2..].join(" ").trim_end().to_owned())
-        .collect()
 }
 
 #[test]
@@ -60,51 +49,6 @@ fn a_loss_in_one_round_is_shown_and_only_ours_is_a_complaint() -> Result<()> {
     assert_eq!(records.parts[0].value("a", OURS, Figure::Lost), Some(2.0));
     assert_eq!(records.complaints(), ["part, a: 2 not delivered"]);
     Ok(())
-}
-
-#[test]
-fn goals_compare_our_tls_with_the_plain_text_of_ejabberd() {
-    let runs = [
-        ("rate:1000, TLS", OURS, 150.0),
-        ("rate:1000, TLS", CLUSTER, 200.0),
-        ("rate:1000, plain", CLUSTER, 100.0),
-        ("rate:1000, TLS", Peer::BareLog.name(), 90.0),
-        ("rate:5000, TLS", OURS, 40.0),
-        ("rate:5000, plain", CLUSTER, 100.0),
-    ];
-    assert_eq!(
-        verdicts(record(Part::Bridges, Figure::CpuUs, &runs)),
-        ["1.50 NOT met 0.90", "0.40 met"]
-    );
-}
-
-#[test]
-fn rooms_must_beat_the_cheapest_peer() {
-    let runs = [
-        (OURS, 30.0),
-        (CLUSTER, 60.0),
-        ("ejabberd", 20.0),
-        ("Prosody", 90.0),
-    ]
-    .map(|(server, value)| ("1x500@50", server, value));
-    assert_eq!(
-        verdicts(record(Part::Rooms, Figure::CpuUs, &runs)),
-        ["1.50 NOT met"]
-    );
-    assert!(verdicts(record(Part::Rooms, Figure::CpuUs, &runs[..2])).is_empty());
-}
-
-#[test]
-fn too_few_kills_decide_no_goal() {
-    for (kills, wanted) in [(199.0, vec![]), (200.0, vec!["50.0 met"])] {
-        let mut record = record(
-            Part::Failover,
-            Figure::P99Ms,
-            &[("rate:1000, TLS", OURS, 50.0)],
-        );
-        record.runs[0].figures.insert(Figure::Kills, kills);
-        assert_eq!(verdicts(record), wanted);
-    }
 }
 
 #[test]

@@ -74,7 +74,7 @@ conditions! {
         ResourceConstraint = "resource-constraint",
         /// Comment, processing instruction, DTD or entity (RFC 6120, 11.1).
         RestrictedXml = "restricted-xml",
-        /// Connect to another address; see [`StreamError::see_other_host`].
+        /// Connect to another address.
         SeeOtherHost = "see-other-host",
         /// The server shuts down. The peer should connect to another one.
         SystemShutdown = "system-shutdown",
@@ -246,8 +246,6 @@ pub struct StreamError {
     pub text: Option<Cow<'static, str>>,
     /// An element in another namespace with more details (RFC 6120, 4.9.4), as XML.
     pub application: Option<Cow<'static, str>>,
-    /// The text inside the condition's element. For `see-other-host` it is the host to connect to.
-    pub value: Option<String>,
 }
 
 impl StreamError {
@@ -257,7 +255,6 @@ impl StreamError {
             condition,
             text: None,
             application: None,
-            value: None,
         }
     }
 
@@ -273,22 +270,11 @@ impl StreamError {
         self
     }
 
-    /// Tells the peer to connect to `host`: a name or address with an optional port, IPv6 in
-    /// brackets (RFC 6120, 4.9.3.19).
-    pub fn see_other_host(host: impl Into<String>) -> Self {
-        Self {
-            value: Some(host.into()),
-            ..Self::new(StreamCondition::SeeOtherHost)
-        }
-    }
-
     /// The `<stream:error>` element. The end tag of the stream is not included.
     pub fn to_xml(&self) -> String {
-        let condition = element(self.condition.as_str()).ns(ns::STREAM_ERRORS);
-        let condition = match &self.value {
-            None => condition.empty(),
-            Some(value) => condition.text(value),
-        };
+        let condition = element(self.condition.as_str())
+            .ns(ns::STREAM_ERRORS)
+            .empty();
         let text = self.text.as_ref().map(|text| {
             element("text")
                 .ns(ns::STREAM_ERRORS)
@@ -359,15 +345,6 @@ mod tests {
             "<stream:error><undefined-condition xmlns='urn:ietf:params:xml:ns:xmpp-streams'/>\
              <text xmlns='urn:ietf:params:xml:ns:xmpp-streams' xml:lang='en'>a &lt; b</text>\
              <handled-count-too-high xmlns='urn:xmpp:sm:3' h='2' send-count='1'/></stream:error>"
-        );
-    }
-
-    #[test]
-    fn rfc_6120_4_9_3_19_see_other_host_carries_the_address() {
-        let xml = StreamError::see_other_host("[2001:db8::1]:5223").to_xml();
-        assert!(
-            xml.contains(">[2001:db8::1]:5223</see-other-host>"),
-            "{xml}"
         );
     }
 

@@ -144,15 +144,6 @@ impl Jid {
         &self.text[..usize::from(self.domain_end)]
     }
 
-    /// The bare address with this resourcepart.
-    ///
-    /// # Errors
-    /// [`JidError`] if `resource` is empty, too long, or contains a character that is not allowed.
-    pub fn with_resource(&self, resource: &str) -> Result<Self, JidError> {
-        let resource = parts::resource(resource)?;
-        Ok(Self::join(self.local(), self.domain(), Some(&resource)))
-    }
-
     /// Joins normalised parts. Each has at most [`MAX_PART_BYTES`], so the offsets fit into 16
     /// bits.
     fn join(local: Option<&str>, domain: &str, resource: Option<&str>) -> Self {

@@ -177,8 +177,6 @@ fn bare_and_full_addresses_turn_into_each_other() {
     assert_eq!(full.bare(), parse("juliet@example.com"));
     assert_eq!(full.bare().bare().as_str(), full.bare_str());
     assert!(full.bare().is_bare() && !full.is_bare());
-    assert_eq!(full.bare().with_resource("balcony"), Ok(full.clone()));
-    assert_eq!(full.with_resource(""), Err(JidError::Empty(Part::Resource)));
 }
 
 #[test]

@@ -203,6 +203,35 @@ impl RoomRequest<'_> {
     fn bare(&self) -> &str {
         self.from.bare_str()
     }
+
+    fn affiliation(&self, router: &Router) -> Affiliation {
+        router.state(THIS).affiliation(self.room, self.bare())
+    }
+
+    /// The sender's nick, if the sender is in the room.
+    fn own_nick<'a>(&self, router: &'a Router) -> Option<&'a str> {
+        router.state(THIS).nick(&self.from, self.room)
+    }
+
+    fn existing_room<'a>(&self, router: &'a Router) -> Result<&'a Room, StanzaCondition> {
+        find_room(router, self.room).ok_or(StanzaCondition::ItemNotFound)
+    }
+}
+
+impl Occupant {
+    fn affiliation(&self, router: &Router, room: BareJid<'_>) -> Affiliation {
+        router
+            .state(THIS)
+            .affiliation(room, self.address.bare_str())
+    }
+}
+
+fn find_room<'a>(router: &'a Router, room: BareJid<'_>) -> Option<&'a Room> {
+    router.state(THIS).get(room)
+}
+
+fn find_occupant<'a>(router: &'a Router, room: BareJid<'_>, nick: &str) -> Option<&'a Occupant> {
+    find_room(router, room)?.occupants.get(nick)
 }
 
 /// Reads the bare address in a request of a client.

@@ -5,14 +5,14 @@
 
 use std::collections::BTreeMap;
 
-use super::broadcast::send_to_occupant;
+use super::broadcast::broadcast_occupant;
 use super::departures::{Departure, remove_occupants};
 use super::guards::{guard_changes, has_guards, is_banned};
 use super::presence::change_occupant;
 use super::registration::may_reserve;
 use super::{
     AFFILIATION_BYTES, AFFILIATIONS, Affiliation, Role, RoomRequest, THIS, bare_address,
-    change_room, may_replace,
+    change_room, find_room, may_replace,
 };
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
@@ -39,13 +39,12 @@ pub(super) fn handle_admin_get(
     request: &RoomRequest<'_>,
 ) -> Result<Outcome, StanzaCondition> {
     let bad = StanzaCondition::BadRequest;
-    let room = router.state(THIS).get(request.room);
-    let room = room.ok_or(StanzaCondition::ItemNotFound)?;
+    let room = request.existing_room(router)?;
     let query = request.stanza.children().next();
     let item = query.and_then(|query| query.child("item")).ok_or(bad)?;
-    let nick = router.state(THIS).nick(&request.from, request.room);
+    let nick = request.own_nick(router);
     let occupant = nick.and_then(|nick| room.occupants.get(nick));
-    let own = router.state(THIS).affiliation(request.room, request.bare());
+    let own = request.affiliation(router);
     let mut items = Xml::default();
     if let Some(wanted) = item.value("affiliation") {
         let wanted = Affiliation::from_name(&wanted).ok_or(bad)?;
@@ -78,9 +77,7 @@ pub(super) fn handle_admin_get(
         }
         let listed = room.occupants.iter();
         for (nick, occupant) in listed.filter(|(_, occupant)| occupant.role == wanted) {
-            let affiliation = router
-                .state(THIS)
-                .affiliation(request.room, occupant.address.bare_str());
+            let affiliation = occupant.affiliation(router, request.room);
             items += element("item")
                 .attr("affiliation", affiliation.as_str())
                 .attr("role", wanted.as_str())
@@ -111,11 +108,7 @@ pub(super) fn handle_admin_set(
     let changes = changes?;
     guard_changes(cx, request, &changes)?;
     let nicks = nicks_to_reserve(cx, request, &changes, &items)?;
-    let actor = cx
-        .state(THIS)
-        .nick(&request.from, request.room)
-        .unwrap_or_default()
-        .to_owned();
+    let actor = request.own_nick(cx).unwrap_or_default().to_owned();
     for (change, item) in changes.into_iter().zip(items) {
         let reason = item.text_of("reason").unwrap_or_default();
         let why = (actor.as_str(), reason.as_str());
@@ -146,10 +139,7 @@ fn nicks_to_reserve(
     items: &[Child<'_>],
 ) -> Result<Vec<(String, String)>, StanzaCondition> {
     let mut nicks: Vec<(String, String)> = Vec::new();
-    let Some(room) = router
-        .state(THIS)
-        .get(request.room)
-        .filter(|_| router.level() >= Level::V0_3)
+    let Some(room) = find_room(router, request.room).filter(|_| router.level() >= Level::V0_3)
     else {
         return Ok(nicks);
     };
@@ -179,9 +169,8 @@ fn permitted(
     item: &Child<'_>,
 ) -> Result<Change, StanzaCondition> {
     let bad = StanzaCondition::BadRequest;
-    let room = router.state(THIS).get(request.room);
-    let room = room.ok_or(StanzaCondition::ItemNotFound)?;
-    let own = router.state(THIS).affiliation(request.room, request.bare());
+    let room = request.existing_room(router)?;
+    let own = request.affiliation(router);
     let nick = item.value("nick");
     let target = nick.as_deref().and_then(|nick| room.occupants.get(nick));
     if let Some(role) = item.value("role") {
@@ -189,15 +178,13 @@ fn permitted(
         // An item changes either a role or an affiliation (XEP-0045, 17.4).
         let is_clear = !interop || item.attribute("affiliation").is_none();
         let role = Role::from_name(&role).filter(|_| is_clear).ok_or(bad)?;
-        let actor = router.state(THIS).nick(&request.from, request.room);
+        let actor = request.own_nick(router);
         let actor = actor.and_then(|actor| room.occupants.get(actor));
         if actor.is_none_or(|actor| actor.role < Role::Moderator) {
             return Err(StanzaCondition::Forbidden);
         }
         let target = target.ok_or(StanzaCondition::ItemNotFound)?;
-        let theirs = router
-            .state(THIS)
-            .affiliation(request.room, target.address.bare_str());
+        let theirs = target.affiliation(router, request.room);
         own.may_change_role(theirs, target.role, role)?;
         // Nobody takes the voice of an equal (XEP-0045, 8.4).
         if interop && role == Role::Visitor && theirs >= own {
@@ -238,7 +225,7 @@ pub(super) fn check_space_for_affiliation(
     address: &str,
     new: Affiliation,
 ) -> Result<(), StanzaCondition> {
-    let known = router.state(THIS).get(room).map(|room| &room.affiliations);
+    let known = find_room(router, room).map(|room| &room.affiliations);
     let fits = known.is_none_or(|known| {
         let space = known.len() < AFFILIATIONS && known.bytes() < AFFILIATION_BYTES;
         new == Affiliation::None
@@ -264,7 +251,7 @@ pub(super) fn change_role(
         return remove_occupants(cx, room, vec![kicked]);
     }
     change_occupant(cx, room, nick, |occupant| occupant.role = role);
-    send_to_occupant(cx, room, nick, why);
+    broadcast_occupant(cx, room, nick, why);
 }
 
 /// Gives an address another affiliation. Its occupants get the role that goes with it, or leave.
@@ -277,7 +264,7 @@ pub(super) fn change_affiliation(
 ) {
     let old = cx.state(THIS).affiliation(name, address);
     cx.change_state(THIS, |rooms| rooms.affiliate(name, address, new));
-    let Some(room) = cx.state(THIS).get(name) else {
+    let Some(room) = find_room(cx, name) else {
         return;
     };
     let (moderated, members_only) = (room.settings.moderated, room.settings.members_only);

@@ -12,7 +12,7 @@ use super::blocking::is_blocked_by;
 use super::departures::remove_full;
 use super::presence::change_occupant;
 use super::shared_nicks::Recipient;
-use super::{Affiliation, Occupant, Role, Room, THIS, change_room};
+use super::{Affiliation, Occupant, Role, Room, THIS, change_room, find_occupant, find_room};
 use crate::jid::{BareJid, Jid};
 use crate::ns;
 use crate::router::{Effects, Position, Router};
@@ -135,7 +135,7 @@ pub(super) fn broadcast(
 }
 
 /// Tells a newcomer who is in the room. Returns false if there is no space for it.
-pub(super) fn broadcast_of(
+pub(super) fn send_presence_of(
     cx: &mut Effects<'_>,
     newcomer: Recipient<'_>,
     (nick, occupant): (&str, &Occupant),
@@ -148,7 +148,7 @@ pub(super) fn broadcast_of(
 }
 
 /// Tells an occupant for the last time, for which there is more space.
-pub(super) fn broadcast_final(cx: &mut Effects<'_>, occupant: &Occupant, stanza: &RoutedStanza) {
+pub(super) fn send_final_to_all(cx: &mut Effects<'_>, occupant: &Occupant, stanza: &RoutedStanza) {
     for to in occupant.recipients() {
         send_final(cx, to, stanza);
     }
@@ -172,17 +172,10 @@ pub(super) fn send_final(cx: &mut Effects<'_>, to: Recipient<'_>, stanza: &Route
 /// Tells everybody the presence of an occupant. Returns the real addresses of those who have no space for it.
 #[must_use]
 pub(super) fn broadcast_presence(cx: &mut Effects<'_>, room: BareJid<'_>, nick: &str) -> Vec<Jid> {
-    let Some(occupant) = cx
-        .state(THIS)
-        .get(room)
-        .and_then(|it| it.occupants.get(nick))
-        .cloned()
-    else {
+    let Some(occupant) = find_occupant(cx, room, nick).cloned() else {
         return Vec::new();
     };
-    let affiliation = cx
-        .state(THIS)
-        .affiliation(room, occupant.address.bare_str());
+    let affiliation = occupant.affiliation(cx, room);
     broadcast_notice(cx, room, &Notice::of(nick, &occupant, affiliation))
 }
 
@@ -244,29 +237,27 @@ pub(super) fn broadcast_each(
 
 /// Tells all occupants the present state of one of them. If its role is one whose presences others do not get, they see
 /// it leave.
-pub(super) fn send_to_occupant(
+pub(super) fn broadcast_occupant(
     cx: &mut Effects<'_>,
     room: BareJid<'_>,
     nick: &str,
     (actor, reason): (&str, &str),
 ) {
-    let Some(found) = cx.state(THIS).get(room) else {
+    let Some(found) = find_room(cx, room) else {
         return;
     };
     let Some(mut occupant) = found.occupants.get(nick).cloned() else {
         return;
     };
     let (shows, was_shown) = (found.settings.shows(occupant.role), occupant.shown);
-    let affiliation = cx
-        .state(THIS)
-        .affiliation(room, occupant.address.bare_str());
+    let affiliation = occupant.affiliation(cx, room);
     let mut full = Vec::new();
     if shows != was_shown {
         occupant.shown = shows;
         change_occupant(cx, room, nick, |occupant| occupant.shown = shows);
     }
     if was_shown && !shows {
-        let from = format!("{}/{nick}", room);
+        let from = format!("{room}/{nick}");
         let attributes = [("from", from.as_str()), ("type", "unavailable")];
         let id = occupant_id(cx, room, occupant.address.bare_str());
         let gone = RoutedStanza::made(Kind::Presence, &attributes, &id);

@@ -6,7 +6,8 @@ use super::admin::change_affiliation;
 use super::join::put_new_room;
 use super::owner::{configure_room, destroy_room, end_rooms};
 use super::{
-    AFFILIATION_BYTES, AFFILIATIONS, Affiliation, Muc, ROOMS, Room, RoomService, RoomSettings, THIS,
+    AFFILIATION_BYTES, AFFILIATIONS, Affiliation, Muc, ROOMS, Room, RoomService, RoomSettings,
+    THIS, find_room,
 };
 use crate::jid::Jid;
 use crate::router::{ConfigureError, Effects, Level, ModuleCommand};
@@ -74,7 +75,7 @@ pub(super) fn put_room(
         .as_ref()
         .and_then(Jid::entity)
         .ok_or(ConfigureError::Unknown)?;
-    let mut after = match (cx.state(THIS).get(name), &change.expected) {
+    let mut after = match (find_room(cx, name), &change.expected) {
         (None, None) if cx.state(THIS).len() >= ROOMS => return Err(ConfigureError::Full),
         (None, None) => Room::default(),
         (None, Some(_)) => return Err(ConfigureError::Unknown),
@@ -115,7 +116,7 @@ pub(crate) fn destroy(cx: &mut Effects<'_>, localpart: &str) -> Result<(), Confi
     let room = jid
         .as_ref()
         .and_then(Jid::entity)
-        .filter(|it| cx.state(THIS).get(*it).is_some());
+        .filter(|it| find_room(cx, *it).is_some());
     destroy_room(
         cx,
         room.ok_or(ConfigureError::Unknown)?,

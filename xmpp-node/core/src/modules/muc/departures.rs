@@ -7,12 +7,12 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use super::broadcast::{
-    Notice, broadcast_final, broadcast_notice, broadcast_presence, occupant_id,
+    Notice, broadcast_notice, broadcast_presence, occupant_id, send_final_to_all,
 };
 use super::deferred_leaves::{DeferredLeave, defer, must_defer};
 use super::messages::is_forged;
 use super::shared_nicks::take_client;
-use super::{Occupant, Role, THIS, change_room};
+use super::{Occupant, Role, THIS, change_room, find_room};
 use crate::jid::{BareJid, Jid};
 use crate::modules::presence::PRESENCE_BYTES;
 use crate::router::{Effects, Level, Router, User};
@@ -119,7 +119,7 @@ pub(super) fn remove_occupants(cx: &mut Effects<'_>, room: BareJid<'_>, leaving:
 }
 
 pub(super) fn end_if_empty(cx: &mut Effects<'_>, room: BareJid<'_>) {
-    let over = cx.state(THIS).get(room).is_some_and(|room| {
+    let over = find_room(cx, room).is_some_and(|room| {
         room.occupants.is_empty() && (room.locked || !room.settings.persistent)
     });
     if over {
@@ -149,9 +149,7 @@ fn broadcast_leave(cx: &mut Effects<'_>, room: BareJid<'_>, gone: &Gone) -> Vec<
             RoutedStanza::made(Kind::Presence, &attributes, &id)
         }
     };
-    let affiliation = cx
-        .state(THIS)
-        .affiliation(room, occupant.address.bare_str());
+    let affiliation = occupant.affiliation(cx, room);
     let notice = Notice {
         role: Role::None,
         presence: &presence,
@@ -161,9 +159,9 @@ fn broadcast_leave(cx: &mut Effects<'_>, room: BareJid<'_>, gone: &Gone) -> Vec<
         ..Notice::of(nick, occupant, affiliation)
     };
     if !departure.over {
-        let sees = cx.state(THIS).get(room);
+        let sees = find_room(cx, room);
         let sees = sees.is_some_and(|room| room.shows_addresses_to(occupant.role));
-        broadcast_final(cx, occupant, &notice.seen(sees, true));
+        send_final_to_all(cx, occupant, &notice.seen(sees, true));
     }
     if must_defer(cx) {
         if occupant.shown && !stays {

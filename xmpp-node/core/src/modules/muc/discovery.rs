@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use super::guards::{has_guards, may_know};
-use super::{Room, RoomRequest, THIS};
+use super::{Room, RoomRequest, THIS, find_room};
 use crate::data_form::{DataForm, Field};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
@@ -202,10 +202,7 @@ pub(super) fn list_occupants(
 fn may_look_into(router: &Router, request: &RoomRequest<'_>, room: &Room) -> bool {
     let settings = &room.settings;
     let open = settings.public && !settings.members_only && settings.password.is_empty();
-    open || router
-        .state(THIS)
-        .nick(&request.from, request.room)
-        .is_some()
+    open || request.own_nick(router).is_some()
 }
 
 /// The addressed room, if it exists for the sender.
@@ -213,14 +210,8 @@ pub(super) fn known_room<'a>(
     router: &'a Router,
     request: &RoomRequest<'_>,
 ) -> Result<&'a Room, StanzaCondition> {
-    let inside = router
-        .state(THIS)
-        .nick(&request.from, request.room)
-        .is_some();
-    let room = router
-        .state(THIS)
-        .get(request.room)
-        .filter(|room| !room.locked || inside);
+    let inside = request.own_nick(router).is_some();
+    let room = find_room(router, request.room).filter(|room| !room.locked || inside);
     room.ok_or(StanzaCondition::ItemNotFound)
 }
 

@@ -6,7 +6,7 @@
 
 use super::departures::{Departure, remove_occupants};
 use super::messages::pass_on;
-use super::{RoomRequest, THIS};
+use super::{RoomRequest, find_occupant};
 use crate::error::StanzaCondition;
 use crate::module::Outcome;
 use crate::router::{Effects, Level};
@@ -28,14 +28,11 @@ pub(super) fn handle_error(
     cx: &mut Effects<'_>,
     request: &RoomRequest<'_>,
 ) -> Result<Outcome, StanzaCondition> {
-    let own = cx.state(THIS).nick(&request.from, request.room);
+    let own = request.own_nick(cx);
     let Some(own) = own.filter(|_| cx.level() >= Level::CONFORMANCE) else {
         return Ok(Outcome::Discarded);
     };
-    let occupant = cx
-        .state(THIS)
-        .get(request.room)
-        .and_then(|it| it.occupants.get(own));
+    let occupant = find_occupant(cx, request.room, own);
     let errors = request.stanza.children().filter(|it| it.name == "error");
     let mut conditions = errors.flat_map(|error| error.children());
     let is_undelivered = |it: Child<'_>| UNDELIVERED.contains(&it.name);

@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 
 use super::admin::Change;
-use super::{Affiliation, Occupant, Role, Room, RoomRequest, THIS};
+use super::{Affiliation, Occupant, Role, Room, RoomRequest, THIS, find_room};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid, percent_encoded};
 use crate::ns;
@@ -75,11 +75,7 @@ pub(super) fn guard_changes(
     request: &RoomRequest<'_>,
     changes: &[Change],
 ) -> Result<(), StanzaCondition> {
-    let Some(room) = router
-        .state(THIS)
-        .get(request.room)
-        .filter(|_| has_guards(router))
-    else {
+    let Some(room) = find_room(router, request.room).filter(|_| has_guards(router)) else {
         return Ok(());
     };
     let lowers_owner_of_all = |change: &Change| match change {

@@ -1,11 +1,11 @@
 //! Messages to a room itself: invitations (XEP-0045, 7.8.2), and requests for the right to speak (XEP-0045, 7.13 and 8.6).
 
 use super::admin::{change_affiliation, change_role, check_space_for_affiliation};
-use super::broadcast::{broadcast_each, broadcast_final};
+use super::broadcast::{broadcast_each, send_final_to_all};
 use super::departures::remove_full;
 use super::guards::{guard_queue, guard_request, has_guards, is_banned};
 use super::presence::is_ours;
-use super::{Affiliation, Role, RoomRequest, THIS, bare_address};
+use super::{Affiliation, Role, RoomRequest, THIS, bare_address, find_room};
 use crate::data_form::{DataForm, Field};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
@@ -52,7 +52,7 @@ fn invite(
     request: &RoomRequest<'_>,
     invitations: &[Child<'_>],
 ) -> Result<Outcome, StanzaCondition> {
-    let nick = cx.state(THIS).nick(&request.from, request.room);
+    let nick = request.own_nick(cx);
     let nick = nick.ok_or(StanzaCondition::NotAcceptable)?;
     if invitations.len() > INVITATIONS {
         return Err(StanzaCondition::BadRequest);
@@ -63,11 +63,11 @@ fn invite(
     };
     let invited: Option<Vec<Jid>> = invitations.iter().map(address_in).collect();
     let invited = invited.ok_or(StanzaCondition::BadRequest)?;
-    let room = cx.state(THIS).get(request.room);
+    let room = find_room(cx, request.room);
     let settings = room
         .map(|room| &room.settings)
         .ok_or(StanzaCondition::ItemNotFound)?;
-    let own = cx.state(THIS).affiliation(request.room, request.bare());
+    let own = request.affiliation(cx);
     if settings.members_only && !settings.open_invitations && own < Affiliation::Admin {
         return Err(StanzaCondition::Forbidden);
     }
@@ -142,7 +142,7 @@ fn decline(
         .value("to")
         .and_then(|to| Jid::from_normalized(&to).ok());
     let to = to.ok_or(StanzaCondition::BadRequest)?;
-    let room = cx.state(THIS).get(request.room);
+    let room = find_room(cx, request.room);
     let host = room.and_then(|room| {
         let nick = to
             .resource()
@@ -159,7 +159,7 @@ fn decline(
         .child(reason);
     let payload = element("x").ns(ns::MUC_USER).child(decline);
     let message = RoutedStanza::made(Kind::Message, &[("from", request.room.as_str())], &payload);
-    broadcast_final(cx, &host, &message);
+    send_final_to_all(cx, &host, &message);
     Ok(Outcome::Handled)
 }
 
@@ -174,9 +174,9 @@ fn request_voice(
     if value("FORM_TYPE") != Some(ns::MUC_REQUEST) {
         return Err(StanzaCondition::BadRequest);
     }
-    let nick = cx.state(THIS).nick(&request.from, request.room);
+    let nick = request.own_nick(cx);
     let nick = nick.ok_or(StanzaCondition::NotAcceptable)?.to_owned();
-    let found = cx.state(THIS).get(request.room);
+    let found = find_room(cx, request.room);
     let role_of = |nick: &str| Some(found?.occupants.get(nick)?.role);
     let role = role_of(&nick).unwrap_or_default();
     if let Some(allowed) = value("muc#request_allow") {

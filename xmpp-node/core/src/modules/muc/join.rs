@@ -8,7 +8,7 @@
 use super::admin::removed;
 use super::blocking::is_blocked_by;
 use super::broadcast::{
-    Notice, absent, broadcast, broadcast_final, broadcast_notice, broadcast_of, put_occupant,
+    Notice, absent, broadcast, broadcast_notice, put_occupant, send_final_to_all, send_presence_of,
 };
 use super::deferred_leaves::{broadcast_deferred_leave, is_leave_deferred};
 use super::departures::{remove_full, remove_occupants, take_occupant};
@@ -18,7 +18,7 @@ use super::presence::{introduction, presence_in_room};
 use super::shared_nicks::{put_client, shares_nick};
 use super::{
     Affiliation, Occupant, ROOMS, ROOMS_OF_ANONYMOUS, ROOMS_OF_ONE, Role, Room, RoomRequest, THIS,
-    change_room,
+    change_room, find_occupant, find_room,
 };
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, MAX_PART_BYTES};
@@ -63,11 +63,7 @@ pub(super) fn join(
         return Err(StanzaCondition::Forbidden);
     }
     vacate(cx, request, wanted);
-    if let Some(room) = cx
-        .state(THIS)
-        .get(request.room)
-        .filter(|_| shares_nick(cx, request, wanted))
-    {
+    if let Some(room) = find_room(cx, request.room).filter(|_| shares_nick(cx, request, wanted)) {
         room.admits(
             cx.state(THIS).affiliation(request.room, bare),
             x.text_of("password").as_deref(),
@@ -82,7 +78,7 @@ pub(super) fn join(
     let replaced = replaced.filter(|old| has_guards(cx) && is_detached(cx, old));
     let inherited = replaced.map(|old| (old.role, old.shown));
     let affiliation = cx.state(THIS).affiliation(request.room, bare);
-    let found = cx.state(THIS).get(request.room);
+    let found = find_room(cx, request.room);
     let created = found.is_none();
     let nick = match found {
         Some(room) => {
@@ -98,7 +94,7 @@ pub(super) fn join(
         }
     };
     let affiliation = cx.state(THIS).affiliation(request.room, bare);
-    let settings = cx.state(THIS).get(request.room).map(|room| &room.settings);
+    let settings = find_room(cx, request.room).map(|room| &room.settings);
     let settings = settings.cloned().unwrap_or_default();
     let client = cx.session(request.sender).is_some_and(Session::is_client);
     let role = affiliation.first_role(settings.moderated);
@@ -126,10 +122,7 @@ pub(super) fn join_codes(
     nick: &str,
     created: bool,
 ) -> Vec<u16> {
-    let settings = router
-        .state(THIS)
-        .get(request.room)
-        .map(|room| &room.settings);
+    let settings = find_room(router, request.room).map(|room| &room.settings);
     let codes = [
         (settings.is_some_and(|it| it.shows_addresses), 100),
         (settings.is_some_and(|it| it.logged), 170),
@@ -146,7 +139,7 @@ pub(super) fn own_occupant<'a>(
     request: &RoomRequest<'_>,
     nick: &str,
 ) -> Option<&'a Occupant> {
-    let holder = router.state(THIS).get(request.room)?.occupants.get(nick);
+    let holder = find_occupant(router, request.room, nick);
     holder.filter(|one| one.address.bare_str() == request.bare())
 }
 
@@ -161,7 +154,7 @@ pub(super) fn vacate(cx: &mut Effects<'_>, request: &RoomRequest<'_>, nick: &str
         request.room,
         has_guards(cx) && cx.state(THIS).owns_all(request.bare()),
     );
-    let Some(room) = cx.state(THIS).get(name).filter(|_| entitled) else {
+    let Some(room) = find_room(cx, name).filter(|_| entitled) else {
         return;
     };
     let yields = |address: &str| !cx.state(THIS).owns_all(address);
@@ -207,7 +200,7 @@ fn free_nick(
     request: &RoomRequest<'_>,
     wanted: &str,
 ) -> Result<String, StanzaCondition> {
-    let found = cx.state(THIS).get(request.room);
+    let found = find_room(cx, request.room);
     if found.is_some_and(|room| room.keeps_nick_from(wanted, request.bare())) {
         return Err(StanzaCondition::Conflict);
     }
@@ -235,7 +228,7 @@ fn replace_occupant(cx: &mut Effects<'_>, room: BareJid<'_>, nick: &str) {
     let Some(old) = take_occupant(cx, room, nick) else {
         return;
     };
-    let from = format!("{}/{nick}", room);
+    let from = format!("{room}/{nick}");
     let attributes = [("from", from.as_str()), ("type", "unavailable")];
     let presence = RoutedStanza::made(Kind::Presence, &attributes, "");
     let notice = Notice {
@@ -243,7 +236,7 @@ fn replace_occupant(cx: &mut Effects<'_>, room: BareJid<'_>, nick: &str) {
         presence: &presence,
         ..Notice::of(nick, &old, Affiliation::None)
     };
-    broadcast_final(cx, &old, &notice.seen(false, true));
+    send_final_to_all(cx, &old, &notice.seen(false, true));
 }
 
 /// Tells a newcomer who is there, all others that it has come, and the newcomer what was said: in this order
@@ -265,16 +258,11 @@ pub(super) fn introduce(
     let (to, mut fits) = (newcomer.recipient(), true);
     let others = room.occupants.iter();
     for (other, occupant) in others.filter(|(other, one)| *other != nick && one.shown) {
-        fits &= broadcast_of(cx, to, (other, occupant), with_address);
+        fits &= send_presence_of(cx, to, (other, occupant), with_address);
     }
     let notice = Notice {
         own_codes,
-        ..Notice::of(
-            nick,
-            newcomer,
-            cx.state(THIS)
-                .affiliation(name, newcomer.address.bare_str()),
-        )
+        ..Notice::of(nick, newcomer, newcomer.affiliation(cx, name))
     };
     let mut full = broadcast_notice(cx, name, &notice);
 

@@ -17,7 +17,7 @@ use super::owner::{handle_owner_iq, show_settings};
 use super::presence::is_ours;
 use super::registration::{register, show_registration};
 use super::shared_nicks::copy_private;
-use super::{Occupant, Role, RoomRequest, THIS, bare_address, change_room, may_replace};
+use super::{Occupant, Role, RoomRequest, THIS, bare_address, change_room, find_room, may_replace};
 use crate::error::StanzaCondition;
 use crate::jid::Jid;
 use crate::module::Outcome;
@@ -68,7 +68,7 @@ pub(super) fn handle_iq(
             _ => Err(StanzaCondition::ServiceUnavailable),
         };
     };
-    match cx.state(THIS).nick(&request.from, request.room) {
+    match request.own_nick(cx) {
         // The client wants to know whether it is still in the room (XEP-0410).
         Some(own) if own == nick && stanza.answerable && namespace == ns::PING => {
             Ok(Outcome::Result(Xml::default()))
@@ -85,10 +85,9 @@ fn handle_groupchat(
     cx: &mut Effects<'_>,
     request: &RoomRequest<'_>,
 ) -> Result<Outcome, StanzaCondition> {
-    let nick = cx.state(THIS).nick(&request.from, request.room);
+    let nick = request.own_nick(cx);
     let nick = nick.ok_or(StanzaCondition::NotAcceptable)?;
-    let room = cx.state(THIS).get(request.room);
-    let room = room.ok_or(StanzaCondition::ItemNotFound)?;
+    let room = request.existing_room(cx)?;
     let role = room
         .occupants
         .get(nick)
@@ -181,11 +180,11 @@ pub(super) fn pass_on(
     request: &RoomRequest<'_>,
     nick: &str,
 ) -> Result<Outcome, StanzaCondition> {
-    let own = cx.state(THIS).nick(&request.from, request.room);
+    let own = request.own_nick(cx);
     let own = own.ok_or(StanzaCondition::NotAcceptable)?.to_owned();
     let room = request.room;
     let from = format!("{room}/{own}");
-    let found = cx.state(THIS).get(request.room);
+    let found = find_room(cx, request.room);
     let found = found.ok_or(StanzaCondition::ItemNotFound)?;
     let message = request.stanza.kind == Kind::Message;
     let role = found.occupants.get(&own).map(|occupant| occupant.role);
@@ -256,13 +255,13 @@ pub(super) fn return_to_occupant(cx: &mut Effects<'_>, error: &RoutedStanza) -> 
     let Some((room, nick)) = to.entity().zip(to.resource()) else {
         return false;
     };
-    let found = cx.state(THIS).get(room);
+    let found = find_room(cx, room);
     let Some(asker) = found.and_then(|room| room.occupants.get(nick)).cloned() else {
         return false;
     };
     // An address at a bridge stands in its queue as it is. Others must not learn it.
     let from = match cx.state(THIS).nick(&from, room) {
-        Some(nick) => format!("{}/{nick}", room),
+        Some(nick) => format!("{room}/{nick}"),
         None if cx.state(THIS).serves(from.domain()) => from.as_str().to_owned(),
         None => return false,
     };

@@ -1,11 +1,12 @@
 //! Owners configure and destroy their rooms (XEP-0045, 10.1, 10.2 and 10.9).
 
 use super::admin::removed;
-use super::broadcast::{Notice, broadcast_each, broadcast_final, statuses};
+use super::broadcast::{Notice, broadcast_each, send_final_to_all, statuses};
 use super::departures::{end_if_empty, remove_full, remove_occupants, take_occupant};
 use super::guards::has_guards;
 use super::{
-    Affiliation, Role, RoomRequest, RoomSettings, THIS, bare_address, change_room, may_replace,
+    Affiliation, Role, RoomRequest, RoomSettings, THIS, bare_address, change_room, find_room,
+    may_replace,
 };
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
@@ -60,10 +61,7 @@ pub(super) fn handle_owner_iq(
         }
         // A room whose creator does not want it ends.
         Some("cancel") => {
-            let locked = cx
-                .state(THIS)
-                .get(request.room)
-                .is_some_and(|room| room.locked);
+            let locked = find_room(cx, request.room).is_some_and(|room| room.locked);
             if locked {
                 destroy_room(cx, request.room, element("destroy").empty());
             }
@@ -78,9 +76,8 @@ fn settings_of_own<'a>(
     router: &'a Router,
     request: &RoomRequest<'_>,
 ) -> Result<&'a RoomSettings, StanzaCondition> {
-    let room = router.state(THIS).get(request.room);
-    let room = room.ok_or(StanzaCondition::ItemNotFound)?;
-    match router.state(THIS).affiliation(request.room, request.bare()) {
+    let room = request.existing_room(router)?;
+    match request.affiliation(router) {
         Affiliation::Owner => Ok(&room.settings),
         _ => Err(StanzaCondition::Forbidden),
     }
@@ -88,7 +85,7 @@ fn settings_of_own<'a>(
 
 /// Opens a room whose creator has had its time to configure it.
 pub(super) fn unlock_when_due(cx: &mut Effects<'_>, name: BareJid<'_>) {
-    let room = cx.state(THIS).get(name);
+    let room = find_room(cx, name);
     if room.is_some_and(|room| room.locked && !room.is_locked(cx.level(), cx.now())) {
         change_room(cx, name, |room| room.locked = false);
     }
@@ -107,14 +104,10 @@ pub(super) fn configure_room(
         std::mem::take(&mut room.locked)
     });
     if closes {
-        let occupants = cx
-            .state(THIS)
-            .get(name)
+        let occupants = find_room(cx, name)
             .into_iter()
             .flat_map(|it| it.occupants.iter());
-        let strangers = occupants.filter(|(_, it)| {
-            cx.state(THIS).affiliation(name, it.address.bare_str()) < Affiliation::Member
-        });
+        let strangers = occupants.filter(|(_, it)| it.affiliation(cx, name) < Affiliation::Member);
         let strangers = strangers
             .map(|(nick, _)| removed(nick, 322, ("", "")))
             .collect();
@@ -147,10 +140,7 @@ pub(super) fn end_rooms(cx: &mut Effects<'_>) {
 }
 
 fn end_room(cx: &mut Effects<'_>, name: BareJid<'_>, destroy: Option<&Xml>, codes: &[u16]) {
-    let nicks = cx
-        .state(THIS)
-        .get(name)
-        .map(|room| room.occupants.keys().cloned().collect());
+    let nicks = find_room(cx, name).map(|room| room.occupants.keys().cloned().collect());
     let nicks: Vec<String> = nicks.unwrap_or_default();
     let address = name;
     for nick in nicks {
@@ -167,7 +157,7 @@ fn end_room(cx: &mut Effects<'_>, name: BareJid<'_>, destroy: Option<&Xml>, code
             ending: destroy,
             ..Notice::of(&nick, &occupant, Affiliation::None)
         };
-        broadcast_final(cx, &occupant, &notice.seen(false, true));
+        send_final_to_all(cx, &occupant, &notice.seen(false, true));
     }
     cx.change_state(THIS, |rooms| rooms.remove(name));
 }

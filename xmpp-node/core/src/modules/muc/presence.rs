@@ -1,8 +1,8 @@
 //! Presences to a room: occupants leave, and change their presence or nick (XEP-0045, 7.6, 7.7 and 7.14).
 
 use super::broadcast::{
-    Notice, broadcast_final, broadcast_notice, broadcast_presence, occupant_id, put_occupant,
-    send_to_occupant,
+    Notice, broadcast_notice, broadcast_occupant, broadcast_presence, occupant_id, put_occupant,
+    send_final_to_all,
 };
 use super::deferred_leaves::broadcast_deferred_leave;
 use super::departures::{Departure, farewell, remove_full, remove_occupants, take_occupant};
@@ -14,7 +14,7 @@ use super::messages::is_forged;
 use super::refusals::is_blank;
 use super::room::Introduction;
 use super::shared_nicks::{put_client, shares_nick, take_client};
-use super::{Affiliation, Occupant, RoomRequest, THIS, change_room, may_replace};
+use super::{Affiliation, Occupant, RoomRequest, change_room, find_room, may_replace};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::module::Outcome;
@@ -42,10 +42,7 @@ pub(super) fn handle_presence(
     if let Some(nick) = request.nick {
         broadcast_deferred_leave(cx, request.room, nick);
     }
-    let present = cx
-        .state(THIS)
-        .nick(&request.from, request.room)
-        .map(str::to_owned);
+    let present = request.own_nick(cx).map(str::to_owned);
     match (request.stanza.stanza_type().as_deref(), present) {
         (Some("unavailable"), Some(nick)) => {
             let departure = Departure {
@@ -113,7 +110,7 @@ fn update(
     nick: &str,
 ) -> Result<(), StanzaCondition> {
     let presence = presence_in_room(cx, request, nick);
-    let room = cx.state(THIS).get(request.room);
+    let room = find_room(cx, request.room);
     let old = room.and_then(|room| room.occupants.get(nick));
     let old = old.map_or(0, |occupant| occupant.presence.bytes.len());
     may_replace(cx, old as u64, presence.bytes.len() as u64)?;
@@ -127,7 +124,7 @@ fn update(
             let codes = has_guards(cx).then(|| join_codes(cx, request, nick, false));
             introduce(cx, request.room, nick, &codes.unwrap_or_default(), &wanted);
         }
-        None => send_to_occupant(cx, request.room, nick, ("", "")),
+        None => broadcast_occupant(cx, request.room, nick, ("", "")),
     }
     Ok(())
 }
@@ -139,7 +136,7 @@ fn rename(
     new: &str,
 ) -> Result<(), StanzaCondition> {
     vacate(cx, request, new);
-    let found = cx.state(THIS).get(request.room);
+    let found = find_room(cx, request.room);
     let shares = shares_nick(cx, request, new);
     let taken = !shares
         && found.is_some_and(|room| {
@@ -151,7 +148,7 @@ fn rename(
     };
     // The old nick stays with the other clients that share it.
     let stays = !occupant.others.is_empty();
-    let affiliation = cx.state(THIS).affiliation(request.room, request.bare());
+    let affiliation = request.affiliation(cx);
     if stays && !shares && !room.has_place_for(affiliation) {
         return Err(StanzaCondition::ServiceUnavailable);
     }
@@ -172,7 +169,7 @@ fn rename(
     };
     let mut full = Vec::new();
     if stays {
-        broadcast_final(cx, &occupant, &notice.seen(with_address, true));
+        send_final_to_all(cx, &occupant, &notice.seen(with_address, true));
         take_client(cx, request.room, old, &request.from);
     } else {
         full = broadcast_notice(cx, request.room, &notice);
@@ -200,13 +197,11 @@ pub(super) fn change_occupant(
     nick: &str,
     change: impl FnOnce(&mut Occupant),
 ) {
-    let found = cx.state(THIS).get(room);
+    let found = find_room(cx, room);
     let Some(occupant) = found.and_then(|room| room.occupants.get(nick)) else {
         return;
     };
-    let affiliation = cx
-        .state(THIS)
-        .affiliation(room, occupant.address.bare_str());
+    let affiliation = occupant.affiliation(cx, room);
     let introduction = introduction(cx, affiliation);
     change_room(cx, room, |room| {
         if let Some(mut occupant) = room.occupants.remove(nick) {

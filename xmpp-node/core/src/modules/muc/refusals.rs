@@ -1,6 +1,6 @@
 //! The errors by which a room refuses a stanza.
 
-use super::{RoomRequest, THIS};
+use super::{RoomRequest, find_room};
 use crate::error::StanzaCondition;
 use crate::module::Outcome;
 use crate::ns;
@@ -42,7 +42,7 @@ pub(super) fn refusal_text(
     if router.level() < Level::V0_3 || request.stanza.kind != Kind::Presence {
         return None;
     }
-    match (condition, router.state(THIS).get(request.room)) {
+    match (condition, find_room(router, request.room)) {
         // Only after this very text does lib-jitsi-meet ask its focus again to create the room.
         (StanzaCondition::NotAllowed, None) => Some("Room creation is restricted"),
         (StanzaCondition::ItemNotFound, Some(room)) if room.locked => Some(

@@ -8,7 +8,7 @@ use super::admin::{change_affiliation, check_space_for_affiliation};
 use super::discovery::known_room;
 use super::guards::has_guards;
 use super::refusals::is_blank;
-use super::{Affiliation, Room, RoomRequest, THIS, change_room, may_replace};
+use super::{Affiliation, Room, RoomRequest, change_room, may_replace};
 use crate::data_form::{DataForm, Field};
 use crate::error::StanzaCondition;
 use crate::jid::MAX_PART_BYTES;
@@ -70,7 +70,7 @@ pub(super) fn register(
     };
     let nick = nick.unwrap_or_default();
     may_reserve(cx, room, &nick, request.bare())?;
-    let own = cx.state(THIS).affiliation(request.room, request.bare());
+    let own = request.affiliation(cx);
     let new = own.max(Affiliation::Member);
     check_space_for_affiliation(cx, request.room, request.bare(), new)?;
     may_replace(
@@ -110,12 +110,9 @@ fn room_for_registration<'a>(
 ) -> Result<&'a Room, StanzaCondition> {
     let room = known_room(router, request)?;
     let open = !room.settings.members_only && !room.settings.moderated;
-    let inside = router
-        .state(THIS)
-        .nick(&request.from, request.room)
-        .is_some();
+    let inside = request.own_nick(router).is_some();
     let lacks_password = has_guards(router) && !inside && !room.settings.password.is_empty();
-    match router.state(THIS).affiliation(request.room, request.bare()) {
+    match request.affiliation(router) {
         Affiliation::Outcast => Err(StanzaCondition::Forbidden),
         _ if router.is_temporary(request.sender) => Err(StanzaCondition::NotAllowed),
         Affiliation::None if !open || lacks_password => Err(StanzaCondition::NotAllowed),

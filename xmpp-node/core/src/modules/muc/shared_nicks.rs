@@ -5,7 +5,7 @@
 
 use super::join::own_occupant;
 use super::presence::{change_occupant, presence_in_room};
-use super::{Occupant, RoomRequest, THIS};
+use super::{Occupant, RoomRequest, THIS, find_occupant, find_room};
 use crate::jid::{BareJid, Jid};
 use crate::modules::carbons;
 use crate::router::{
@@ -137,7 +137,7 @@ pub(super) fn take_client(
     nick: &str,
     address: &Jid,
 ) -> Option<Occupant> {
-    let occupant = cx.state(THIS).get(room)?.occupants.get(nick);
+    let occupant = find_occupant(cx, room, nick);
     let leaving = occupant.filter(|it| !it.others.is_empty())?.only(address);
     change_occupant(cx, room, nick, |it| it.remove(address));
     cx.change_state(THIS, |rooms| rooms.remove_place(address, room));
@@ -148,9 +148,7 @@ pub(super) fn take_client(
 /// sender would get an error, although that client has a copy. Returns whether there is such a client.
 pub(super) fn hand_over(cx: &mut Effects<'_>, user: BareJid<'_>, item: &Item) -> bool {
     let heir = item.stanza.to().and_then(|to| {
-        let occupant = cx
-            .state(THIS)
-            .get(BareJid::of(&to)?)?
+        let occupant = find_room(cx, BareJid::of(&to)?)?
             .occupants
             .get(to.split_once('/')?.1)?;
         occupant
