@@ -76,7 +76,8 @@ async def test_a_call_survives_the_node_of_one_partner(cluster: Cluster, rooms: 
     jquery, jitsi = library()
     await cluster.whole()
     one, two, _ = cluster.nodes
-    async with browser(cluster, *MEDIA) as visit, Front(cluster, one).open() as first, Front(cluster, two).open() as second:
+    front = Front(cluster, one)
+    async with browser(cluster, *MEDIA) as visit, front.open() as first, Front(cluster, two).open() as second:
         pages = []
         for name, port in (("ann", first), ("bob", second)):
             page = (await visit(PAGE)).page
@@ -101,6 +102,9 @@ async def test_a_call_survives_the_node_of_one_partner(cluster: Cluster, rooms: 
         await cluster.whole()
         cluster.stop(two)
         await eventually(lambda: not Path(f"/proc/{two.pid}").exists(), "the other node has stopped, as for an upgrade")
+        # The library refuses to send while it reconnects.
+        await eventually(lambda: front.at != two.name, "ann has left that node too")
+        await ann.wait_for_function("connection.xmpp.connection.connected")
         await ann.evaluate("say('upgraded')")
         for page in pages:
             await page.wait_for_function("seen.said.includes('upgraded')")
