@@ -22,7 +22,7 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::{Map, Value};
 use xmpp_core::jid::{Jid, url_localpart};
-use xmpp_core::text::escape;
+use xmpp_core::xml::{Element, element};
 use xmpp_node_api::config::{self, Fault};
 
 use self::keys::Keys;
@@ -229,35 +229,22 @@ fn identity(context: &Value) -> Result<String, TokenError> {
         Value::Number(_) | Value::Bool(_) => Some(value.to_string()),
         Value::Null | Value::Array(_) | Value::Object(_) => None,
     };
-    let mut out = "<identity><user>".to_owned();
-    for (name, value) in user.iter().filter(|(name, _)| is_name(name)) {
-        if let Some(text) = text(value) {
-            out += &format!("<{name}>{text}</{name}>");
-        }
-    }
-    out += "</user>";
-    if let Some(group) = text(&context["group"]) {
-        out += &format!("<group>{group}</group>");
-    }
-    out += "</identity>";
+    let fields = user
+        .iter()
+        .filter_map(|(name, value)| Some(Element::named(name)?.text(text(value)?)));
+    let group = text(&context["group"]).map(|group| element("group").text(group));
+    let out =
+        element("identity").children([element("user").children(fields), group.unwrap_or_default()]);
     match out.len() <= IDENTITY_BYTES {
-        true => Ok(out),
+        true => Ok(out.into()),
         false => Err(TokenError::Malformed("context.user is longer than 4 KiB")),
     }
 }
 
-/// Text for XML, without characters that XML cannot have.
+/// The text without characters that XML cannot have.
 fn clean(text: &str) -> String {
     let allowed = |one: &char| !one.is_control() && !matches!(one, '\u{fffe}' | '\u{ffff}');
-    escape(&text.chars().filter(allowed).collect::<String>()).into_owned()
-}
-
-/// Whether this can be the name of an element.
-fn is_name(name: &str) -> bool {
-    name.starts_with(|first: char| first.is_ascii_alphabetic())
-        && name
-            .bytes()
-            .all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_'))
+    text.chars().filter(allowed).collect()
 }
 
 #[cfg(test)]

@@ -273,11 +273,7 @@ pub fn check_stanza(stanza: &Bytes) -> Result<(), TrySendError> {
         ..Limits::default()
     };
     let mut framer = Framer::new(limits);
-    let header = format!(
-        "<stream:stream xmlns='{}' xmlns:stream='{}'>",
-        xmpp_core::ns::COMPONENT_ACCEPT,
-        xmpp_core::ns::STREAMS
-    );
+    let header = xmpp_core::xml::stream_header(xmpp_core::ns::COMPONENT_ACCEPT).start_tag();
     framer.buffer().extend_from_slice(header.as_bytes());
     if !matches!(framer.next_frame(), Ok(Some(Frame::Open(_)))) {
         return Err(refused());

@@ -14,7 +14,7 @@ use tokio::time::Instant;
 use tokio_rustls::TlsConnector;
 use xmpp_core::error::StreamCondition;
 use xmpp_core::framer::{Element, Frame, Framer, Limits};
-use xmpp_core::text::escape;
+use xmpp_core::xml::{self, stream_header};
 use xmpp_core::{handshake, ns};
 
 use crate::config::Timing;
@@ -114,16 +114,13 @@ pub(crate) struct Hello<'a> {
 
 async fn greet(mut io: Box<dyn Io>, hello: Hello<'_>) -> Result<Connection, Failure> {
     let mut framer = Framer::new(hello.limits);
-    let management = match hello.management {
-        true => format!(" xmlns:xc='{}' xc:management='1'", ns::MANAGEMENT),
-        false => String::new(),
-    };
-    let header = format!(
-        "<?xml version='1.0'?><stream:stream xmlns='{}' xmlns:stream='{}'{management} to='{}'>",
-        ns::COMPONENT_ACCEPT,
-        ns::STREAMS,
-        escape(hello.jid),
-    );
+    let mut header = stream_header(ns::COMPONENT_ACCEPT);
+    if hello.management {
+        header = header
+            .attr("xmlns:xc", ns::MANAGEMENT)
+            .attr("xc:management", 1);
+    }
+    let header = header.attr("to", hello.jid).document_start();
     send(&mut io, &header).await?;
     let header = match next_frame(&mut io, &mut framer).await? {
         Frame::Open(header) => header,
@@ -139,7 +136,7 @@ async fn greet(mut io: Box<dyn Io>, hello: Hello<'_>) -> Result<Connection, Fail
         return Err(failure.unwrap_or(Failure::Unexpected("stream header without id")));
     };
     let digest = handshake::digest(&id, hello.secret.expose_secret().as_bytes());
-    send(&mut io, &format!("<handshake>{digest}</handshake>")).await?;
+    send(&mut io, &xml::element("handshake").text(digest)).await?;
     let answer = expect_element(&mut io, &mut framer)
         .await
         .map_err(|failure| match failure {
@@ -181,11 +178,11 @@ pub(crate) async fn bind(
     }
     let Connection { io, framer, .. } = connection;
     if let Opening::Resume { previd, h } = session.opening() {
-        let resume = format!(
-            "<resume xmlns='{}' previd='{}' h='{h}'/>",
-            ns::SM,
-            escape(previd)
-        );
+        let resume = xml::element("resume")
+            .ns(ns::SM)
+            .attr("previd", previd)
+            .attr("h", h)
+            .empty();
         send(io, &resume).await?;
         let answer = expect_element(io, framer).await?;
         if answer.is("resumed", ns::SM) {
@@ -203,7 +200,14 @@ pub(crate) async fn bind(
         session.resume_failed(h);
         resumption_failed = Some(h.is_some());
     }
-    send(io, &format!("<enable xmlns='{}' resume='true'/>", ns::SM)).await?;
+    send(
+        io,
+        &xml::element("enable")
+            .ns(ns::SM)
+            .attr("resume", true)
+            .empty(),
+    )
+    .await?;
     let answer = expect_element(io, framer).await?;
     if !answer.is("enabled", ns::SM) {
         return Err(Failure::Unexpected("not enabled"));

@@ -18,6 +18,7 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 use tracing_subscriber::EnvFilter;
 use xmpp_core::stanza::Kind;
+use xmpp_core::xml::element;
 
 use crate::arguments::{Arguments, LogFormat};
 use crate::runner::Runner;
@@ -95,8 +96,13 @@ async fn run(arguments: Arguments) -> anyhow::Result<u64> {
 async fn probe(jid: &str, bridge: &Bridge, receiver: &mut Receiver) -> anyhow::Result<()> {
     let since_epoch = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH);
     let id = format!("probe-{}", since_epoch.unwrap_or_default().as_nanos());
-    let message =
-        format!("<message from='{jid}' to='{jid}' id='{id}'><body>probe</body></message>");
+    let message = String::from(
+        element("message")
+            .attr("from", jid)
+            .attr("to", jid)
+            .attr("id", &id)
+            .child(element("body").text("probe")),
+    );
     let round_trip = async {
         bridge.send(message.into()).await?;
         while let Some(incoming) = receiver.recv().await {

@@ -5,6 +5,7 @@ use bytes::Bytes;
 use xmpp_core::error::StanzaCondition;
 use xmpp_core::ns;
 use xmpp_core::stanza::{Kind, Stanza};
+use xmpp_core::xml::element;
 
 use crate::bridge::Incoming;
 
@@ -29,12 +30,15 @@ pub fn answer(incoming: &Incoming) -> Option<Bytes> {
 }
 
 fn disco_info() -> String {
-    format!(
-        "<query xmlns='{info}'><identity category='component' type='generic' name='callbridge'/>\
-         <feature var='{info}'/><feature var='{ping}'/></query>",
-        info = ns::DISCO_INFO,
-        ping = ns::PING,
-    )
+    let identity = element("identity")
+        .attr("category", "component")
+        .attr("type", "generic")
+        .attr("name", "callbridge");
+    let feature = |name| element("feature").attr("var", name).empty();
+    element("query")
+        .ns(ns::DISCO_INFO)
+        .children([identity.empty(), feature(ns::DISCO_INFO), feature(ns::PING)])
+        .into()
 }
 
 #[cfg(test)]

@@ -19,11 +19,11 @@
 mod up;
 
 use std::collections::VecDeque;
-use std::fmt::Write as _;
 use std::time::Instant;
 
 use bytes::{BufMut, Bytes, BytesMut};
 use xmpp_core::ns;
+use xmpp_core::xml::element;
 
 use self::up::Up;
 use crate::config::Timing;
@@ -319,8 +319,13 @@ impl Session {
         let owed = self.confirmed.wrapping_sub(self.told);
         if up.must_answer(owed, &self.timing, now) {
             self.told = self.confirmed;
-            // Writing to a BytesMut cannot fail.
-            let _ = write!(out, "<a xmlns='{}' h='{}'/>", ns::SM, self.told);
+            out.extend_from_slice(
+                element("a")
+                    .ns(ns::SM)
+                    .attr("h", self.told)
+                    .empty()
+                    .as_bytes(),
+            );
         }
     }
 
@@ -329,7 +334,7 @@ impl Session {
             return;
         };
         if up.must_ask(appended, &self.timing, now) {
-            let _ = write!(out, "<r xmlns='{}'/>", ns::SM);
+            out.extend_from_slice(element("r").ns(ns::SM).empty().as_bytes());
         }
     }
 }
@@ -379,11 +384,12 @@ pub struct AckError {
 impl AckError {
     /// The application-specific condition for the stream error.
     pub fn to_xml(&self) -> String {
-        let (h, sent) = (self.h, self.sent);
-        format!(
-            "<handled-count-too-high xmlns='{}' h='{h}' send-count='{sent}'/>",
-            ns::SM
-        )
+        element("handled-count-too-high")
+            .ns(ns::SM)
+            .attr("h", self.h)
+            .attr("send-count", self.sent)
+            .empty()
+            .into()
     }
 }
 

@@ -37,7 +37,7 @@ mod tag;
 
 mod check;
 mod data_form;
-mod xml;
+pub mod xml;
 
 pub mod framer;
 

@@ -11,17 +11,25 @@ use crate::text::escape;
 
 /// A well-formed sequence of elements, which may be empty.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Xml(String);
+pub struct Xml(String);
 
 /// An element whose start tag is being written.
+#[derive(Debug)]
 #[must_use]
-pub(crate) struct Element<'a> {
+pub struct Element<'a> {
     name: &'a str,
     out: String,
 }
 
+/// Begins the header of a stream with this content namespace.
+pub fn stream_header(namespace: &str) -> Element<'static> {
+    element("stream:stream")
+        .ns(namespace)
+        .attr("xmlns:stream", crate::ns::STREAMS)
+}
+
 /// Begins an element.
-pub(crate) fn element(name: &'static str) -> Element<'static> {
+pub fn element(name: &'static str) -> Element<'static> {
     Element::new(name)
 }
 
@@ -37,11 +45,22 @@ impl<'a> Element<'a> {
         Self::new(child.name).ns(child.namespace().unwrap_or_default())
     }
 
-    pub(crate) fn ns(self, namespace: &str) -> Self {
+    /// Begins an element whose name is no constant; `None` unless the name is a plain one of ASCII.
+    pub fn named(name: &'a str) -> Option<Self> {
+        let is_plain = name
+            .bytes()
+            .all(|it| it.is_ascii_alphanumeric() || b"-_".contains(&it));
+        (is_plain && name.starts_with(|first: char| first.is_ascii_alphabetic()))
+            .then(|| Self::new(name))
+    }
+
+    /// Declares the default namespace.
+    pub fn ns(self, namespace: &str) -> Self {
         self.attr("xmlns", namespace)
     }
 
-    pub(crate) fn attr(mut self, name: &str, value: impl Display) -> Self {
+    /// Adds an attribute.
+    pub fn attr(mut self, name: &'static str, value: impl Display) -> Self {
         self.out.extend([" ", name, "='"]);
         let _ = write!(Escaping(&mut self.out), "{value}");
         self.out.push('\'');
@@ -49,40 +68,44 @@ impl<'a> Element<'a> {
     }
 
     /// Adds an attribute if it has a value.
-    pub(crate) fn attr_if(self, name: &str, value: Option<impl Display>) -> Self {
+    pub fn attr_if(self, name: &'static str, value: Option<impl Display>) -> Self {
         match value {
             Some(value) => self.attr(name, value),
             None => self,
         }
     }
 
-    pub(crate) fn empty(self) -> Xml {
+    /// Ends the element without content.
+    pub fn empty(self) -> Xml {
         Xml(self.out + "/>")
     }
 
-    pub(crate) fn text(mut self, text: impl Display) -> Xml {
+    /// Ends the element with a text.
+    pub fn text(mut self, text: impl Display) -> Xml {
         self.out.push('>');
         let _ = write!(Escaping(&mut self.out), "{text}");
         self.end()
     }
 
-    pub(crate) fn child(self, child: Xml) -> Xml {
+    /// Ends the element with a child.
+    pub fn child(self, child: Xml) -> Xml {
         self.children([child])
     }
 
-    pub(crate) fn children(mut self, children: impl IntoIterator<Item = Xml>) -> Xml {
+    /// Ends the element with children.
+    pub fn children(mut self, children: impl IntoIterator<Item = Xml>) -> Xml {
         self.out.push('>');
         self.out.extend(children.into_iter().map(|child| child.0));
         self.end()
     }
 
     /// The start tag alone, as the header of a stream.
-    pub(crate) fn start_tag(self) -> String {
+    pub fn start_tag(self) -> String {
         self.out + ">"
     }
 
     /// The XML declaration and the start tag.
-    pub(crate) fn document_start(self) -> String {
+    pub fn document_start(self) -> String {
         "<?xml version='1.0'?>".to_owned() + &self.start_tag()
     }
 

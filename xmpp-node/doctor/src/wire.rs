@@ -14,7 +14,7 @@ use tokio_rustls::client::TlsStream;
 use xmpp_core::error::StreamCondition;
 use xmpp_core::framer::{Element, Frame, Framer, Limits, StreamHeader};
 use xmpp_core::ns;
-use xmpp_core::text::escape;
+use xmpp_core::xml::stream_header;
 use xmpp_node_client::tls::{Judge, Shown, Verifier, provider};
 
 use crate::facts::Certificate;
@@ -37,15 +37,18 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Wire<S> {
             io,
             framer: Framer::new(Limits::default()),
         };
-        let management = match managed {
-            true => format!(" xmlns:xc='{}' xc:management='1'", ns::MANAGEMENT),
-            false => String::new(),
-        };
-        let streams = ns::STREAMS;
-        let to = escape(to);
-        wire.send(&format!(
-            "<?xml version='1.0'?><stream:stream xmlns='{content_ns}' xmlns:stream='{streams}'{management} to='{to}' version='1.0'>"
-        ))
+        let mut header = stream_header(content_ns);
+        if managed {
+            header = header
+                .attr("xmlns:xc", ns::MANAGEMENT)
+                .attr("xc:management", 1);
+        }
+        wire.send(
+            &header
+                .attr("to", to)
+                .attr("version", "1.0")
+                .document_start(),
+        )
         .await?;
         match wire.frame().await? {
             Frame::Open(header) => Ok((wire, header)),

@@ -7,12 +7,11 @@
 //! Many stanzas are copied into one buffer, although each could be a slice of a vectored write: TLS cuts records of 16
 //! KiB out of a buffer, while slices would make smaller records and more system calls.
 
-use std::fmt::Write as _;
-
 use bytes::BytesMut;
 use xmpp_core::ns;
 use xmpp_core::router::{Item, Level, Router, Session};
 use xmpp_core::stanza::Kind;
+use xmpp_core::xml::element;
 
 /// Bytes of stanzas in the buffer, after which no more are copied.
 pub(super) const FILL_BYTES: usize = 64 * 1024;
@@ -54,21 +53,19 @@ fn insert(router: &Router, session: &Session, item: &Item, carried: bool, text: 
         false => domain,
     };
     let id = router.stanza_id(item.index, item.offset);
-    // Writing to a String cannot fail.
-    let _ = write!(
-        text,
-        "<stanza-id xmlns='{}' id='{id}' by='{by}'/>",
-        ns::STANZA_ID,
+    text.push_str(
+        &element("stanza-id")
+            .ns(ns::STANZA_ID)
+            .attr("id", id)
+            .attr("by", by)
+            .empty(),
     );
     if carried && item.original && !item.stanza.has_child("delay", ns::DELAY) {
         let stamp =
             jiff::Timestamp::from_millisecond(i64::try_from(item.stamp).unwrap_or(i64::MAX))
                 .unwrap_or_default();
-        let _ = write!(
-            text,
-            "<delay xmlns='{}' from='{domain}' stamp='{stamp:.3}'/>",
-            ns::DELAY
-        );
+        let delay = element("delay").ns(ns::DELAY).attr("from", domain);
+        text.push_str(&delay.attr("stamp", format_args!("{stamp:.3}")).empty());
     }
 }
 

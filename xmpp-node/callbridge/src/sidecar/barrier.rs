@@ -8,13 +8,12 @@
 //! removed.
 
 use std::collections::VecDeque;
-use std::fmt::Write as _;
 use std::time::{Duration, Instant};
 
 use bytes::{BufMut, BytesMut};
 use xmpp_core::framer::Element;
 use xmpp_core::ns;
-use xmpp_core::text::escape;
+use xmpp_core::xml::element;
 
 use crate::bridge::Incoming;
 use crate::config::Window;
@@ -40,8 +39,8 @@ pub(crate) struct Barrier {
     rules: Rules,
     /// Prefix of the ids of all pings, which no other stanza has.
     prefix: String,
-    /// `from` and `to` of the pings, escaped.
-    addresses: String,
+    /// `from` and `to` of the pings.
+    addresses: [String; 2],
     kept: VecDeque<Incoming>,
     bytes: usize,
     /// Number of stanzas in `kept` that were written to the present connection.
@@ -71,7 +70,7 @@ impl Barrier {
         Self {
             rules,
             prefix: format!("xc-sidecar-{token}-"),
-            addresses: format!("from='{}' to='{}'", escape(domain), escape(jid)),
+            addresses: [domain, jid].map(str::to_owned),
             kept: VecDeque::new(),
             bytes: 0,
             written: 0,
@@ -174,13 +173,13 @@ impl Barrier {
                 covered: self.written,
                 sent: now,
             });
-            let (prefix, number, addresses) = (&self.prefix, self.pings, &self.addresses);
-            // Writing to a BytesMut cannot fail.
-            let _ = write!(
-                out,
-                "<iq type='get' id='{prefix}{number}' {addresses}><ping xmlns='{}'/></iq>",
-                ns::PING
-            );
+            let ([from, to], id) = (&self.addresses, format!("{}{}", self.prefix, self.pings));
+            let iq = element("iq")
+                .attr("type", "get")
+                .attr("id", id)
+                .attr("from", from)
+                .attr("to", to);
+            out.extend_from_slice(iq.child(element("ping").ns(ns::PING).empty()).as_bytes());
         }
     }
 

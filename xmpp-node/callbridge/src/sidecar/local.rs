@@ -10,7 +10,7 @@ use xmpp_core::error::{StreamCondition, StreamError};
 use xmpp_core::framer::{Element, Frame, Framer};
 use xmpp_core::jid::Jid;
 use xmpp_core::stanza::Stanza;
-use xmpp_core::text::escape;
+use xmpp_core::xml::stream_header;
 use xmpp_core::{handshake, ns};
 
 use super::Settings;
@@ -125,12 +125,11 @@ impl Local {
         let Frame::Open(header) = self.next_frame().await? else {
             return Err(StreamCondition::NotWellFormed.into());
         };
-        let answer = format!(
-            "<?xml version='1.0'?><stream:stream xmlns='{}' xmlns:stream='{}' from='{}' id='{id}' xml:lang='en'>",
-            ns::COMPONENT_ACCEPT,
-            ns::STREAMS,
-            escape(&settings.jid),
-        );
+        let answer = stream_header(ns::COMPONENT_ACCEPT)
+            .attr("from", &settings.jid)
+            .attr("id", id)
+            .attr("xml:lang", "en")
+            .document_start();
         self.stream.write_all(answer.as_bytes()).await?;
         if header.content_ns != ns::COMPONENT_ACCEPT {
             return Err(StreamCondition::InvalidNamespace.into());

@@ -27,7 +27,7 @@ use crate::framer::{Frame, StreamHeader};
 use crate::jid::Jid;
 use crate::ns;
 use crate::router::SessionId;
-use crate::xml::element;
+use crate::xml::{element, stream_header};
 use established::Established;
 use negotiation::{handshake, manage, refused, verified};
 
@@ -269,9 +269,7 @@ impl ComponentStream {
 
     fn write_header(&mut self, from: &str, managed: bool, out: &mut Vec<Action>) {
         self.header_sent = true;
-        let mut header = element("stream:stream")
-            .ns(ns::COMPONENT_ACCEPT)
-            .attr("xmlns:stream", ns::STREAMS)
+        let mut header = stream_header(ns::COMPONENT_ACCEPT)
             .attr("from", from)
             .attr("id", &self.id)
             .attr("xml:lang", "en");

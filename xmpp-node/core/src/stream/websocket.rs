@@ -16,7 +16,7 @@ use std::fmt::Write as _;
 use crate::framer::{Element, Frame, StreamHeader};
 use crate::ns;
 use crate::tag::{TagReader, checked, first_tag, namespace_in};
-use crate::xml::element;
+use crate::xml::{element, stream_header};
 
 /// The text on a stream for a message of a client.
 #[must_use]
@@ -47,13 +47,14 @@ fn framing(message: &str) -> Option<&str> {
 
 /// The stream header with the attributes of `<open/>` (RFC 7395, 3.4).
 fn header(open: &str) -> String {
-    let mut header = element("stream:stream")
-        .ns(ns::CLIENT)
-        .attr("xmlns:stream", ns::STREAMS);
+    let mut header = stream_header(ns::CLIENT);
     if let Ok(mut reader) = TagReader::new(first_tag(open.trim_start())) {
         while let Ok(Some(attribute)) = reader.next_attribute() {
             let name = match (attribute.name.prefix, attribute.name.local) {
-                ("", name @ ("to" | "from" | "id" | "version")) => name,
+                ("", "to") => "to",
+                ("", "from") => "from",
+                ("", "id") => "id",
+                ("", "version") => "version",
                 ("xml", "lang") => "xml:lang",
                 _ => continue,
             };

@@ -10,6 +10,7 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 use xmpp_core::error::StreamCondition;
 use xmpp_core::ns;
+use xmpp_core::xml::element;
 use xmpp_node_client::tls::unchecked_name;
 
 use crate::facts::{Certificate, Reach, Service};
@@ -167,7 +168,7 @@ async fn starttls(tcp: TcpStream, domain: &str) -> Result<Option<TcpStream>, Str
     {
         return Err("it offers no STARTTLS".to_owned());
     }
-    let asked = format!("<starttls xmlns='{}'/>", ns::TLS);
+    let asked = element("starttls").ns(ns::TLS).empty();
     wire.send(&asked).await.map_err(failed)?;
     let answer = match wire.element().await {
         Err(WireError::Closed | WireError::Stream(StreamCondition::SystemShutdown)) => {

@@ -12,6 +12,7 @@ use rustls::pki_types::ServerName;
 use secrecy::{ExposeSecret as _, SecretString};
 use tokio::time::timeout;
 use xmpp_core::error::StreamCondition;
+use xmpp_core::xml::element;
 use xmpp_core::{handshake, ns};
 
 use super::ports::{ANSWERING, connect};
@@ -146,7 +147,7 @@ async fn attempt(
         };
     };
     let digest = handshake::digest(&id, secret.expose_secret().as_bytes());
-    let sent = wire.send(&format!("<handshake>{digest}</handshake>")).await;
+    let sent = wire.send(&element("handshake").text(digest)).await;
     let answer = match sent {
         Ok(()) => wire.element().await,
         Err(error) => Err(error),

@@ -4,7 +4,7 @@ use crate::error::{StreamCondition, StreamError};
 use crate::framer::StreamHeader;
 use crate::jid::Jid;
 use crate::ns;
-use crate::xml::element;
+use crate::xml::stream_header;
 
 /// Checks the header of a client, and returns its `from`.
 ///
@@ -40,9 +40,7 @@ pub(crate) fn check(header: &StreamHeader, domain: &str) -> Result<Option<Jid>, 
 
 /// The header of the server. `to` is the `from` of the client's header.
 pub(crate) fn write(domain: &str, id: &str, to: Option<&Jid>) -> String {
-    let header = element("stream:stream")
-        .ns(ns::CLIENT)
-        .attr("xmlns:stream", ns::STREAMS)
+    let header = stream_header(ns::CLIENT)
         .attr("from", domain)
         .attr_if("to", to);
     header
