@@ -6,6 +6,7 @@ import urllib.request
 import pytest
 from slixmpp.exceptions import IqError
 
+import diagnosis
 from harness import CEILING, Cluster, eventually, printed
 from test_rooms import PASSWORD, Occupant, end
 
@@ -27,12 +28,12 @@ async def test_a_budget_is_lowered_and_raised_under_a_client(cluster: Cluster) -
             for number in range(100):
                 await ann.update_roster(f"c{number}@{cluster.domain}", name="n" * 1000)
         assert 50 < number < 60
+        assert diagnosis.run(cluster.binaries, "--socket", cluster.nodes[1].socket, "doctor").one("budget_nearly_full", "module roster")
     finally:
         limits = cluster.xmpp(third, "cluster", "limits", "--budget", "roster=default")
     assert limits["budgets"]["roster"]["limit"] == limits["state_bytes"] // 4
     await ann.update_roster(f"more@{cluster.domain}")
     await end(ann)
-    cluster.xmpp(first, "user", "remove", ann.boundjid.user)
 
 
 async def test_limits_change_wholly_or_not_at_all(cluster: Cluster) -> None:
@@ -76,7 +77,9 @@ async def test_contact_addresses_are_discovered_and_the_capabilities_cover_them(
 
 async def test_time_and_last_activity(cluster: Cluster) -> None:
     ann, bob = [await user(cluster, name, "xep_0012", "xep_0202") for name in ("leaver", "watcher")]
-    time = (await bob.plugin["xep_0202"].get_entity_time(cluster.domain))["entity_time"]["utc"]
+    answer = await bob.plugin["xep_0202"].get_entity_time(cluster.domain)
+    # slixmpp 1.17 cannot parse a time that ends with Z, as XEP-0202 demands.
+    time = datetime.datetime.fromisoformat(answer.xml.findtext(".//{urn:xmpp:time}utc"))
     assert abs(time - datetime.datetime.now(datetime.UTC)) < datetime.timedelta(minutes=1)
     last, own = bob.plugin["xep_0012"].get_last_activity, ann.boundjid.bare
     with pytest.raises(IqError, match="forbidden"):

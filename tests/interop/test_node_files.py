@@ -119,7 +119,7 @@ async def test_a_reload_names_the_changed_settings_that_it_has_not_taken_up(clus
     async with lone(tmp_path, cluster.binaries, free_ports) as node:
         assert not node.xmpp("reload")
         file = tmp_path / "node.toml"
-        file.write_text(file.read_text().replace("[clients]", "# a comment\n[clients]\nplain = true") + "[limits]\nconnections = 77\n")
+        file.write_text(file.read_text().replace("[clients]", "# a comment\n[clients]\nplain = true") + "[limits]\nconnections = 7700\n")
         assert node.xmpp("reload") == {"need_restart": ["clients.plain", "limits.connections"]}
         good = file.read_text()
         file.write_text(good + "conections = 5\n")

@@ -73,6 +73,8 @@ async def test_those_who_are_removed_get_301_307_321_322(cluster: Cluster, rooms
 async def test_who_reads_nothing_gets_333_and_the_end_of_all_rooms_gives_332(cluster: Cluster, rooms: str) -> None:
     room = f"hall@{rooms}"
     ann, bob = await occupants(cluster, room, ["ann", "bob"])
+    # Anybody but an owner of all rooms would be slowed down.
+    cluster.xmpp(cluster.nodes[0], "room", "serve", "--owner", ann.boundjid.bare)
     bob.transport.pause_reading()
     for number in range(130):  # more than the 24 MiB that rooms may queue
         ann.send_raw(f"<message to='{room}' type='groupchat'><body>{'x' * 200_000}</body></message>")

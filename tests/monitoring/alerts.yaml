@@ -161,6 +161,20 @@ tests:
               summary: A bridge of the XMPP cluster xmpp does not read, and 9000 stanzas wait for it.
               runbook_url: monitoring.md#xmppqueuefills
 
+  - interval: 1m
+    input_series:
+      - {series: 'xmpp_module_bytes{instance="a", name="roster", namespace="calls", xmpp_cluster="xmpp"}', values: 70x10 90x10}
+      - {series: 'xmpp_module_budget_bytes{instance="a", name="roster", namespace="calls", xmpp_cluster="xmpp"}', values: 100x20}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: XmppBudgetFills}
+      - eval_time: 18m
+        alertname: XmppBudgetFills
+        exp_alerts:
+          - exp_labels: {name: roster, namespace: calls, xmpp_cluster: xmpp, severity: warning}
+            exp_annotations:
+              summary: The module roster of the XMPP cluster xmpp has used most of its budget.
+              runbook_url: monitoring.md#xmppbudgetfills
+
   # Time begins at 0 here: the certificate ends after 14 days and one hour.
   - interval: 1m
     input_series:

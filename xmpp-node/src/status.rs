@@ -211,6 +211,7 @@ impl Node {
                 self.web_apps(&router),
             )
         };
+        let budgets = budgets(&self.streams.applied.router());
         NodeStatus {
             name: local.name.clone(),
             id: NodeId(local.id),
@@ -248,6 +249,7 @@ impl Node {
             timing: Some(self.timing()),
             level: Some(self.consensus.level_status()),
             web_apps: Some(web_apps),
+            budgets,
         }
     }
 
@@ -366,4 +368,18 @@ impl Node {
 
 fn address(member: &Member) -> Option<HostPort> {
     member.peer.parse().ok()
+}
+
+/// Below level 5 all modules share one budget, which no command can raise.
+fn budgets(router: &Router) -> Vec<LimitUsage> {
+    let all = router
+        .budgets()
+        .into_iter()
+        .filter(|_| router.level() >= xmpp_core::router::Level::V0_3);
+    all.map(|(name, it)| LimitUsage {
+        name: name.to_owned(),
+        used: it.used,
+        most: it.limit,
+    })
+    .collect()
 }

@@ -67,6 +67,13 @@ groups:
         annotations:
           summary: A bridge of the XMPP cluster {{ $labels.xmpp_cluster }} does not read, and {{ $value }} stanzas wait for it.
           runbook_url: monitoring.md#xmppqueuefills
+      - alert: XmppBudgetFills
+        expr: max by (namespace, xmpp_cluster, name) (xmpp_module_bytes / xmpp_module_budget_bytes) > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The module {{ $labels.name }} of the XMPP cluster {{ $labels.xmpp_cluster }} has used most of its budget.
+          runbook_url: monitoring.md#xmppbudgetfills
       - alert: XmppCertificateExpires
         expr: xmpp_certificate_expiry_seconds - time() < 14 * 86400
         for: 10m

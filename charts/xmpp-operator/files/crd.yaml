@@ -426,7 +426,7 @@ spec:
                     type: boolean
                   idleTimeoutSeconds:
                     description: |-
-                      Seconds for which a client may be silent before a member asks it for a sign of life. Phones need some minutes to save their
+                      Seconds for which a client may be silent before a member pings it. Phones need some minutes to save their
                       batteries. Default 30.
                     format: int64
                     maximum: 86400.0

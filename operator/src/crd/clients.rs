@@ -17,7 +17,7 @@ pub struct ClientsSpec {
     /// Offers the SASL mechanism PLAIN beside SCRAM. Each login by PLAIN costs a member some milliseconds. Default false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub plain: bool,
-    /// Seconds for which a client may be silent before a member asks it for a sign of life. Phones need some minutes to save their
+    /// Seconds for which a client may be silent before a member pings it. Phones need some minutes to save their
     /// batteries. Default 30.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 5, max = 86_400))]

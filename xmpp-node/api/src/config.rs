@@ -180,7 +180,7 @@ pub struct Clients {
     /// Bytes that the node reads from one stream of a client per second. Default none; 1 024 to 1 073 741 824.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub bytes_per_second: Option<u64>,
-    /// How long a client may be silent before it is asked for a sign of life, which it has 10 s to give. Default
+    /// How long a client may be silent before it gets a ping, which it has 10 s to answer. Default
     /// `timing.idle_timeout`; 5s to 24h. XEP-0478 announces it as `idle-seconds`.
     #[serde(
         with = "duration_text::optional",

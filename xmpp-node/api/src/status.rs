@@ -162,6 +162,9 @@ pub struct NodeStatus {
     /// What it offers to web apps, and who is there.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub web_apps: Option<WebAppStatus>,
+    /// The budgets of modules, from level 5 on.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub budgets: Vec<LimitUsage>,
 }
 
 /// The domain that a node serves, and the addresses that it listens on; an absent address is switched off.

@@ -88,5 +88,6 @@ pub fn sample(number: u64) -> NodeStatus {
         timing: None,
         level: None,
         web_apps: None,
+        budgets: Vec::new(),
     }
 }

@@ -112,7 +112,7 @@ impl Timestamp {
         self.unix_ms
     }
 
-    /// The time in a form for people, in UTC: `2017-Aug-13 07:27:58`.
+    /// The time in a form for people, in UTC: `2020-Jan-01 00:07:58`.
     #[must_use]
     pub fn shown(self) -> String {
         self.civil().strftime("%Y-%b-%d %H:%M:%S").to_string()
@@ -183,7 +183,7 @@ impl fmt::Display for TimeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Duration => "not a duration: write a whole number and a unit, as \"150ms\", \"30s\", \"5m\" or \"1h\"",
-            Self::Timestamp => "not an instant: write it as \"2017-08-13T07:27:58Z\"",
+            Self::Timestamp => "not an instant: write it as \"2020-01-01T00:07:58Z\"",
         })
     }
 }
@@ -226,9 +226,9 @@ mod tests {
 
     #[test]
     fn instants_are_printed_as_rfc_3339_and_as_the_seed_does() {
-        let instant = Timestamp::from_unix_ms(1_502_609_278_042);
-        assert_eq!(instant.to_string(), "2017-08-13T07:27:58.042Z");
-        assert_eq!(instant.shown(), "2017-Aug-13 07:27:58");
+        let instant = Timestamp::from_unix_ms(1_577_837_278_042);
+        assert_eq!(instant.to_string(), "2020-01-01T00:07:58.042Z");
+        assert_eq!(instant.shown(), "2020-Jan-01 00:07:58");
         assert_eq!(Timestamp::default().to_string(), "1970-01-01T00:00:00.000Z");
         assert_eq!(
             Timestamp::from_unix_ms(u64::MAX).to_string(),

@@ -265,7 +265,7 @@ mod tests {
             jid: "hall@conference.example.test".to_owned(),
             title: String::new(),
             occupants: 1,
-            created: Timestamp::from_unix_ms(1_502_609_278_000),
+            created: Timestamp::from_unix_ms(1_577_837_278_000),
             persistent: true,
             members_only: false,
             password: false,

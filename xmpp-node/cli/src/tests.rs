@@ -51,7 +51,7 @@ List of peers
 198.51.100.30:5222 (Leader)
 198.51.100.31:5222
 198.51.100.32:5222
-Last state change: 2017-Aug-13 07:27:58
+Last state change: 2020-Jan-01 00:07:58
 Key file           : cluster.key
 Certificate file   : cluster.cer
 Trust bundle       : cluster.cer
@@ -93,10 +93,10 @@ fn a_failed_cluster_says_who_is_missing_since_when() {
     // The second one took the quorum with it.
     let end = format!(
         "\
-Leader             : none, FOLLOWER since 2017-Aug-13 07:27:58
-Quorum             : lost, 1 of 2 votes needed are here, since 2017-Aug-13 07:28:58
-Unreachable        : xmpp1 (voter) at {} since 2017-Aug-13 07:27:58
-Unreachable        : xmpp2 (voter) at {} since 2017-Aug-13 07:28:58
+Leader             : none, FOLLOWER since 2020-Jan-01 00:07:58
+Quorum             : lost, 1 of 2 votes needed are here, since 2020-Jan-01 00:08:58
+Unreachable        : xmpp1 (voter) at {} since 2020-Jan-01 00:07:58
+Unreachable        : xmpp2 (voter) at {} since 2020-Jan-01 00:08:58
 ",
         status.peers[0].address, status.peers[1].address
     );
@@ -300,7 +300,7 @@ fn one_nodes_status_is_told_for_people() {
         "State                 : FOLLOWER, term 4, led by xmpp1",
         "Votes                 : 3 seen, 2 needed",
         "Unaccounted           : 0",
-        "Callbridge            : cb1.example.test, attached to xmpp2 since 2017-Aug-13 07:27:58, 2 queued",
+        "Callbridge            : cb1.example.test, attached to xmpp2 since 2020-Jan-01 00:07:58, 2 queued",
     ] {
         assert!(text.lines().any(|found| found == line), "{line} in\n{text}");
     }

@@ -66,10 +66,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::modules::States;
-pub use crate::modules::muc::{
-    Affiliation, Counted, Counts, Occupant, ROOM_LIMITS, Role, Room, RoomChange, RoomService,
-    RoomSettings,
-};
+
 use apply::Context;
 pub use apply::{ApplyEvent, Refusal};
 pub use bridges::shared::MAX_CONNECTIONS;

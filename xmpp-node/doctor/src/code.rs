@@ -87,7 +87,8 @@ codes! {
     LearnerIdle = "learner_idle", "A member has caught up, and was not made a voter.";
     FewMembers = "few_members", "The cluster does not survive the loss of a node, or survives no more than a smaller one.";
     WebAppsDiffer = "web_apps_differ", "Nodes offer different things to web apps, which move from one to another.";
-    ConferencesNearlyFull = "conferences_nearly_full", "Chat rooms or guests have used four fifths of a limit, at which newcomers are refused.";
+    BudgetNearlyFull = "budget_nearly_full", "A module, such as that of rosters, has used four fifths of its budget.";
+    ConferencesNearlyFull =  "conferences_nearly_full", "Chat rooms or guests have used four fifths of a limit, at which newcomers are refused.";
     LevelTooLow = "level_too_low", "The level of the cluster does not allow yet what the configuration asks for.";
     RelayUnreachable = "relay_unreachable", "A STUN or TURN server that clients are told of does not answer.";
     RelayWithoutPassword = "relay_without_password", "Clients are told of a TURN server, and get no password for it.";

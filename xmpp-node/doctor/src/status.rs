@@ -1,6 +1,7 @@
 //! Findings from the status of a single node.
 
 mod bridges;
+mod budgets;
 mod clients;
 mod disk;
 mod distance;
@@ -22,6 +23,7 @@ pub fn findings(status: &NodeStatus, now: Timestamp) -> Vec<Finding> {
     found.extend(divergence::findings(status));
     found.extend(unreachable(status));
     found.extend(bridges::findings(status, now));
+    found.extend(budgets::findings(status));
     found.extend(clients::findings(status));
     found.extend(disk::findings(status));
     found.extend(distance::findings(status));

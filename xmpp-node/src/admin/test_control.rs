@@ -124,7 +124,7 @@ fn bridge(name: &str, secret: Option<Secret>) -> Bridge {
 
 /// The status of three healthy nodes, as the third one sees it.
 pub fn status() -> NodeStatus {
-    let since = Timestamp::from_unix_ms(1_502_609_278_000);
+    let since = Timestamp::from_unix_ms(1_577_837_278_000);
     let address = |number: u64| {
         format!("198.51.100.{}:7222", 29 + number)
             .parse()

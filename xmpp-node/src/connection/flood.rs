@@ -1,6 +1,6 @@
 //! Slows a stream down that sends to a room faster than another occupant reads, before that one must leave the room.
 //!
-//! While all connected occupants keep up, nothing waits. Once one of them is behind, each sender may fill a queue only at
+//! While all occupants keep up, nothing waits. Once one of them is behind, each sender may fill a queue only at
 //! the pace of [`PACES`]. People who type never reach that pace, so a reader that has stalled does not silence the room.
 //! Nothing is refused: the node reads the stream more slowly.
 

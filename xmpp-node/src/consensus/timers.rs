@@ -154,7 +154,7 @@ impl Timers {
 
     /// Lets rooms be told of departures that were put off, by one command at a time.
     fn departures(&mut self, consensus: &Consensus) {
-        let untold = consensus.applied.router().untold_departures();
+        let untold = consensus.applied.router().deferred_leaves();
         if untold > 0 && consensus.applied.last_request() >= self.telling {
             self.telling = consensus.proposals.propose(&Command::TellDepartures);
         }

@@ -5,7 +5,7 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::info::Info;
 use prometheus_client::registry::Unit;
-use xmpp_core::router::ROOM_LIMITS;
+use xmpp_core::modules::muc::ROOM_LIMITS;
 use xmpp_node_api::config::{Clients, Limits};
 use xmpp_node_api::version::{COMMIT, NUMBER};
 
@@ -19,12 +19,14 @@ impl Metrics {
             family.get_or_create(&Named { name }).set(signed(value))
         };
         let limits = router.limits();
-        set(
-            &self.limit,
-            "session_queue_stanzas",
-            limits.queue_stanzas.into(),
-        );
-        set(&self.limit, "session_queue_bytes", limits.queue_bytes);
+        for (name, value) in [
+            ("session_queue_stanzas", limits.queue_stanzas.into()),
+            ("bridge_queue_stanzas", limits.queue_stanzas.into()),
+            ("session_queue_bytes", limits.queue_bytes),
+            ("bridge_queue_bytes", limits.queue_bytes),
+        ] {
+            set(&self.limit, name, value);
+        }
         set(&self.limit, "state_bytes", limits.state_bytes);
         for (module, budget) in router.budgets() {
             set(&self.module_bytes, module, budget.used);

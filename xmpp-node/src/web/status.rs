@@ -362,7 +362,7 @@ mod tests {
         main(
             status,
             &Traffic::default(),
-            Timestamp::from_unix_ms(1_502_609_278_000),
+            Timestamp::from_unix_ms(1_577_837_278_000),
             Instant::now(),
         )
         .into_string()
@@ -404,7 +404,7 @@ mod tests {
     #[test]
     fn bridges_with_faults_come_first_and_a_refusal_of_long_ago_is_not_shown() {
         let mut status = status();
-        let at = Timestamp::from_unix_ms(1_502_609_200_000);
+        let at = Timestamp::from_unix_ms(1_577_837_200_000);
         let connected = status.bridges.remove(0);
         let refused = BridgeStatus {
             name: "cb2".to_owned(),

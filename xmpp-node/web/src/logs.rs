@@ -243,16 +243,16 @@ mod tests {
     fn a_line_is_exported_as_people_and_as_programs_read_it() {
         let line = Line {
             number: 1,
-            at: Timestamp::from_unix_ms(1_502_609_278_042),
+            at: Timestamp::from_unix_ms(1_577_837_278_042),
             level: Level::WARN,
             message: "stream \"lost\" <&".to_owned(),
         };
         assert_eq!(
             as_text(&line),
-            "2017-Aug-13 07:27:58 WARN  stream \"lost\" <&\n"
+            "2020-Jan-01 00:07:58 WARN  stream \"lost\" <&\n"
         );
         let json: serde_json::Value = serde_json::from_str(&as_json(&line)).expect("JSON");
-        assert_eq!(json["time"], "2017-08-13T07:27:58.042Z");
+        assert_eq!(json["time"], "2020-01-01T00:07:58.042Z");
         assert_eq!(json["message"], "stream \"lost\" <&");
         let html = rows(&[Arc::new(line)]).into_string();
         assert!(html.contains("stream &quot;lost&quot; &lt;&amp;"), "{html}");

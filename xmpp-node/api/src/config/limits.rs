@@ -205,7 +205,8 @@ impl Limits {
         let rules = self
             .rules()
             .into_iter()
-            .filter_map(|(name, holds, rule)| (!holds).then(|| (name, rule.to_owned())));
+            .filter(|(_, holds, _)| !holds)
+            .map(|(name, _, rule)| (name, rule.to_owned()));
         ranges
             .chain(rules)
             .map(|(name, reason)| Fault::new(format!("limits.{name}"), reason))

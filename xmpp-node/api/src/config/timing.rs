@@ -41,7 +41,7 @@ pub struct Timing {
     /// 1s to 10m.
     #[serde(with = "duration_text")]
     pub barrier_timeout: Duration,
-    /// How long a component or client may be silent before it is asked for a sign of life, which it has 10 s to give.
+    /// How long a component or client may be silent before it gets a ping, which it has 10 s to answer.
     /// Default 30s; 5s to 1h. XEP-0478 announces it as `idle-seconds`. `[clients]` can say otherwise for clients.
     #[serde(with = "duration_text")]
     pub idle_timeout: Duration,
@@ -66,7 +66,7 @@ pub struct Timing {
 /// The timeouts of clients. What `[clients]` leaves out is as in `[timing]`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ClientTiming {
-    /// How long a client may be silent before it is asked for a sign of life.
+    /// How long a client may be silent before it gets a ping.
     pub idle: Duration,
     /// How long a client may be silent before TCP asks whether its host is there.
     pub keepalive: Duration,

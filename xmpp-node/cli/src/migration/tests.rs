@@ -55,7 +55,7 @@ List of peers
 198.51.100.30:5222 (Leader)
 198.51.100.31:5222
 198.51.100.32:5222
-Last state change: 2017-Aug-13 07:27:58
+Last state change: 2020-Jan-01 00:07:58
 Key file           : cluster.key
 Certificate file   : cluster.cer
 Trust bundle       : cluster.cer

@@ -98,8 +98,10 @@ impl Module for LastActivity {
                 .filter(|_| !cx.budget(THIS).is_full())
                 .unwrap_or_default();
             let status = status[..status.floor_char_boundary(STATUS_BYTES)].to_owned();
+            // A session outlives its connection.
+            let lost = cx.session(session).filter(|it| it.attached.is_none());
             let logout = Logout {
-                at: cx.now(),
+                at: lost.map_or_else(|| cx.now(), |it| it.since),
                 status,
             };
             cx.change_user(THIS, user, |last| *last = logout);

@@ -76,7 +76,7 @@ pub(super) use self::blocking::{hide_blocked, show_unblocked};
 pub use self::commands::{Command, RoomChange};
 pub(crate) use self::commands::{destroy, serve};
 pub use self::cost::ROOM_LIMITS;
-pub(crate) use self::deferred_leaves::tell_departures;
+pub(crate) use self::deferred_leaves::broadcast_deferred_leaves;
 pub use self::privileges::{Affiliation, Role};
 pub use self::room::{Counted, Counts, Occupant, Room};
 pub use self::settings::RoomSettings;

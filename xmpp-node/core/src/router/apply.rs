@@ -462,7 +462,9 @@ impl Router {
                 legacy::destroy_room(&mut self.effects(context), room),
                 context,
             ),
-            Command::TellDepartures => legacy::tell_departures(&mut self.effects(context)),
+            Command::TellDepartures => {
+                legacy::broadcast_deferred_leaves(&mut self.effects(context))
+            }
         }
         Ok(())
     }

@@ -34,9 +34,12 @@ pub enum ConfigureError {
     /// The level of the cluster does not allow it yet.
     #[error("the cluster needs a higher level for it")]
     LevelTooLow,
-    /// Chat rooms have the name.
+    /// The service of a module has the name.
     #[error("the chat rooms have this name")]
-    NameOfRooms,
+    NameOfService,
+    /// More waits than a new limit would allow.
+    #[error("more waits in queues than the new limit allows")]
+    InUse,
 }
 
 impl Router {
@@ -45,7 +48,7 @@ impl Router {
             return Err(ConfigureError::Exists);
         }
         if self.services().any(|service| service == domain) {
-            return Err(ConfigureError::NameOfRooms);
+            return Err(ConfigureError::NameOfService);
         }
         if self.bridges.len() >= self.limits.bridges as usize {
             return Err(ConfigureError::Full);

@@ -6,7 +6,7 @@ use super::{Command, ConfigureError, Context, Level, Router, SessionId};
 use crate::data_form::DataForm;
 use crate::jid::BareJid;
 use crate::module::{Event, Listed, Module};
-use crate::modules::{States, each_module};
+use crate::modules::{States, UserSlots, each_module};
 
 /// Returns the first `Some` that a hook gives, of the modules that are in force.
 macro_rules! first {
@@ -52,6 +52,19 @@ impl ModuleCommand {
 impl Router {
     pub(super) fn emit(&mut self, event: Event<'_>, context: &mut Context) {
         each_module!(M => if self.level >= M::SINCE { M::on(&mut self.effects(context), event) });
+    }
+
+    pub(super) fn emit_user_removed<M: Listed>(
+        &mut self,
+        user: BareJid<'_>,
+        slots: &mut UserSlots,
+        context: &mut Context,
+    ) {
+        M::user_removed(
+            &mut self.effects(context),
+            user,
+            std::mem::take(M::user_mut(slots)),
+        );
     }
 
     /// Tells the modules that a client can take more stanzas.

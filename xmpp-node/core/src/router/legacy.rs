@@ -3,12 +3,12 @@
 
 pub(super) mod snapshot;
 
-use super::{ConfigureError, Digest, Effects, RoomService, Session, User, checksum_numbers};
+use super::{ConfigureError, Digest, Effects, Session, User, checksum_numbers};
 use crate::module::{Listed, Stored};
 use crate::modules::blocking::Blocking;
 use crate::modules::carbons::Carbons;
-use crate::modules::muc;
-pub(super) use crate::modules::muc::{destroy as destroy_room, tell_departures};
+use crate::modules::muc::{self, RoomService};
+pub(super) use crate::modules::muc::{broadcast_deferred_leaves, destroy as destroy_room};
 use crate::modules::presence::Presence;
 use crate::modules::private_xml::PrivateXml;
 use crate::modules::roster::Rosters;

@@ -49,7 +49,7 @@ impl Budget {
     }
 }
 
-/// New values for limits and budgets. Those that are absent stay. A lower value removes nothing that is stored or queued.
+/// New values for limits and budgets. Those that are absent stay. A limit cannot be lowered below what waits. A lower budget removes nothing.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LimitChange {
     /// See [`Limits::queue_stanzas`].
@@ -126,6 +126,23 @@ impl Router {
         {
             return Err(ConfigureError::Unknown);
         }
+        // Queues that are far beyond their limits would have no space for errors.
+        let sessions = self.sessions.values().map(|it| &it.queue);
+        let mut queues = sessions.chain(self.users.values().map(|it| &*it.offline));
+        let is_below =
+            |new: Option<u64>, old: u64, used: u64| new.is_some_and(|new| new < old.min(used));
+        let old = self.limits;
+        if is_below(change.state_bytes, old.state_bytes, self.queued_bytes)
+            || queues.any(|it| {
+                is_below(
+                    change.queue_stanzas.map(u64::from),
+                    old.queue_stanzas.into(),
+                    it.len() as u64,
+                ) || is_below(change.queue_bytes, old.queue_bytes, it.cost())
+            })
+        {
+            return Err(ConfigureError::InUse);
+        }
         let limits = &mut self.limits;
         limits.queue_stanzas = change.queue_stanzas.unwrap_or(limits.queue_stanzas);
         limits.queue_bytes = change.queue_bytes.unwrap_or(limits.queue_bytes);
@@ -172,19 +189,19 @@ impl Router {
         let load = load(&session.queue, self.level, false);
         fits_halves(session, &self.limits, load, cost, halves)
             && match self.level >= Level::V0_3 {
-                true => self.has_space_for_rooms(session, new),
+                true => self.has_space_for_broadcasts(session, new),
                 false => self.has_space_in_state(to, new, true),
             }
     }
 
     /// Whether what rooms have sent, to all and to the user of this session, may grow by this many bytes.
-    fn has_space_for_rooms(&self, session: &Session, cost: u64) -> bool {
+    fn has_space_for_broadcasts(&self, session: &Session, cost: u64) -> bool {
         let (once, used) = (self.limits.state_bytes, self.copies.bytes());
         let space = once / 4 * 3;
         let has_share = || {
             let user = session.name.entity().and_then(|it| self.users.get(it));
             user.is_none_or(|user| {
-                let waits: u64 = self.queues(user).map(|it| it.room_load().bytes).sum();
+                let waits: u64 = self.queues(user).map(|it| it.broadcast_load().bytes).sum();
                 waits + cost <= self.user_share(space, used)
             })
         };
@@ -275,7 +292,7 @@ impl Router {
     /// The same for one queue.
     fn personal_load(&self, queue: &Queue) -> Load {
         match self.level >= Level::V0_3 {
-            true => queue.load().without(queue.room_load()),
+            true => queue.load().without(queue.broadcast_load()),
             false => queue.load(),
         }
     }

@@ -300,7 +300,7 @@ impl Router {
             self.end_client(*session, context);
         }
         each_module!(M => self.charge::<M>((M::user(&user.slots).size(), 0)));
-        each_module!(M => M::user_removed(&mut self.effects(context), jid, std::mem::take(M::user_mut(&mut user.slots))));
+        each_module!(M => self.emit_user_removed::<M>(jid, &mut user.slots, context));
         self.queued_bytes -= user.offline.cost();
         for item in user.offline.into_items() {
             self.bounce_queued(&item, StanzaCondition::ServiceUnavailable, context);

@@ -246,7 +246,7 @@ impl Node {
                 format!("name: there is a bridge {bridge} already"),
             )
             .with_fix("rotate its secret instead, or remove it first")),
-            Err(ConsensusError::Refused(ConfigureError::NameOfRooms)) => Err(AdminError::new(
+            Err(ConsensusError::Refused(ConfigureError::NameOfService)) => Err(AdminError::new(
                 ErrorCode::Conflict,
                 format!("name: the chat rooms have the name {bridge}"),
             )

@@ -1,10 +1,11 @@
 //! Requests about the limits, budgets and contact addresses of the cluster.
 
 use xmpp_core::modules::contact_addresses::{self, Addresses, PURPOSES};
-use xmpp_core::router::{self, Command, Level};
+use xmpp_core::router::{self, Command, ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, Budget, ClusterLimits, Contacts, ErrorCode, LimitChange};
 use xmpp_node_api::config::Limits;
 
+use crate::consensus::ConsensusError;
 use crate::node::Node;
 
 impl Node {
@@ -75,7 +76,14 @@ impl Node {
 
     async fn configure_cluster(&self, command: &Command<'_>) -> Result<(), AdminError> {
         let done = self.configure_at_level(command, Level::V0_3).await;
-        done.map_err(|error| self.level_failure(error, Level::V0_3))
+        done.map_err(|error| match error {
+            ConsensusError::Refused(error @ ConfigureError::InUse) => {
+                AdminError::new(ErrorCode::Conflict, error.to_string()).with_fix(
+                    "try again when the recipients have taken it, or choose a higher value",
+                )
+            }
+            error => self.level_failure(error, Level::V0_3),
+        })
     }
 }
 

@@ -3,6 +3,7 @@
 mod changes;
 
 use xmpp_core::jid::Jid;
+use xmpp_core::modules::muc;
 use xmpp_core::router::{self, Command, ConfigureError, Level};
 use xmpp_node_api::admin::{
     AdminError, Affiliation, ErrorCode, Occupant, Room, RoomDetails, Rooms,
@@ -101,7 +102,7 @@ impl Node {
                 role: occupant.role.as_str().to_owned(),
             })
         });
-        let affiliation = |(jid, affiliation): (&String, &router::Affiliation)| Affiliation {
+        let affiliation = |(jid, affiliation): (&String, &muc::Affiliation)| Affiliation {
             jid: jid.clone(),
             affiliation: affiliation.as_str().to_owned(),
         };
@@ -168,14 +169,14 @@ impl Node {
     }
 }
 
-fn shown(router: &router::Router, name: &str, room: &router::Room) -> Room {
+fn shown(router: &router::Router, name: &str, room: &muc::Room) -> Room {
     let service = router.room_service();
     let domain = service.map_or("", |service| &service.domain);
     let has_owner = service.is_some_and(|service| !service.owners.is_empty())
         || room
             .affiliations
             .values()
-            .any(|it| *it == router::Affiliation::Owner);
+            .any(|it| *it == muc::Affiliation::Owner);
     let settings = &room.settings;
     Room {
         name: name.to_owned(),

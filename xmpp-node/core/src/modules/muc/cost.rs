@@ -57,7 +57,7 @@ impl Router {
 
     /// The number of departures of which rooms have not been told yet.
     #[must_use]
-    pub fn untold_departures(&self) -> usize {
+    pub fn deferred_leaves(&self) -> usize {
         self.state(THIS).departed.len()
     }
 
@@ -128,8 +128,9 @@ impl Router {
             .filter(|_| to_all && !self.state(THIS).owns_all(from.bare_str()))
     }
 
-    /// How far the slowest reader of a room is behind, as a part of the limits of its queue. At 1.5 it must leave.  The
-    /// session `except` does not count.
+    /// How far the slowest reader of a room is behind, as a part of the limits of its queue. At 1.5 it must leave. The
+    /// session `except` does not count. One that waits to be resumed counts for less than 1, or a sleeping phone would slow a bridge
+    /// to a crawl.
     #[must_use]
     pub fn backlog(&self, room: &str, except: SessionId) -> f64 {
         let occupants = self
@@ -142,7 +143,10 @@ impl Router {
             .filter_map(|it| it.session.or_else(|| of_bridge(it.address)))
             .filter(|id| *id != except)
             .filter_map(|id| self.session(id))
-            .map(|session| self.server_load(session))
+            .map(|it| {
+                self.server_load(it)
+                    .min(if it.attached.is_some() { f64::MAX } else { 0.9 })
+            })
             .fold(0.0, f64::max)
     }
 }

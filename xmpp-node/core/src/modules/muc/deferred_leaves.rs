@@ -56,7 +56,7 @@ pub(super) fn defer(cx: &mut Effects<'_>, room: BareJid<'_>, nick: &str, departe
 }
 
 /// Tells as many departures as one command may.
-pub(crate) fn tell_departures(cx: &mut Effects<'_>) {
+pub(crate) fn broadcast_deferred_leaves(cx: &mut Effects<'_>) {
     while !must_defer(cx)
         && let Some(first) = cx.state(THIS).departed.keys().next().cloned()
         && let Some((name, nick)) = first.split_once('/')

@@ -65,9 +65,10 @@ pub(super) fn get(cx: &mut Effects<'_>, iq: &Iq<'_>, user: BareJid<'_>) -> Optio
         .payload_attribute("ver")
         .and_then(|it| Version::read(&it, cx.cluster()));
     let changed = known.and_then(|known| changed_since(&roster, known));
-    let bytes = changed.as_ref().map_or(roster.item_bytes(), |all| {
-        all.iter().map(|(jid, it)| it.item_bytes(jid)).sum()
-    });
+    let bytes = changed.as_ref().map_or_else(
+        || roster.item_bytes(),
+        |all| all.iter().map(|(jid, it)| it.item_bytes(jid)).sum(),
+    );
     // Checked before the text exists, so that no roster is written that would be dropped.
     if !cx.has_space_for_reply(iq.sender, bytes) {
         return Some(Outcome::Error(StanzaCondition::ResourceConstraint));

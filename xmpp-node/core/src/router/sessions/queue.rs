@@ -72,7 +72,7 @@ pub struct Queue {
     confirmed: u64,
     cost: u64,
     originals: Load,
-    from_rooms: Load,
+    broadcasts: Load,
     relayed: Load,
     /// The sum of the checksums of all items but the first, each combined with its predecessor. So
     /// the digest covers which items wait, and in which order.
@@ -138,9 +138,9 @@ impl Queue {
         (self.originals, self.relayed)
     }
 
-    /// What rooms have sent to a client.
-    pub(crate) fn room_load(&self) -> Load {
-        self.from_rooms
+    /// The stanzas that the queue shares with others, such as those of a room.
+    pub(crate) fn broadcast_load(&self) -> Load {
+        self.broadcasts
     }
 
     /// The bytes that all items count for.
@@ -179,7 +179,7 @@ impl Queue {
             cost,
             originals,
             // Follows from the items.
-            from_rooms: _,
+            broadcasts: _,
             relayed: _,
             links,
             unpinned: _,
@@ -191,7 +191,7 @@ impl Queue {
     pub(crate) fn push(&mut self, item: Item) {
         self.cost += item.cost();
         self.originals = self.originals.with(Load::of(&item, item.original));
-        self.from_rooms = self.from_rooms.with(Load::of(&item, item.shared));
+        self.broadcasts = self.broadcasts.with(Load::of(&item, item.shared));
         self.relayed = self.relayed.with(Load::of(&item, item.relayed));
         if let Some(last) = self.items.back() {
             self.links = self.links.wrapping_add(link(Some(last), &item));
@@ -220,7 +220,7 @@ impl Queue {
             self.links = self.links.wrapping_sub(link(Some(&item), next));
         }
         self.originals = self.originals.without(Load::of(&item, item.original));
-        self.from_rooms = self.from_rooms.without(Load::of(&item, item.shared));
+        self.broadcasts = self.broadcasts.without(Load::of(&item, item.shared));
         self.relayed = self.relayed.without(Load::of(&item, item.relayed));
         self.cost -= item.cost();
         // A queue that was long once does not keep its memory for ever.
@@ -316,7 +316,7 @@ impl Queue {
     /// Empties the queue and returns its items, oldest first.
     pub(crate) fn take(&mut self) -> VecDeque<Item> {
         self.cost = 0;
-        (self.originals, self.from_rooms, self.relayed) = Default::default();
+        (self.originals, self.broadcasts, self.relayed) = Default::default();
         self.links = 0;
         Arc::unwrap_or_clone(std::mem::take(&mut self.items))
     }

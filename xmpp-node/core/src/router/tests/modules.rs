@@ -255,3 +255,54 @@ fn xep_0012_only_those_who_may_see_the_presence_learn_the_last_activity() {
     let asked = place.ask("bob", "get", &full("ann"), LAST);
     assert_eq!(place.harness.waiting(session("ann")), [asked]);
 }
+
+#[test]
+fn no_limit_can_be_lowered_below_what_waits() {
+    let mut place = Place::new();
+    let message = format!("to='{}'><body>b</body>", full("bob"));
+    (0..3).for_each(|_| place.say("ann", "message", &message));
+    let (waits, none) = (place.harness.router.queued_bytes(), LimitChange::default());
+    for (less, changes) in [(1, false), (0, true)] {
+        for change in [
+            LimitChange {
+                queue_stanzas: Some(3 - less),
+                ..none.clone()
+            },
+            LimitChange {
+                queue_bytes: Some(waits - u64::from(less)),
+                ..none.clone()
+            },
+            LimitChange {
+                state_bytes: Some(waits - u64::from(less)),
+                ..none.clone()
+            },
+        ] {
+            let before = place.harness.router.limits();
+            place
+                .harness
+                .propose(1, &Command::SetLimits(Box::new(change.clone())));
+            assert_eq!(
+                place.harness.router.limits() != before,
+                changes,
+                "{change:?}"
+            );
+        }
+    }
+}
+
+#[test]
+fn xep_0012_a_client_that_was_cut_off_was_last_active_then() {
+    let mut place = used();
+    place
+        .harness
+        .detach(2, session("ann"), place.streams[0], false);
+    place.harness.index += 28;
+    place
+        .harness
+        .expire(session("ann"), place.harness.session(session("ann")).epoch);
+    assert!(
+        place
+            .answer("bob", "get", ANN, LAST)
+            .contains("seconds='30'")
+    );
+}

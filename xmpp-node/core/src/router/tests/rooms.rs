@@ -260,7 +260,8 @@ impl Place {
 /// reason and codes; `nick: text` for messages.
 pub(super) fn told(stanza: &RoutedStanza) -> String {
     // Roster pushes have no sender.
-    let from = Jid::from_normalized(&stanza.from().unwrap_or(DOMAIN.into())).expect("an address");
+    let from =
+        Jid::from_normalized(&stanza.from().unwrap_or_else(|| DOMAIN.into())).expect("an address");
     let nick = from.resource().unwrap_or("room");
     let kind = stanza.stanza_type().unwrap_or_default().into_owned();
     let child = |name: &str| stanza.children().find(|child| child.name == name);

@@ -1,8 +1,8 @@
 //! Requests that create or change a chat room.
 
 use xmpp_core::jid::Jid;
-use xmpp_core::modules::muc;
-use xmpp_core::router::{self, Affiliation, ConfigureError, Level, Role, RoomChange};
+use xmpp_core::modules::muc::{self, Affiliation, Role, RoomChange};
+use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{
     AdminError, AffiliationName, Affiliations, ErrorCode, RoleName, RoomSettings,
 };
@@ -73,7 +73,7 @@ impl Node {
             return Err(self.unknown_room(name));
         }
         let expected = room.map(|room| room.settings.clone());
-        let defaults = router::RoomSettings {
+        let defaults = muc::RoomSettings {
             persistent: true,
             ..Default::default()
         };
@@ -117,14 +117,14 @@ impl Node {
     }
 }
 
-/// The roles that an occupant can have, in the order of [`router::RoomSettings::silent_roles`].
+/// The roles that an occupant can have, in the order of [`muc::RoomSettings::silent_roles`].
 const ROLES: [(RoleName, Role); 3] = [
     (RoleName::Moderator, Role::Moderator),
     (RoleName::Participant, Role::Participant),
     (RoleName::Visitor, Role::Visitor),
 ];
 
-fn changed(old: router::RoomSettings, new: &RoomSettings) -> router::RoomSettings {
+fn changed(old: muc::RoomSettings, new: &RoomSettings) -> muc::RoomSettings {
     let role = |wanted| {
         ROLES
             .iter()
@@ -135,7 +135,7 @@ fn changed(old: router::RoomSettings, new: &RoomSettings) -> router::RoomSetting
         let silent = ROLES.iter().filter(|(name, _)| !shown.contains(name));
         silent.map(|(_, role)| *role).collect()
     };
-    router::RoomSettings {
+    muc::RoomSettings {
         name: new.title.clone().unwrap_or(old.name),
         description: new.description.clone().unwrap_or(old.description),
         password: new
@@ -160,7 +160,7 @@ fn changed(old: router::RoomSettings, new: &RoomSettings) -> router::RoomSetting
 }
 
 /// All settings but the password.
-pub(super) fn settings(of: &router::RoomSettings) -> RoomSettings {
+pub(super) fn settings(of: &muc::RoomSettings) -> RoomSettings {
     let lowest = ROLES
         .iter()
         .find(|(_, role)| Some(*role) == of.private_messages);
@@ -201,7 +201,7 @@ mod tests {
 
     #[test]
     fn each_setting_is_shown_as_it_was_set_and_the_others_stay() {
-        let usual = router::RoomSettings::default;
+        let usual = muc::RoomSettings::default;
         let before = serde_json::to_value(settings(&usual())).expect("JSON");
         for (key, old) in before.as_object().expect("an object") {
             let new = match key.as_str() {

@@ -43,7 +43,7 @@ fn all_leave_at_once_and_the_room_is_told_of_each_little_by_little() {
         let now = router.ledger().replies;
         assert!((1..4500).contains(&(now - before)), "{}", now - before);
         assert_eq!(restored(&snapshot(router)).expect("whole"), *router);
-        if router.untold_departures() == 0 {
+        if router.deferred_leaves() == 0 {
             break;
         }
         before = now;
@@ -61,7 +61,7 @@ fn all_leave_at_once_and_the_room_is_told_of_each_little_by_little() {
 fn below_level_3_nothing_is_put_off() {
     let mut place = crowded(2);
     ban_guests(&mut place);
-    assert_eq!(place.harness.router.untold_departures(), 0);
+    assert_eq!(place.harness.router.deferred_leaves(), 0);
     assert_eq!(place.heard("ann").len(), HALF + 1);
 }
 
@@ -73,7 +73,7 @@ fn a_departure_is_told_before_its_nick_is_taken_and_hides_the_address_as_ever() 
     place.forget();
     place.presence("bob", &format!("{ROOM}/guest9"), "");
     place.harness.propose(1, &Command::TellDepartures);
-    assert_eq!(place.harness.router.untold_departures(), 0);
+    assert_eq!(place.harness.router.deferred_leaves(), 0);
     let mut heard = place.heard("bob");
     heard.retain(|one| one[1..].starts_with("guest9 "));
     assert_eq!(
@@ -94,7 +94,7 @@ fn departures_are_in_the_digest_and_end_with_their_room() {
     assert_ne!(other.digest(), place.harness.router.digest());
     let destroy = Command::DestroyRoom { room: "hall" };
     place.harness.propose(1, &destroy);
-    assert_eq!(place.harness.router.untold_departures(), 0);
+    assert_eq!(place.harness.router.deferred_leaves(), 0);
 }
 
 #[test]

@@ -40,7 +40,7 @@ fn rooms_and_bridges_cannot_have_the_same_name() {
                 domain: ROOMS,
                 sealed: b"s",
             },
-            Err(ConfigureError::NameOfRooms),
+            Err(ConfigureError::NameOfService),
         ),
         (serve(""), Ok(())),
         (

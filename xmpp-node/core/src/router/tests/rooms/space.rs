@@ -50,6 +50,10 @@ fn personal_messages_leave_all_space_for_a_room() {
     talk(&mut place, 15);
     let backlog = |place: &Place, except| place.harness.router.backlog("hall", id(session(except)));
     assert_eq!((backlog(&place, "ann"), backlog(&place, "bob")), (1.5, 0.0));
+    place
+        .harness
+        .detach(2, session("bob"), place.streams[1], false);
+    assert_eq!((backlog(&place, "ann"), backlog(&place, "bob")), (0.9, 0.0));
     talk(&mut place, 1);
     assert!(!place.room().occupants.contains_key("bob"));
 }
