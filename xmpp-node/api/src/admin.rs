@@ -241,88 +241,61 @@ pub enum Request {
     Reload {},
 }
 
-impl Request {
-    /// Every name, the last part of the request's path.
-    pub const NAMES: [&'static str; 35] = [
-        "status",
-        "initialize",
-        "join",
-        "reach",
-        "survivors",
-        "recover",
-        "add_learner",
-        "change_voters",
-        "remove_member",
-        "transfer_leader",
-        "raise_level",
-        "may_restart",
-        "drain",
-        "put_bridge",
-        "rotate_bridge",
-        "retire_secret",
-        "limit_bridge",
-        "share_bridge",
-        "remove_bridge",
-        "list_bridges",
-        "put_user",
-        "remove_user",
-        "list_users",
-        "serve_rooms",
-        "stop_rooms",
-        "list_rooms",
-        "show_room",
-        "create_room",
-        "set_room",
-        "destroy_room",
-        "show_limits",
-        "set_limits",
-        "show_contacts",
-        "set_contacts",
-        "reload",
-    ];
+/// Gives each request its name.
+macro_rules! names {
+    ($($request:ident = $name:literal,)*) => {
+        impl Request {
+            /// Every name, the last part of the request's path.
+            pub const NAMES: [&'static str; [$($name),*].len()] = [$($name),*];
 
-    /// The last part of the request's path.
-    #[must_use]
-    pub const fn name(&self) -> &'static str {
-        match self {
-            Self::Status {} => "status",
-            Self::Initialize { .. } => "initialize",
-            Self::Join { .. } => "join",
-            Self::Reach { .. } => "reach",
-            Self::Survivors {} => "survivors",
-            Self::Recover {} => "recover",
-            Self::AddLearner { .. } => "add_learner",
-            Self::ChangeVoters { .. } => "change_voters",
-            Self::RemoveMember { .. } => "remove_member",
-            Self::TransferLeader { .. } => "transfer_leader",
-            Self::RaiseLevel { .. } => "raise_level",
-            Self::MayRestart { .. } => "may_restart",
-            Self::Drain { .. } => "drain",
-            Self::PutBridge { .. } => "put_bridge",
-            Self::RotateBridge { .. } => "rotate_bridge",
-            Self::RetireSecret { .. } => "retire_secret",
-            Self::LimitBridge { .. } => "limit_bridge",
-            Self::ShareBridge { .. } => "share_bridge",
-            Self::RemoveBridge { .. } => "remove_bridge",
-            Self::ListBridges { .. } => "list_bridges",
-            Self::PutUser { .. } => "put_user",
-            Self::RemoveUser { .. } => "remove_user",
-            Self::ListUsers {} => "list_users",
-            Self::ServeRooms { .. } => "serve_rooms",
-            Self::StopRooms {} => "stop_rooms",
-            Self::ListRooms {} => "list_rooms",
-            Self::ShowRoom { .. } => "show_room",
-            Self::CreateRoom { .. } => "create_room",
-            Self::SetRoom { .. } => "set_room",
-            Self::DestroyRoom { .. } => "destroy_room",
-            Self::ShowLimits {} => "show_limits",
-            Self::SetLimits(_) => "set_limits",
-            Self::ShowContacts {} => "show_contacts",
-            Self::SetContacts { .. } => "set_contacts",
-            Self::Reload {} => "reload",
+            /// The last part of the request's path.
+            #[must_use]
+            pub const fn name(&self) -> &'static str {
+                match self { $(Self::$request { .. } => $name,)* }
+            }
         }
-    }
+    };
+}
 
+names! {
+    Status = "status",
+    Initialize = "initialize",
+    Join = "join",
+    Reach = "reach",
+    Survivors = "survivors",
+    Recover = "recover",
+    AddLearner = "add_learner",
+    ChangeVoters = "change_voters",
+    RemoveMember = "remove_member",
+    TransferLeader = "transfer_leader",
+    RaiseLevel = "raise_level",
+    MayRestart = "may_restart",
+    Drain = "drain",
+    PutBridge = "put_bridge",
+    RotateBridge = "rotate_bridge",
+    RetireSecret = "retire_secret",
+    LimitBridge = "limit_bridge",
+    ShareBridge = "share_bridge",
+    RemoveBridge = "remove_bridge",
+    ListBridges = "list_bridges",
+    PutUser = "put_user",
+    RemoveUser = "remove_user",
+    ListUsers = "list_users",
+    ServeRooms = "serve_rooms",
+    StopRooms = "stop_rooms",
+    ListRooms = "list_rooms",
+    ShowRoom = "show_room",
+    CreateRoom = "create_room",
+    SetRoom = "set_room",
+    DestroyRoom = "destroy_room",
+    ShowLimits = "show_limits",
+    SetLimits = "set_limits",
+    ShowContacts = "show_contacts",
+    SetContacts = "set_contacts",
+    Reload = "reload",
+}
+
+impl Request {
     /// Whether the request only reads, and shows no secret.
     #[must_use]
     pub const fn only_reads(&self) -> bool {

@@ -402,6 +402,14 @@ impl Range {
     }
 }
 
+/// The ranges of a table with rows `field: constructor(least, most),`. Each key is the name of its field.
+macro_rules! ranges {
+    ($section:ident, $($field:ident: $range:ident($least:expr, $most:expr),)*) => {
+        [$($range(stringify!($field), $section.$field, $least, $most)),*]
+    };
+}
+pub(super) use ranges;
+
 /// The length of a DNS label, since the name becomes one in the DNS of a Kubernetes cluster.
 const MAX_NAME_BYTES: usize = 63;
 

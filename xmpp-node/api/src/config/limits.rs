@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::check::{Fault, Range};
+use super::check::{Fault, Range, ranges};
 use crate::time::duration_text;
 
 /// The largest value of `limits.max_stanza_bytes`; the frames between nodes are only a little larger.
@@ -123,76 +123,27 @@ impl Limits {
     }
 
     pub(super) fn ranges(&self) -> [Range; 16] {
-        let bytes =
+        let number =
             |name, value: usize, least, most| Range::number(name, value as u64, least, most);
-        [
-            bytes(
-                "max_stanza_bytes",
-                self.max_stanza_bytes,
-                10_000,
-                MOST_STANZA_BYTES as u64,
-            ),
-            bytes("max_depth", self.max_depth, 8, 256),
-            bytes("connections", self.connections, 1, 1_000_000),
-            bytes(
-                "connections_per_address",
-                self.connections_per_address,
-                0,
-                1_000_000,
-            ),
-            bytes("unauthenticated", self.unauthenticated, 1, 1_000_000),
-            bytes(
-                "unauthenticated_per_address",
-                self.unauthenticated_per_address,
-                0,
-                1_000_000,
-            ),
-            bytes("failed_handshakes", self.failed_handshakes, 1, 1_000),
-            bytes(
-                "failed_handshakes_per_address",
-                self.failed_handshakes_per_address,
-                1,
-                1_000_000,
-            ),
-            bytes(
-                "failed_handshakes_per_bridge",
-                self.failed_handshakes_per_bridge,
-                1,
-                1_000_000,
-            ),
-            Range::time("handshake_timeout", self.handshake_timeout, 100, 60_000),
-            bytes(
-                "session_queue_stanzas",
-                self.session_queue_stanzas,
-                1,
-                1_000_000,
-            ),
-            bytes(
-                "session_queue_bytes",
-                self.session_queue_bytes,
-                65_536,
-                1 << 30,
-            ),
-            bytes("state_bytes", self.state_bytes, 1 << 20, 64 << 30),
-            bytes(
-                "session_window_stanzas",
-                self.session_window_stanzas,
-                1,
-                65_536,
-            ),
-            bytes(
-                "session_window_bytes",
-                self.session_window_bytes,
-                10_000,
-                64 << 20,
-            ),
-            bytes(
-                "snapshot_log_bytes",
-                self.snapshot_log_bytes,
-                1 << 20,
-                16 << 30,
-            ),
-        ]
+        let time = Range::time;
+        ranges! { self,
+            max_stanza_bytes: number(10_000, MOST_STANZA_BYTES as u64),
+            max_depth: number(8, 256),
+            connections: number(1, 1_000_000),
+            connections_per_address: number(0, 1_000_000),
+            unauthenticated: number(1, 1_000_000),
+            unauthenticated_per_address: number(0, 1_000_000),
+            failed_handshakes: number(1, 1_000),
+            failed_handshakes_per_address: number(1, 1_000_000),
+            failed_handshakes_per_bridge: number(1, 1_000_000),
+            handshake_timeout: time(100, 60_000),
+            session_queue_stanzas: number(1, 1_000_000),
+            session_queue_bytes: number(65_536, 1 << 30),
+            state_bytes: number(1 << 20, 64 << 30),
+            session_window_stanzas: number(1, 65_536),
+            session_window_bytes: number(10_000, 64 << 20),
+            snapshot_log_bytes: number(1 << 20, 16 << 30),
+        }
     }
 
     /// The values that are out of bounds, or do not fit together.

@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::Clients;
-use super::check::Range;
+use super::check::{Range, ranges};
 use crate::time::duration_text;
 
 /// Timeouts. Each field's range is enforced at start, and so are the rules between them.
@@ -160,30 +160,21 @@ impl Default for Timing {
 
 impl Timing {
     pub(super) fn ranges(&self) -> [Range; 12] {
-        [
-            Range::time("detach_timeout", self.detach_timeout, 1_000, 3_600_000),
-            Range::time("quorum_grace", self.quorum_grace, 500, 600_000),
-            Range::time("heartbeat", self.heartbeat, 10, 5_000),
-            Range::time("election_min", self.election_min, 50, 30_000),
-            Range::time("election_max", self.election_max, 100, 60_000),
-            Range::time("silence", self.silence, 100, 60_000),
-            Range::time("barrier_timeout", self.barrier_timeout, 1_000, 600_000),
-            Range::time("idle_timeout", self.idle_timeout, 5_000, 3_600_000),
-            Range::time("handshake_backoff", self.handshake_backoff, 100, 60_000),
-            Range::time(
-                "handshake_backoff_max",
-                self.handshake_backoff_max,
-                100,
-                3_600_000,
-            ),
-            Range::time("stop_timeout", self.stop_timeout, 1_000, 600_000),
-            Range::time(
-                "raise_level_after",
-                self.raise_level_after,
-                0,
-                2_592_000_000,
-            ),
-        ]
+        let time = Range::time;
+        ranges! { self,
+            detach_timeout: time(1_000, 3_600_000),
+            quorum_grace: time(500, 600_000),
+            heartbeat: time(10, 5_000),
+            election_min: time(50, 30_000),
+            election_max: time(100, 60_000),
+            silence: time(100, 60_000),
+            barrier_timeout: time(1_000, 600_000),
+            idle_timeout: time(5_000, 3_600_000),
+            handshake_backoff: time(100, 60_000),
+            handshake_backoff_max: time(100, 3_600_000),
+            stop_timeout: time(1_000, 600_000),
+            raise_level_after: time(0, 2_592_000_000),
+        }
     }
 
     /// The rules between fields: the key, whether the rule holds, and its text.
