@@ -133,6 +133,14 @@ impl Field {
         self
     }
 
+    pub(crate) fn into_text(self) -> Self {
+        Self {
+            kind: "text-single",
+            options: Vec::new(),
+            ..self
+        }
+    }
+
     pub(crate) fn required(self) -> Self {
         Self {
             required: true,

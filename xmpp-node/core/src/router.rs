@@ -26,7 +26,7 @@
 //! | `ledger` | counts what became of accepted stanzas |
 //! | `snapshot` | the state as bytes |
 //! | `checksum`, `digest` | how nodes compare their states |
-//! | `legacy` | the snapshots, digests and commands of releases 0.1 and 0.2, which name modules |
+//! | `legacy` | the snapshots, digests, quotas and commands of releases 0.1 and 0.2, which name modules |
 //!
 //! # Invariants
 //! 1. A command takes effect once. The commands of a node carry consecutive request numbers, and

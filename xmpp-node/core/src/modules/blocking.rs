@@ -46,7 +46,7 @@ impl Blocklist {
             return false;
         };
         let mut domains = std::iter::successors(Some(jid.domain()), |at| {
-            let (_, parent) = at.split_once('.').filter(|_| level < Level::V0_3)?;
+            let (_, parent) = at.split_once('.').filter(|_| level.is_legacy())?;
             Some(parent)
         });
         let has = |entry: &str| self.0.contains_key(entry);

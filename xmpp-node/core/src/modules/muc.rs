@@ -29,6 +29,7 @@
 //! | `discovery` | what a room, and the domain of the rooms, say of themselves |
 //! | `guards` | what is refused to protect occupants and owners |
 //! | `refusals`, `errors` | errors that a room sends, and those that it gets |
+//! | `legacy` | what was different below level 5 |
 //! | `cost` | the limits, and how many stanzas a command causes |
 //!
 //! # One stanza for all
@@ -58,6 +59,7 @@ mod guards;
 mod history;
 mod invitations;
 mod join;
+mod legacy;
 mod messages;
 mod owner;
 mod presence;

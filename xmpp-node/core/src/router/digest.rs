@@ -67,7 +67,7 @@ impl Router {
             persistent_bytes,
         } = self;
         let mut digest = Digest::new(turn);
-        let is_legacy = *level < Level::V0_3;
+        let is_legacy = level.is_legacy();
         digest.add(&(
             cluster,
             domain,

@@ -1,6 +1,7 @@
-//! What releases 0.1 and 0.2 have fixed, before there were modules: digests and snapshots below level 5, and three commands. This
+//! What releases 0.1 and 0.2 have fixed, before there were modules: digests, snapshots and quotas below level 5, and three commands. This
 //! is the only part of the kernel that names modules. Nothing new goes here.
 
+pub(super) mod quota;
 pub(super) mod snapshot;
 
 use super::{ConfigureError, Digest, Effects, Session, User, checksum_numbers};

@@ -5,6 +5,8 @@
 //! [`Command::Raise`](super::Command::Raise) raises it for all members at the same place in the log. It is proposed only
 //! when every member supports the new level, and from then on no member can go back to an older build.
 //!
+//! Where an old level needs code of its own, that stands in a module `legacy`.
+//!
 //! docs/upgrade.md lists what each level brings.
 
 use serde::{Deserialize, Serialize};
@@ -38,6 +40,12 @@ impl Level {
     pub const CONFORMANCE: Self = Self(4);
     /// The level of release 0.3. From here on, a release has one level.
     pub const V0_3: Self = Self(5);
+
+    /// Whether this is a level of release 0.1 or 0.2. Code behind this condition is no rule of today.
+    #[must_use]
+    pub fn is_legacy(self) -> bool {
+        self < Self::V0_3
+    }
 
     /// The next higher level.
     #[must_use]

@@ -8,16 +8,14 @@
 //! | other stanzas of the server | 2, without the accepted ones | 2 |
 //!
 //! So no talk in a room takes the space of a personal message, and no personal message pushes an occupant out of its
-//! rooms. Below [`Level::V0_3`], each limit counts all stanzas, and rooms may fill `state_bytes`.
-//!
-//! Each module has a [`Budget`]. Below that level, all modules share one.
+//! rooms.  Each module has a [`Budget`]. `legacy::quota` has the rules of old levels.
 
 use serde::{Deserialize, Serialize};
 
 use super::sessions::item::cost_of;
 use super::sessions::queue::{Gone, Load};
 use super::{
-    ConfigureError, Item, Level, Limits, Position, Queue, Router, Session, SessionId, User,
+    ConfigureError, Item, Level, Limits, Position, Queue, Router, Session, SessionId, User, legacy,
 };
 use crate::jid::BareJid;
 use crate::module::{Listed, Module};
@@ -28,7 +26,7 @@ use crate::stanza::RoutedStanza;
 /// much as they may, some space remains for the next one.
 const USER_SHARE: u64 = 4;
 /// The default budget of a module is this part of [`Limits::state_bytes`].
-const BUDGET_SHARE: u64 = 4;
+pub(super) const BUDGET_SHARE: u64 = 4;
 
 /// The bytes that a module stores, and may store. Beyond its limit, a module refuses what would make its state grow.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -77,13 +75,12 @@ impl Router {
     }
 
     fn budget_of<M: Listed>(&self) -> Budget {
+        if self.level.is_legacy() {
+            return legacy::quota::budget(self);
+        }
         let entry = M::entry(&self.modules);
         Budget {
-            used: if self.level < Level::V0_3 {
-                self.persistent_bytes
-            } else {
-                entry.used
-            },
+            used: entry.used,
             limit: entry
                 .budget
                 .unwrap_or(self.limits.state_bytes / BUDGET_SHARE),
@@ -105,17 +102,17 @@ impl Router {
 
     /// The value of `persistent_bytes` up to which shared bridges remember requests. They have a default budget of their own.
     pub(super) fn most_persistent_bytes(&self) -> u64 {
-        let of_modules: u64 = each_module!(M => M::entry(&self.modules).used).iter().sum();
+        if self.level.is_legacy() {
+            return legacy::quota::budget(self).limit;
+        }
         self.limits.state_bytes / BUDGET_SHARE
-            + if self.level < Level::V0_3 {
-                0
-            } else {
-                of_modules
-            }
+            + each_module!(M => M::entry(&self.modules).used)
+                .iter()
+                .sum::<u64>()
     }
 
     pub(super) fn set_limits(&mut self, change: &LimitChange) -> Result<(), ConfigureError> {
-        if self.level < Level::V0_3 {
+        if self.level.is_legacy() {
             return Err(ConfigureError::LevelTooLow);
         }
         let known = self.budgets();
@@ -157,15 +154,7 @@ impl Router {
 impl Router {
     /// Whether a reply of this many bytes would find space in the queue of a session.
     pub(crate) fn has_space_for_reply(&self, to: SessionId, bytes: u64) -> bool {
-        let fits = |it: &Session| {
-            fits_halves(
-                it,
-                &self.limits,
-                load(&it.queue, self.level, false),
-                bytes,
-                4,
-            )
-        };
+        let fits = |it: &Session| fits_halves(it, &self.limits, self.own_load(it), bytes, 4);
         self.sessions.get(&to).is_some_and(fits) && self.has_space_in_state(to, bytes, false)
     }
 
@@ -182,16 +171,13 @@ impl Router {
             true => cost - stanza.bytes.len() as u64,
             false => cost,
         };
-        let Some(session) = self.sessions.get(&to) else {
-            return false;
-        };
-        let halves = 2 + u64::from(self.level >= Level::GUARDS);
-        let load = load(&session.queue, self.level, false);
-        fits_halves(session, &self.limits, load, cost, halves)
-            && match self.level >= Level::V0_3 {
-                true => self.has_space_for_broadcasts(session, new),
-                false => self.has_space_in_state(to, new, true),
-            }
+        if self.level.is_legacy() {
+            return legacy::quota::has_space_for_broadcast(self, to, cost, new);
+        }
+        self.sessions.get(&to).is_some_and(|it| {
+            fits_halves(it, &self.limits, self.own_load(it), cost, 3)
+                && self.has_space_for_broadcasts(it, new)
+        })
     }
 
     /// Whether what rooms have sent, to all and to the user of this session, may grow by this many bytes.
@@ -225,7 +211,7 @@ impl Router {
     /// How much of the server's own stanzas waits for a session, as a part of the limits of its queue.
     pub(crate) fn server_load(&self, session: &Session) -> f64 {
         let (stanzas, bytes) = session.queue_limits(&self.limits);
-        let load = load(&session.queue, self.level, false);
+        let load = self.own_load(session);
         (load.stanzas as f64 / stanzas as f64).max(load.bytes as f64 / bytes as f64)
     }
 
@@ -283,50 +269,51 @@ impl Router {
 
     /// The bytes in all queues that count against accepted stanzas.
     pub(super) fn personal_bytes(&self) -> u64 {
-        match self.level >= Level::V0_3 {
-            true => self.queued_bytes - self.copies.bytes(),
-            false => self.queued_bytes,
+        if self.level.is_legacy() {
+            return self.queued_bytes;
         }
+        self.queued_bytes - self.copies.bytes()
     }
 
     /// The same for one queue.
     fn personal_load(&self, queue: &Queue) -> Load {
-        match self.level >= Level::V0_3 {
-            true => queue.load().without(queue.broadcast_load()),
-            false => queue.load(),
+        if self.level.is_legacy() {
+            return queue.load();
         }
+        queue.load().without(queue.broadcast_load())
+    }
+
+    /// The server's own stanzas in a queue.
+    fn own_load(&self, Session { queue, .. }: &Session) -> Load {
+        if self.level.is_legacy() {
+            return queue.load();
+        }
+        queue.load().without(queue.accepted_load().0)
     }
 }
 
 /// Whether the queue of a session has space for an item.
 pub(super) fn fits(session: &Session, limits: &Limits, level: Level, item: &Item) -> bool {
-    let (_, relayed) = session.queue.accepted_load();
-    let load = if item.relayed {
-        relayed
-    } else {
-        load(&session.queue, level, item.original)
+    if level.is_legacy() {
+        return legacy::quota::fits(session, limits, item);
+    }
+    let (accepted, relayed) = session.queue.accepted_load();
+    let (load, halves) = match (item.original, item.relayed) {
+        (true, true) => (relayed, 2),
+        (true, false) => (accepted.without(relayed), 2),
+        (false, _) => (session.queue.load().without(accepted), 4),
     };
-    fits_halves(
-        session,
-        limits,
-        load,
-        item.cost(),
-        if item.original { 2 } else { 4 },
-    )
+    fits_halves(session, limits, load, item.cost(), halves)
 }
 
 /// The same, if `load` may grow to so many halves of the limits.
-fn fits_halves(session: &Session, limits: &Limits, load: Load, cost: u64, halves: u64) -> bool {
+pub(super) fn fits_halves(
+    session: &Session,
+    limits: &Limits,
+    load: Load,
+    cost: u64,
+    halves: u64,
+) -> bool {
     let (stanzas, bytes) = session.queue_limits(limits);
     load.stanzas < stanzas * halves / 2 && load.bytes + cost <= bytes.saturating_mul(halves) / 2
-}
-
-/// What counts in a queue against the next accepted stanza (`original`), or against the next one of the server.
-fn load(queue: &Queue, level: Level, original: bool) -> Load {
-    let (accepted, relayed) = queue.accepted_load();
-    match (level >= Level::V0_3, original) {
-        (false, _) => queue.load(),
-        (true, true) => accepted.without(relayed),
-        (true, false) => queue.load().without(accepted),
-    }
 }

@@ -46,7 +46,7 @@ impl Router {
     /// # Errors
     /// Any error of `out`.
     pub fn write_snapshot(&self, out: &mut dyn Write) -> io::Result<()> {
-        if self.level < Level::V0_3 {
+        if self.level.is_legacy() {
             return legacy::snapshot::write(self, out);
         }
         let metadata = Metadata::new(

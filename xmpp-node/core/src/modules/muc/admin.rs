@@ -57,7 +57,7 @@ pub(super) fn handle_admin_get(
         // (XEP-0045, 9.5).
         let open = room.settings.members_only
             && wanted >= Affiliation::Member
-            && (room.settings.shows_addresses || router.level() < Level::V0_3);
+            && (room.settings.shows_addresses || router.level().is_legacy());
         if own < Affiliation::Admin && !(open && own >= Affiliation::Member) {
             return Err(StanzaCondition::Forbidden);
         }

@@ -62,9 +62,10 @@ pub(super) fn handle_service_stanza(
                 .filter(|(jid, room)| may_know(router, from, *jid) && shown(*jid, room));
             let rooms: Vec<_> = rooms.collect();
             let names: Vec<&str> = rooms.iter().map(|(jid, _)| jid.local()).collect();
-            let (range, set) = match router.level() >= Level::V0_3 {
-                true => page(&names, stanza)?,
-                false => (0..names.len().min(LISTED), Xml::default()),
+            let (range, set) = if router.level().is_legacy() {
+                (0..names.len().min(LISTED), Xml::default())
+            } else {
+                page(&names, stanza)?
             };
             let items = rooms[range].iter().map(|(jid, room)| {
                 element("item")
@@ -142,22 +143,17 @@ pub(super) fn describe_room(
         .filter(|_| may_look_into(router, request, room));
     let subject = subject.and_then(|said| said.stanza.child_text("subject"));
     let text = |var: &str, label| Field::new(var, "text-single", label);
-    let kind = if router.level() >= Level::V0_3 {
-        "list-single"
-    } else {
-        "text-single"
-    };
+    let writers = Field::new(
+        "muc#roomconfig_allowpm",
+        "list-single",
+        "Who may send private messages",
+    );
     let form = DataForm::result(ns::MUC_INFO).with([
         text("muc#roominfo_description", "Description").value(&settings.description),
         text("muc#roominfo_occupants", "Occupants").value(room.occupants.len()),
         text("muc#roominfo_subject", "Subject").value(subject.unwrap_or_default()),
         text("muc#roominfo_created_timestamp", "Created").value(room.created),
-        Field::new(
-            "muc#roomconfig_allowpm",
-            kind,
-            "Who may send private messages",
-        )
-        .value(settings.writers()),
+        super::legacy::list_field(router.level(), writers).value(settings.writers()),
         Field::boolean(
             "muc#roominfo_changesubject",
             "All may change the subject",

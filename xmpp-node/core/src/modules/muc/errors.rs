@@ -37,14 +37,13 @@ pub(super) fn handle_error(
     let mut conditions = errors.flat_map(|error| error.children());
     let is_undelivered = |it: Child<'_>| UNDELIVERED.contains(&it.name);
     let at_bridge = occupant.is_some_and(|it| it.session.is_none());
-    let is_ghost = match cx.level() >= Level::V0_3 {
-        true => {
-            conditions
-                .clone()
-                .all(|it| it.name == "undefined-condition")
-                || conditions.any(is_undelivered)
-        }
-        false => at_bridge && conditions.any(is_undelivered),
+    let is_ghost = if cx.level().is_legacy() {
+        at_bridge && conditions.any(is_undelivered)
+    } else {
+        conditions
+            .clone()
+            .all(|it| it.name == "undefined-condition")
+            || conditions.any(is_undelivered)
     };
     if is_ghost {
         let departure = Departure {

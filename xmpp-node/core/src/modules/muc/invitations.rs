@@ -194,11 +194,8 @@ fn request_voice(
         return Err(StanzaCondition::BadRequest);
     }
     let asked = Role::Participant.as_str();
-    let role = if cx.level() >= Level::V0_3 {
-        Field::new("muc#role", "list-single", "Role").options([(asked, "Participant")])
-    } else {
-        Field::new("muc#role", "text-single", "Role")
-    };
+    let role = Field::new("muc#role", "list-single", "Role").options([(asked, "Participant")]);
+    let role = super::legacy::list_field(cx.level(), role);
     let payload = DataForm::form(ns::MUC_REQUEST, "Request to speak")
         .with([
             role.value(asked),

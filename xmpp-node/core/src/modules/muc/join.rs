@@ -23,7 +23,7 @@ use super::{
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, MAX_PART_BYTES};
 use crate::ns;
-use crate::router::{Effects, Level, Router, Session};
+use crate::router::{Effects, Router, Session};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::element;
 
@@ -41,7 +41,7 @@ pub(super) fn join(
     let x = children.find(|child| child.is("x", ns::MUC));
     let x = match x {
         Some(x) => x,
-        None if cx.level() < Level::V0_3 => return Err(StanzaCondition::ItemNotFound),
+        None if cx.level().is_legacy() => return Err(StanzaCondition::ItemNotFound),
         // Clients act on a kick, but not on an error (XEP-0045, 7.2.18).
         None => {
             let from = format!("{}/{wanted}", request.room);

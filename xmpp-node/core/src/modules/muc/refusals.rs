@@ -39,7 +39,7 @@ pub(super) fn refusal_text(
     request: &RoomRequest<'_>,
     condition: StanzaCondition,
 ) -> Option<&'static str> {
-    if router.level() < Level::V0_3 || request.stanza.kind != Kind::Presence {
+    if router.level().is_legacy() || request.stanza.kind != Kind::Presence {
         return None;
     }
     match (condition, find_room(router, request.room)) {

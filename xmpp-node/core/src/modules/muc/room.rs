@@ -228,7 +228,7 @@ impl Room {
     /// Whether only owners may enter at the time `now`, in milliseconds since 1970.
     #[must_use]
     pub fn is_locked(&self, level: Level, now: u64) -> bool {
-        self.locked && (level < Level::V0_3 || now < self.created.saturating_add(LOCKED_MS))
+        self.locked && (level.is_legacy() || now < self.created.saturating_add(LOCKED_MS))
     }
 
     /// The bytes that the room counts for.

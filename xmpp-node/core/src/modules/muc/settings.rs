@@ -180,11 +180,8 @@ impl RoomSettings {
             .map(|(name, label, setting)| Field::boolean(var(name), label, *setting(&mut current)));
         // Any number is taken, but XEP-0045 registers the field as a list.
         let sizes: BTreeSet<u32> = SIZES.into_iter().chain([self.most_occupants]).collect();
-        let most = if level < Level::V0_3 {
-            field("maxusers", "text-single", "Most occupants")
-        } else {
-            field("maxusers", "list-single", "Most occupants").options(sizes.iter().zip(&sizes))
-        };
+        let most = field("maxusers", "list-single", "Most occupants");
+        let most = super::legacy::list_field(level, most.options(sizes.iter().zip(&sizes)));
         let shown = ROLES.iter().filter(|(role, _)| self.shows(*role));
         DataForm::form(ns::MUC_CONFIG, "Configuration of the room")
             .with([
