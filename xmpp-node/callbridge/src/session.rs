@@ -16,6 +16,7 @@
 //! Invariants: `written <= held`; a stanza is written at most once between two of `enabled`, `resumed`, `plain`; `told
 //! <= confirmed <= received` (all mod 2^32). Callers limit the number of held stanzas, see [`Window`](crate::Window).
 
+mod ack_error;
 mod up;
 
 use std::collections::VecDeque;
@@ -25,6 +26,7 @@ use bytes::{BufMut, Bytes, BytesMut};
 use xmpp_core::ns;
 use xmpp_core::xml::element;
 
+pub use self::ack_error::AckError;
 use self::up::Up;
 use crate::config::Timing;
 
@@ -364,32 +366,6 @@ impl Receipt {
     /// The session of the stanza, see [`Session::generation`].
     pub fn generation(self) -> u32 {
         self.generation
-    }
-}
-
-/// The server acknowledged an impossible count (XEP-0198, 4; `handled-count-too-high`).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error(
-    "the server acknowledged stanza {h}, but {sent} were sent and {before} were acknowledged before"
-)]
-pub struct AckError {
-    /// The acknowledged count.
-    pub h: u32,
-    /// Number of the last stanza sent.
-    pub sent: u32,
-    /// The previously acknowledged count.
-    pub before: u32,
-}
-
-impl AckError {
-    /// The application-specific condition for the stream error.
-    pub fn to_xml(&self) -> String {
-        element("handled-count-too-high")
-            .ns(ns::SM)
-            .attr("h", self.h)
-            .attr("send-count", self.sent)
-            .empty()
-            .into()
     }
 }
 

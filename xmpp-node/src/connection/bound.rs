@@ -321,19 +321,12 @@ impl Bound {
                 return;
             }
         }
-        self.confirmation.remind(
-            out.end(),
-            &context.server.domain,
-            &self.address,
-            &mut out.bytes,
-        );
+        let (server, peer) = (&context.server.domain, &self.address);
+        self.confirmation
+            .remind(out.end(), server, peer, &mut out.bytes);
         let before = out.len();
-        self.confirmation.ask(
-            start.elapsed(),
-            &context.server.domain,
-            &self.address,
-            &mut out.bytes,
-        );
+        self.confirmation
+            .ask(start.elapsed(), server, peer, &mut out.bytes);
         self.asked(before, out);
         // If delivery counts as soon as something is written, the lines above confirmed it.
         self.submit(&context.proposals);

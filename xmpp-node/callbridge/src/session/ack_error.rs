@@ -1,0 +1,30 @@
+//! The error for an acknowledgement of stanzas that were never sent.
+
+use xmpp_core::ns;
+use xmpp_core::xml::element;
+
+/// The server acknowledged an impossible count (XEP-0198, 4; `handled-count-too-high`).
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "the server acknowledged stanza {h}, but {sent} were sent and {before} were acknowledged before"
+)]
+pub struct AckError {
+    /// The acknowledged count.
+    pub h: u32,
+    /// Number of the last stanza sent.
+    pub sent: u32,
+    /// The previously acknowledged count.
+    pub before: u32,
+}
+
+impl AckError {
+    /// The application-specific condition for the stream error.
+    pub fn to_xml(&self) -> String {
+        element("handled-count-too-high")
+            .ns(ns::SM)
+            .attr("h", self.h)
+            .attr("send-count", self.sent)
+            .empty()
+            .into()
+    }
+}
