@@ -3,7 +3,7 @@
 //! Every request for the status asks for a digest, and the state is locked meanwhile, so a digest
 //! must be cheap. Small things, such as bridges and the fields of sessions, are read each time.
 //! Queues, presences, contacts and users are represented by checksums that are kept up to date (see
-//! [`super::checksum`]). A digest therefore costs about a microsecond a session, and each stanza
+//! [`mod@super::checksum`]). A digest therefore costs about a microsecond a session, and each stanza
 //! pays for two short checksums of numbers.
 //!
 //! Members that compare their states all the time use [`Router::partial_digest`], whose cost hardly

@@ -1,7 +1,7 @@
 //! Occupants enter a room (XEP-0045, 7.1 and 7.2).
 //!
 //! A client may ask for a nick that another client of the same user has: see `shared_nicks`. Two addresses at a bridge
-//! cannot share a nick, so the second one gets a nick with a number, and the code 210. Below [`Level::V0_3`] a client
+//! cannot share a nick, so the second one gets a nick with a number, and the code 210. Below level 5 a client
 //! does too, unless the other one waits to be resumed and gives the nick up. An owner of all rooms always gets its nick,
 //! because clients know a program such as Jitsi's focus by it.
 
