@@ -8,11 +8,11 @@ from cluster import Cluster, Node
 
 
 class Front:
-    """A proxy in front of all nodes. `at` is the name of the node that has the last connection."""
+    """A proxy in front of all nodes. `at` is the name of the node that has the last of all `connections`."""
 
     def __init__(self, cluster: Cluster, first: Node) -> None:
         self.nodes, self.at = [first] + [node for node in cluster.nodes if node.name != first.name], None
-        self.tasks = set()
+        self.tasks, self.connections = set(), 0
 
     async def serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         self.tasks.add(asyncio.current_task())
@@ -24,7 +24,7 @@ class Front:
                 self.nodes.append(self.nodes.pop(0))
         else:
             return writer.close()
-        self.at = node.name
+        self.at, self.connections = node.name, self.connections + 1
 
         async def copy(source: asyncio.StreamReader, sink: asyncio.StreamWriter) -> None:
             try:

@@ -100,10 +100,11 @@ async def test_a_call_survives_the_node_of_one_partner(cluster: Cluster, rooms: 
         await ann.evaluate("say('after')")
         await bob.wait_for_function("seen.said.includes('after')")
         await cluster.whole()
+        before = front.connections
         cluster.stop(two)
         await eventually(lambda: not Path(f"/proc/{two.pid}").exists(), "the other node has stopped, as for an upgrade")
-        # The library refuses to send while it reconnects.
-        await eventually(lambda: front.at != two.name, "ann has left that node too")
+        # The library refuses to send while it reconnects. The node is started again, so ann may come back to it.
+        await eventually(lambda: front.at != two.name or front.connections > before, "ann has left that process too")
         await ann.wait_for_function("connection.xmpp.connection.connected")
         await ann.evaluate("say('upgraded')")
         for page in pages:
