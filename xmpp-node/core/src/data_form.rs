@@ -62,6 +62,15 @@ impl DataForm {
         self
     }
 
+    /// Like [`Self::with`], but a field replaces one of the same name.
+    pub(crate) fn overridden(mut self, fields: impl IntoIterator<Item = Field>) -> Self {
+        for field in fields {
+            self.fields.retain(|it| it.var != field.var);
+            self.fields.push(field);
+        }
+        self
+    }
+
     /// The name and the first value of each field.
     pub(crate) fn values(&self) -> impl Iterator<Item = (&str, &str)> {
         let fields = self.fields.iter();

@@ -9,11 +9,14 @@ use std::fmt::Debug;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::data_form::DataForm;
+use crate::data_form::{DataForm, Field};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
+use crate::modules::muc::RoomEvent;
 use crate::modules::{SessionSlots, States, UserSlots};
-use crate::router::{ConfigureError, Digest, Effects, Item, Level, Position, Router, SessionId};
+use crate::router::{
+    ConfigureError, Digest, Effects, Item, Level, Position, Router, SessionId, TokenClaims,
+};
 use crate::stanza::RoutedStanza;
 use crate::xml::Xml;
 
@@ -78,7 +81,7 @@ pub(crate) trait Module: Copy {
     /// Takes the accepted stanzas that a user's ended session has not confirmed. Those that stay in `items` are bounced.
     fn redeliver(cx: &mut Effects<'_>, user: BareJid<'_>, items: &mut Vec<Item>) {}
 
-    /// Takes an error for a JID at [`Self::domain`], and returns whether it has reached anybody.
+    /// Takes an error for a JID at a domain that a module [serves](Self::serves), and returns whether it has reached anybody.
     fn return_error(cx: &mut Effects<'_>, error: &RoutedStanza) -> Option<bool> {
         None
     }
@@ -96,8 +99,33 @@ pub(crate) trait Module: Copy {
     /// Cleans up after a user who was removed, and gets the state that the user had.
     fn user_removed(cx: &mut Effects<'_>, user: BareJid<'_>, state: Self::User) {}
 
-    /// The domain of a service that the module runs.
-    fn domain(state: &Self::State) -> Option<&str> {
+    /// Whether the module runs a service at this domain. The kernel asks for each stanza.
+    fn serves(state: &Self::State, domain: &str) -> bool {
+        false
+    }
+
+    /// The domains of its services that service discovery lists as items.
+    fn domains(state: &Self::State) -> Vec<&str> {
+        Vec::new()
+    }
+
+    /// The type and the JID of each of its services that a domain names as an identity of the category `component`.
+    fn components(state: &Self::State, domain: &str) -> Vec<(&'static str, String)> {
+        Vec::new()
+    }
+
+    /// The time at which it wants [`Event::Tick`], in milliseconds since 1970.
+    fn deadline(state: &Self::State) -> Option<u64> {
+        None
+    }
+
+    /// Fields for a room's answer in service discovery, and for the form of its owners.
+    fn room_fields(router: &Router, room: BareJid<'_>) -> Vec<Field> {
+        Vec::new()
+    }
+
+    /// Is called before an occupant gets its own available presence, and returns elements for that presence.
+    fn own_presence(cx: &mut Effects<'_>, presence: &OwnPresence<'_>) -> Option<Xml> {
         None
     }
 
@@ -164,7 +192,7 @@ pub(crate) struct Envelope<'a> {
     pub(crate) from_client: bool,
     /// The domain by which it is routed.
     pub(crate) domain: &'a str,
-    /// Whether that is the [`Module::domain`] of a module.
+    /// Whether a module [serves](Module::serves) that domain.
     pub(crate) to_service: bool,
     pub(crate) stanza: &'a RoutedStanza,
 }
@@ -172,6 +200,8 @@ pub(crate) struct Envelope<'a> {
 /// An IQ request that the server itself answers.
 pub(crate) struct Iq<'a> {
     pub(crate) sender: SessionId,
+    /// The domain of its recipient.
+    pub(crate) domain: &'a str,
     pub(crate) target: Target<'a>,
     /// The type (`get` or `set`), and the name and namespace of the payload.
     pub(crate) request: (&'a str, &'a str, &'a str),
@@ -181,7 +211,7 @@ pub(crate) struct Iq<'a> {
 /// The recipient of an [`Iq`].
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Target<'a> {
-    /// The XMPP domain.
+    /// An XMPP domain.
     Server,
     /// The bare JID of the sender's own user.
     Own(BareJid<'a>),
@@ -239,6 +269,22 @@ pub(crate) enum Event<'a> {
     Unavailable(SessionId, Option<&'a RoutedStanza>),
     /// The last session of the bridge with this domain has ended.
     BridgeGone(&'a str),
+    /// An anonymous user has shown a token, after it has bound or resumed its session.
+    Authorized(SessionId, &'a TokenClaims),
+    /// Something has happened in a room.
+    Room(BareJid<'a>, RoomEvent<'a>),
+    /// The [`Module::deadline`] of a module has come.
+    Tick,
+}
+
+/// The presence that an occupant is about to get of itself.
+pub(crate) struct OwnPresence<'a> {
+    pub(crate) room: BareJid<'a>,
+    pub(crate) nick: &'a str,
+    /// Whether it has just entered, or has asked again to enter.
+    pub(crate) is_joining: bool,
+    /// The nick of the occupant who has caused it, or nothing.
+    pub(crate) actor: &'a str,
 }
 
 /// The state of a module for the whole cluster, with its quota.

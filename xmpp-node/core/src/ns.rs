@@ -112,3 +112,6 @@ pub const RELAYS: [&str; 2] = ["urn:xmpp:extdisco:1", "urn:xmpp:extdisco:2"];
 pub const XML: &str = "http://www.w3.org/XML/1998/namespace";
 /// Always bound to the prefix `xmlns` (Namespaces in XML 1.0, 3).
 pub const XMLNS: &str = "http://www.w3.org/2000/xmlns/";
+
+/// The name by which somebody wants to be shown (XEP-0172).
+pub const NICK: &str = "http://jabber.org/protocol/nick";

@@ -19,6 +19,7 @@
 //! | `dispatch`, `effects` | how the kernel calls modules, and all that they may ask of it |
 //! | `quota` | how much may wait, and how much modules may store |
 //! | `bridges` | bridges and their secrets; bridges that several connections share |
+//! | `domains` | the domains at which users are |
 //! | `users` | users and their credentials; anonymous users; the queue of a user |
 //! | `configure` | changes of the configuration and of bridges |
 //! | `level` | which rules and formats are in force, while members run different builds |
@@ -47,6 +48,7 @@ mod checksum;
 mod configure;
 mod digest;
 mod dispatch;
+mod domains;
 mod effects;
 mod entry;
 mod ledger;
@@ -76,6 +78,7 @@ pub(crate) use checksum::{Shared, checksum, checksum_numbers};
 pub use configure::ConfigureError;
 pub(crate) use digest::Digest;
 pub use dispatch::ModuleCommand;
+pub use domains::{Domain, MAX_DOMAINS};
 pub(crate) use effects::Effects;
 pub use entry::command::{AnonymousClaims, Command, Malformed, OnConflict, Unreadable};
 pub use entry::packing::StanzaPacker;
@@ -85,11 +88,12 @@ pub use level::{Level, Newer};
 pub use quota::{Budget, LimitChange};
 use sessions::copies::Copies;
 pub use sessions::item::Item;
+pub use sessions::polling::{OPEN_REQUESTS, Poll, Polling};
 pub use sessions::queue::Queue;
 pub use sessions::{BindRequest, CounterBase, NodeRun, Session, SessionId};
 pub use users::User;
 use users::Users;
-pub use users::anonymous::AnonymousUser;
+pub use users::anonymous::{AnonymousUser, TokenClaims};
 pub use users::offline::Offline;
 
 /// The position of a stanza in the log: the index of the entry, and the offset in that entry.
@@ -141,6 +145,7 @@ pub struct Router {
     /// The clusters from which this one was restored, oldest first: the id of each, and an index above all of its entries.
     former: Vec<(String, u64)>,
     domain: String,
+    domains: BTreeMap<String, Domain>,
     limits: Limits,
     configuration_generation: u64,
     nodes: BTreeMap<u64, NodeRecord>,
@@ -178,7 +183,7 @@ impl Router {
         &self.cluster
     }
 
-    /// The XMPP domain; empty before `Configure`.
+    /// The first XMPP domain; empty before `Configure`.
     #[must_use]
     pub fn domain(&self) -> &str {
         &self.domain

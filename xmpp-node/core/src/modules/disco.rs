@@ -43,12 +43,12 @@ impl Module for Discovery {
             (Target::Other(_), ..) => return None,
             // Clients know only this node, from the features of their streams (XEP-0115, 6.2).
             (Target::Server, ns::DISCO_INFO, Some(node))
-                if node != format!("{}#{}", ns::SOFTWARE, cx.capabilities()) =>
+                if node != format!("{}#{}", ns::SOFTWARE, cx.capabilities(iq.domain)) =>
             {
                 return iq.not_found();
             }
             (Target::Server, ns::DISCO_INFO, node) => {
-                describe_server(cx, query.attr_if("node", node))
+                describe_server(cx, iq.domain, query.attr_if("node", node))
             }
             (.., Some(_)) if cx.level() >= Level::DEVICES => return iq.not_found(),
             (Target::Server, ..) => {
@@ -57,6 +57,7 @@ impl Module for Discovery {
                 let components = cx.services().chain(bridges.map(|(domain, _)| domain));
                 query.children(
                     components
+                        .filter(|it| cx.domain_above(it) == iq.domain)
                         .take(LISTED)
                         .map(|jid| element("item").attr("jid", jid).empty()),
                 )
@@ -84,13 +85,19 @@ impl Module for Discovery {
 }
 
 impl Router {
-    /// The verification string for the domain's answer in service discovery (XEP-0115, 5.1).
+    /// The verification string for a domain's answer in service discovery (XEP-0115, 5.1).
     #[must_use]
-    pub fn capabilities(&self) -> String {
+    pub fn capabilities(&self, domain: &str) -> String {
+        let mut components = self.components(domain);
+        components.sort();
+        let components = components
+            .iter()
+            .flat_map(|(kind, jid)| ["component/", kind, "//", jid, "<"]);
         let mut forms: Vec<String> = self.server_info().map(|it| it.verification()).collect();
         forms.sort();
         let text = format!(
-            "server/im//{NAME}<{}<{}",
+            "{}server/im//{NAME}<{}<{}",
+            components.collect::<String>(),
             announced(self.level()).join("<"),
             forms.concat()
         );
@@ -106,13 +113,26 @@ pub(super) fn features<'a>(names: impl IntoIterator<Item = &'a str>) -> Xml {
         .collect()
 }
 
-fn describe_server(router: &Router, query: Element<'_>) -> Xml {
+fn describe_server(router: &Router, domain: &str, query: Element<'_>) -> Xml {
+    let components = router.components(domain).into_iter();
+    let components = components.map(|(kind, jid)| {
+        element("identity")
+            .attr("category", "component")
+            .attr("type", kind)
+            .attr("name", jid)
+            .empty()
+    });
     let identity = element("identity")
         .attr("category", "server")
         .attr("type", "im")
         .attr("name", NAME);
     let forms = router.server_info().map(|form| form.xml()).collect();
-    query.children([identity.empty(), features(announced(router.level())), forms])
+    query.children([
+        identity.empty(),
+        components.collect(),
+        features(announced(router.level())),
+        forms,
+    ])
 }
 
 /// The features of all modules, sorted by their bytes.

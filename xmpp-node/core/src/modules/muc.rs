@@ -1,6 +1,6 @@
 //! Chat rooms (XEP-0045), which outlive every node.
 //!
-//! The rooms have a domain of their own, which an administrator chooses; there are none until then. An occupant belongs
+//! Rooms have domains of their own, which an administrator chooses; there are none until then. An occupant belongs
 //! to a *session*, and never to a connection. A node that dies changes no session, so nobody sees anybody leave. A
 //! session that ends leaves its rooms once, at the same place in the log of all nodes.
 //!
@@ -9,6 +9,8 @@
 //! | Module | Contents |
 //! |---|---|
 //! | `state`, `snapshot` | all rooms with their indices, and their stored form |
+//! | `services` | the domains of rooms, and their rules |
+//! | `extension` | what other modules may do with rooms |
 //! | `room` | a room and its occupants; no side effects |
 //! | `privileges` | roles and affiliations, and who may change them |
 //! | `settings` | the settings of a room, and the form for them |
@@ -55,6 +57,7 @@ pub(crate) mod deferred_leaves;
 mod departures;
 mod discovery;
 mod errors;
+mod extension;
 mod guards;
 mod history;
 mod invitations;
@@ -67,6 +70,7 @@ mod privileges;
 mod refusals;
 mod registration;
 mod room;
+mod services;
 mod settings;
 pub(crate) mod shared_nicks;
 pub(crate) mod snapshot;
@@ -74,15 +78,24 @@ pub(crate) mod state;
 
 use std::borrow::Cow;
 
+pub(super) use self::admin::CHANGES;
 pub(super) use self::blocking::{hide_blocked, show_unblocked};
 pub use self::commands::{Command, RoomChange};
 pub(crate) use self::commands::{destroy, serve};
 pub use self::cost::ROOM_LIMITS;
 pub(crate) use self::deferred_leaves::broadcast_deferred_leaves;
+pub(crate) use self::extension::RoomEvent;
+pub use self::extension::Traits;
+pub(super) use self::extension::{
+    Admission, affiliate, affiliation_of, configure, create, nick_of, places, send_to_each,
+    send_to_one, set_pinned, set_subject,
+};
+pub(super) use self::guards::{is_banned, may_know};
+pub(super) use self::owner::destroy_room;
 pub use self::privileges::{Affiliation, Role};
 pub use self::room::{Counted, Counts, Occupant, Room};
+pub use self::services::{MAX_SERVICES, RoomService, ServicePolicy};
 pub use self::settings::RoomSettings;
-pub use self::state::RoomService;
 use self::state::Rooms;
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
@@ -127,7 +140,7 @@ impl Module for Muc {
     fn outbound(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
         cx.state(THIS)
             .serves(envelope.domain)
-            .then(|| route(cx, envelope.sender, envelope.stanza))
+            .then(|| route(cx, envelope.sender, envelope.stanza, Admission::default()))
     }
 
     fn reject(
@@ -147,7 +160,11 @@ impl Module for Muc {
                 }
             }
             Event::BridgeGone(domain) => departures::leave_rooms_as_bridge(cx, domain),
-            Event::Bound(_) | Event::Deliverable(_) => {}
+            Event::Bound(_)
+            | Event::Deliverable(_)
+            | Event::Authorized(..)
+            | Event::Room(..)
+            | Event::Tick => {}
         }
     }
 
@@ -162,6 +179,10 @@ impl Module for Muc {
     fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
         match command {
             Command::Put { room, change } => commands::put_room(cx, &room, &change),
+            Command::PutService(service, policy) => {
+                commands::put_service(cx, RoomService { policy, ..service })
+            }
+            Command::RemoveService(domain) => commands::remove_service(cx, &domain),
         }
     }
 
@@ -169,14 +190,21 @@ impl Module for Muc {
         cx.change_state(THIS, |rooms| rooms.forget_affiliations(user.as_str()));
     }
 
-    fn domain(rooms: &Rooms) -> Option<&str> {
-        rooms.domain()
+    fn serves(rooms: &Rooms, domain: &str) -> bool {
+        rooms.serves(domain)
+    }
+
+    fn domains(rooms: &Rooms) -> Vec<&str> {
+        rooms.services().map(|it| it.domain.as_str()).collect()
     }
 
     fn digest(rooms: &Rooms, level: Level, digest: &mut Digest) {
         digest.add(&(&rooms.service, rooms.len()));
         for (jid, room) in digest.part(rooms.len(), rooms.iter()) {
-            digest.add(&(jid.local(), room.checksum()));
+            digest.add(&(rooms.name_of(jid), room.checksum()));
+        }
+        if level >= Level::V0_3 {
+            Self::digest_configuration(rooms, digest);
         }
         if level >= Level::DEPARTURES {
             digest.add(&rooms.departed.checksum());
@@ -184,7 +212,12 @@ impl Module for Muc {
     }
 
     fn digest_configuration(rooms: &Rooms, digest: &mut Digest) {
-        rooms.service.iter().for_each(|it| digest.add(it));
+        for service in rooms.services() {
+            digest.add(service);
+            if service.policy != ServicePolicy::default() {
+                digest.add(&service.policy);
+            }
+        }
     }
 }
 
@@ -198,6 +231,7 @@ struct RoomRequest<'a> {
     /// The addressed occupant.
     nick: Option<&'a str>,
     stanza: &'a RoutedStanza,
+    admission: Admission,
 }
 
 impl RoomRequest<'_> {
@@ -215,6 +249,11 @@ impl RoomRequest<'_> {
         router.state(THIS).nick(&self.from, self.room)
     }
 
+    /// Whether the sender owns all rooms of the service.
+    fn owns_all(&self, router: &Router) -> bool {
+        router.state(THIS).owns_all(self.room, self.bare())
+    }
+
     fn existing_room<'a>(&self, router: &'a Router) -> Result<&'a Room, StanzaCondition> {
         find_room(router, self.room).ok_or(StanzaCondition::ItemNotFound)
     }
@@ -228,11 +267,15 @@ impl Occupant {
     }
 }
 
-fn find_room<'a>(router: &'a Router, room: BareJid<'_>) -> Option<&'a Room> {
+pub(super) fn find_room<'a>(router: &'a Router, room: BareJid<'_>) -> Option<&'a Room> {
     router.state(THIS).get(room)
 }
 
-fn find_occupant<'a>(router: &'a Router, room: BareJid<'_>, nick: &str) -> Option<&'a Occupant> {
+pub(super) fn find_occupant<'a>(
+    router: &'a Router,
+    room: BareJid<'_>,
+    nick: &str,
+) -> Option<&'a Occupant> {
     find_room(router, room)?.occupants.get(nick)
 }
 
@@ -240,20 +283,32 @@ fn find_occupant<'a>(router: &'a Router, room: BareJid<'_>, nick: &str) -> Optio
 ///
 /// All nodes must read it alike, whatever version of Unicode they know. So only capitals of ASCII are changed, and other
 /// characters must be as they are in normalised addresses.
-fn bare_address(text: &str) -> Option<Jid> {
+pub(super) fn bare_address(text: &str) -> Option<Jid> {
     let bare = text.split('/').next()?;
     Jid::from_normalized(&bare.to_ascii_lowercase()).ok()
 }
 
 /// Routes a stanza to a room, to one of its occupants, or to the domain of the rooms.
-fn route(cx: &mut Effects<'_>, sender: SessionId, stanza: &RoutedStanza) -> Outcome {
+pub(super) fn route(
+    cx: &mut Effects<'_>,
+    sender: SessionId,
+    stanza: &RoutedStanza,
+    admission: Admission,
+) -> Outcome {
     let jid = |text: Option<Cow<'_, str>>| Jid::from_normalized(&text?).ok();
     let refuse = |condition| refusals::refuse(stanza, condition, None);
     let (Some(from), Some(to)) = (jid(stanza.from()), jid(stanza.to())) else {
         return refuse(StanzaCondition::JidMalformed);
     };
+    if cx
+        .state(THIS)
+        .service_at(to.domain())
+        .is_some_and(|it| !it.admits(&from))
+    {
+        return refuse(StanzaCondition::Forbidden);
+    }
     let Some(room) = to.entity() else {
-        return discovery::handle_service_stanza(cx, &from, stanza, cx.now())
+        return discovery::handle_service_stanza(cx, &from, to.domain(), stanza, cx.now())
             .unwrap_or_else(refuse);
     };
     if !guards::may_know(cx, &from, room) {
@@ -265,6 +320,7 @@ fn route(cx: &mut Effects<'_>, sender: SessionId, stanza: &RoutedStanza) -> Outc
         room,
         nick: to.resource(),
         stanza,
+        admission,
     };
     owner::unlock_when_due(cx, room);
     let outcome = match stanza.kind {

@@ -361,9 +361,9 @@ fn clients(router: &Router, user: BareJid<'_>) -> Vec<(SessionId, Jid)> {
         .collect()
 }
 
-/// The user that a JID at the XMPP domain names, whether or not it exists.
+/// The user that a JID at an XMPP domain names, whether or not it exists.
 pub(super) fn local_user<'a>(router: &Router, jid: &'a str) -> Option<BareJid<'a>> {
-    BareJid::of(jid).filter(|it| it.domain() == router.domain())
+    BareJid::of(jid).filter(|it| router.is_local(it.domain()))
 }
 
 fn is_offline(router: &Router, contact: &str) -> bool {

@@ -13,6 +13,7 @@ use super::{
     NodeRun, Router, Session, SessionId, Unreadable, legacy,
 };
 use crate::error::StanzaCondition;
+use crate::module::Event;
 use crate::stanza::RoutedStanza;
 
 /// How many removed nodes are remembered; the oldest is forgotten first.
@@ -317,18 +318,7 @@ impl Router {
                 session,
                 stream,
                 upto,
-            } => {
-                if let Some(found) = self.served(session, at, stream) {
-                    let gone = found.queue.confirm(upto);
-                    let shared = found.shared.is_some();
-                    self.ledger.delivered += gone.originals;
-                    self.release(&gone);
-                    if shared {
-                        self.forget_confirmed(session);
-                    }
-                    self.emit_deliverable(session, context);
-                }
-            }
+            } => self.acknowledge(session, (at, stream), upto, context),
             Command::Unconfirmed {
                 session,
                 stream,
@@ -409,6 +399,20 @@ impl Router {
                 expected,
             } => configured(self.configure(cluster, domain, limits, expected), context),
             Command::SetLimits(ref change) => configured(self.set_limits(change), context),
+            Command::PutDomain { name, ref settings } => {
+                configured(self.put_domain(name, settings.as_ref(), context), context)
+            }
+            Command::Authorize {
+                session,
+                stream,
+                ref claims,
+            } => self.authorize(session, (at, stream), claims, context),
+            Command::Poll {
+                session,
+                stream,
+                step,
+            } => self.poll(session, (at, stream), step, context),
+            Command::Tick => self.emit(Event::Tick, context),
             Command::Raise { to } => configured(self.raise(to), context),
             Command::PutBridge { domain, sealed } => {
                 configured(self.put_bridge(domain, sealed), context)
@@ -503,6 +507,27 @@ impl Router {
         Ok(())
     }
 
+    /// Removes what the peer has confirmed from the queue of a session.
+    pub(super) fn acknowledge(
+        &mut self,
+        session: SessionId,
+        (at, stream): (NodeRun, u64),
+        upto: u64,
+        context: &mut Context,
+    ) {
+        let Some(found) = self.served(session, at, stream) else {
+            return;
+        };
+        let gone = found.queue.confirm(upto);
+        let shared = found.shared.is_some();
+        self.ledger.delivered += gone.originals;
+        self.release(&gone);
+        if shared {
+            self.forget_confirmed(session);
+        }
+        self.emit_deliverable(session, context);
+    }
+
     /// Remembers the last run of a removed node, so that commands still under way do not add the
     /// node again.
     pub(super) fn remember_removed(&mut self, gone: NodeRun) {
@@ -527,7 +552,12 @@ impl Router {
 
     /// The session, if this stream serves it. Commands of any other stream have no effect on the
     /// session.
-    fn served(&mut self, session: SessionId, at: NodeRun, stream: u64) -> Option<&mut Session> {
+    pub(super) fn served(
+        &mut self,
+        session: SessionId,
+        at: NodeRun,
+        stream: u64,
+    ) -> Option<&mut Session> {
         self.sessions
             .get_mut(&session)
             .filter(|found| found.is_served_by(at, stream))

@@ -34,11 +34,11 @@ pub enum ConfigureError {
     /// The level of the cluster does not allow it yet.
     #[error("the cluster needs a higher level for it")]
     LevelTooLow,
-    /// The service of a module has the name.
-    #[error("the chat rooms have this name")]
+    /// The service of a module, or a domain of users, has the name.
+    #[error("chat rooms, another service or users have this domain")]
     NameOfService,
-    /// More waits than a new limit would allow.
-    #[error("more waits in queues than the new limit allows")]
+    /// More waits than a new limit would allow, or what is to be removed is still needed.
+    #[error("it is in use")]
     InUse,
 }
 
@@ -47,7 +47,7 @@ impl Router {
         if self.bridges.contains_key(domain) {
             return Err(ConfigureError::Exists);
         }
-        if self.services().any(|service| service == domain) {
+        if self.is_service(domain) || self.domains.contains_key(domain) {
             return Err(ConfigureError::NameOfService);
         }
         if self.bridges.len() >= self.limits.bridges as usize {

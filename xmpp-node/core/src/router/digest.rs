@@ -12,10 +12,12 @@
 //! The functions below take each structure apart field by field. A new field that is not considered
 //! here does not compile.
 
+use std::collections::BTreeMap;
+
 use ring::digest::{Context, SHA256};
 use serde::Serialize;
 
-use super::{Bridge, Level, Router, Session, checksum_numbers, legacy};
+use super::{Bridge, Domain, Level, Router, Session, checksum_numbers, legacy};
 use crate::module::{Listed, Module, Stored};
 use crate::modules::each_module;
 
@@ -49,6 +51,7 @@ impl Router {
             cluster,
             former,
             domain,
+            domains,
             limits,
             configuration_generation,
             nodes,
@@ -105,6 +108,7 @@ impl Router {
                 newcomer,
                 unconfirmed,
                 detach_seconds,
+                polling,
                 slots,
                 // Copied from the bridge.
                 limits: _,
@@ -128,6 +132,7 @@ impl Router {
                 digest.add(&(
                     shared,
                     detach_seconds,
+                    polling,
                     each_module!(M => tagged::<M>(M::session(slots)))
                         .into_iter()
                         .fold(0, u64::wrapping_add),
@@ -141,6 +146,7 @@ impl Router {
         each_module!(M => if *level >= M::SINCE { M::digest(&M::entry(modules).state, *level, &mut digest) });
         if !is_legacy {
             digest.add(&(former, self.budgets_set()));
+            digest.add(&self::domains(domains));
         }
         digest.finish()
     }
@@ -157,11 +163,21 @@ impl Router {
             digest.add(&(domain, &bridge.secrets, bridge.limits, bridge.is_shared()));
         }
         each_module!(M => M::digest_configuration(&M::entry(&self.modules).state, &mut digest));
+        domains(&self.domains)
+            .iter()
+            .for_each(|domain| digest.add(domain));
         self.budgets_set()
             .iter()
             .for_each(|budget| digest.add(budget));
         digest.finish()
     }
+}
+
+/// Sealed settings begin with a random nonce, which stands for kilobytes of certificates.
+fn domains(all: &BTreeMap<String, Domain>) -> Vec<(&str, &[u8])> {
+    all.iter()
+        .map(|(name, it)| (name.as_str(), it.sealed.get(..32).unwrap_or(&it.sealed)))
+        .collect()
 }
 
 /// The checksum of a module's state of a user or session. It is 0 for the default, so that a new module changes no released digest.

@@ -2,11 +2,12 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Command, ConfigureError, Context, Level, Router, SessionId};
-use crate::data_form::DataForm;
+use super::{Command, ConfigureError, Context, Effects, Level, Router, SessionId};
+use crate::data_form::{DataForm, Field};
 use crate::jid::BareJid;
-use crate::module::{Event, Listed, Module};
+use crate::module::{Event, Listed, Module, OwnPresence};
 use crate::modules::{States, UserSlots, each_module};
+use crate::xml::Xml;
 
 /// Returns the first `Some` that a hook gives, of the modules that are in force.
 macro_rules! first {
@@ -88,7 +89,36 @@ impl Router {
 
     /// The domains of the services that modules run.
     pub(crate) fn services(&self) -> impl Iterator<Item = &str> {
-        services(&self.modules)
+        each_module!(M => M::domains(&M::entry(&self.modules).state))
+            .into_iter()
+            .flatten()
+    }
+
+    /// Whether a module runs a service at this domain.
+    #[must_use]
+    pub fn is_service(&self, domain: &str) -> bool {
+        is_service(&self.modules, domain)
+    }
+
+    /// The time at which a module wants [`Command::Tick`], in milliseconds since 1970.
+    #[must_use]
+    pub fn deadline(&self) -> Option<u64> {
+        each_module!(M => M::deadline(&M::entry(&self.modules).state))
+            .into_iter()
+            .flatten()
+            .min()
+    }
+
+    /// The type and the JID of each service that a domain names as an identity in service discovery.
+    pub(crate) fn components(&self, domain: &str) -> Vec<(&'static str, String)> {
+        each_module!(M => M::components(&M::entry(&self.modules).state, domain)).concat()
+    }
+
+    /// The fields that modules add to the forms of a room.
+    pub(crate) fn room_fields(&self, room: BareJid<'_>) -> impl Iterator<Item = Field> + use<> {
+        each_module!(M => M::room_fields(self, room))
+            .into_iter()
+            .flatten()
     }
 
     pub(crate) fn is_at_service(&self, jid: &str) -> bool {
@@ -103,13 +133,18 @@ impl Router {
     }
 }
 
-fn services(modules: &States) -> impl Iterator<Item = &str> {
-    each_module!(M => M::domain(&M::entry(modules).state))
-        .into_iter()
-        .flatten()
+impl Effects<'_> {
+    /// What modules add to the presence that an occupant gets of itself.
+    pub(crate) fn own_presence(&mut self, presence: &OwnPresence<'_>) -> Xml {
+        first!(self, M => M::own_presence(self, presence)).unwrap_or_default()
+    }
+}
+
+fn is_service(modules: &States, domain: &str) -> bool {
+    each_module!(M => M::serves(&M::entry(modules).state, domain)).contains(&true)
 }
 
 /// Whether a JID has a localpart, and belongs to a service that a module runs.
 pub(super) fn is_at_service(modules: &States, jid: &str) -> bool {
-    BareJid::of(jid).is_some_and(|jid| services(modules).any(|domain| domain == jid.domain()))
+    BareJid::of(jid).is_some_and(|jid| is_service(modules, jid.domain()))
 }

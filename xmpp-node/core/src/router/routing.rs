@@ -6,8 +6,8 @@
 //! | the domain of a shared bridge | see `bridges::shared` |
 //! | the domain of a bridge that has no session | `remote-server-timeout` (RFC 6120, 8.3.3.17) |
 //! | the domain of a service, such as MUC | decided by its module |
-//! | the XMPP domain itself | IQs are answered by modules; otherwise `service-unavailable` |
-//! | a user at the XMPP domain | decided by modules, mainly `delivery` |
+//! | an XMPP domain itself | IQs are answered by modules; otherwise `service-unavailable` |
+//! | a user at an XMPP domain | decided by modules, mainly `delivery` |
 //! | anything else | `remote-server-not-found`, as there is no federation (RFC 6120, 8.3.3.16) |
 //!
 //! If a stanza cannot be delivered, its sender gets one error. Errors and results are never
@@ -22,7 +22,7 @@
 
 use super::bridges::shared::conversation::Request;
 use super::checksum::checksum_numbers;
-use super::dispatch::{first, is_at_service};
+use super::dispatch::first;
 use super::entry::packing::Packed;
 use super::quota::fits;
 use super::{ApplyEvent, Context, Item, Level, Router, Session, SessionId};
@@ -42,7 +42,7 @@ impl Router {
             sender,
             from_client: self.sessions.get(&sender).is_some_and(Session::is_client),
             domain: to,
-            to_service: self.services().any(|domain| domain == to),
+            to_service: self.is_service(to),
             stanza: &stanza,
         };
         let outcome = match reject {
@@ -69,12 +69,12 @@ impl Router {
             Some((true, _)) => self.route_to_shared(sender, domain, stanza.clone(), context),
             Some((false, Some(session))) => self.deliver(sender, session, stanza.clone(), context),
             Some((false, None)) => Outcome::Error(StanzaCondition::RemoteServerTimeout),
-            None if domain == self.domain => self.route_locally(envelope, context),
+            None if self.is_local(domain) => self.route_locally(envelope, context),
             None => Outcome::Error(StanzaCondition::RemoteServerNotFound),
         }
     }
 
-    /// Routes a stanza to the XMPP domain itself, or to a user at it.
+    /// Routes a stanza to an XMPP domain itself, or to a user at it.
     fn route_locally(&mut self, envelope: &Envelope<'_>, context: &mut Context) -> Outcome {
         let Envelope { sender, stanza, .. } = *envelope;
         let Some(to) = stanza.to().and_then(|to| Jid::from_normalized(&to).ok()) else {
@@ -103,6 +103,7 @@ impl Router {
         let request = (kind, name, namespace.as_deref().unwrap_or_default());
         let iq = Iq {
             sender,
+            domain: envelope.domain,
             target,
             request,
             stanza,
@@ -146,7 +147,14 @@ impl Router {
                 let error = match stanza.to() {
                     Some(_) => stanza.error_reply(condition, None),
                     // The stanza was not sent to a valid JID, so the error comes from the server.
-                    None => stanza.error_reply_from(&self.domain, condition, None),
+                    None => {
+                        let client = self.sessions.get(&sender).filter(|it| it.is_client());
+                        stanza.error_reply_from(
+                            client.map_or(&self.domain, |it| it.name.domain()),
+                            condition,
+                            None,
+                        )
+                    }
                 };
                 self.record(
                     sender,
@@ -201,9 +209,13 @@ impl Router {
             return;
         };
         self.ledger.expired += 1;
-        if reply
-            .to()
-            .is_some_and(|to| is_at_service(&self.modules, &to))
+        let from = item
+            .stanza
+            .from()
+            .and_then(|from| Jid::from_normalized(&from).ok());
+        if from
+            .as_ref()
+            .is_some_and(|from| self.is_service(from.domain()))
         {
             if first!(self, M => M::return_error(&mut self.effects(context), &reply)) != Some(true)
             {
@@ -212,10 +224,6 @@ impl Router {
             }
             return;
         }
-        let from = item
-            .stanza
-            .from()
-            .and_then(|from| Jid::from_normalized(&from).ok());
         let sender = from.and_then(|from| self.session_of(&from, &reply));
         match sender {
             Some(sender) => {

@@ -14,12 +14,14 @@
 //! | `queue`, `item` | the queue of a session, and the stanzas in it |
 //! | `binding` | how sessions begin, are resumed, lose their streams, and end |
 //! | `clients` | what differs for sessions of clients |
+//! | `polling` | what differs for clients that poll by HTTP |
 //! | `copies` | stanzas that wait in several queues at once |
 
 mod binding;
 pub(super) mod clients;
 pub(super) mod copies;
 pub(super) mod item;
+pub(super) mod polling;
 pub(super) mod queue;
 
 use std::fmt;
@@ -27,7 +29,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::bridges::shared::SharedSession;
-use super::{BridgeLimits, Limits, Queue, Refusal};
+use super::{BridgeLimits, Limits, Polling, Queue, Refusal};
 use crate::jid::Jid;
 use crate::modules::SessionSlots;
 use crate::stanza::RoutedStanza;
@@ -119,6 +121,8 @@ pub struct Session {
     /// How long the session of a client waits to be resumed, in seconds (XEP-0198). If 0, the leader's `timing.detach_timeout`
     /// applies.
     pub detach_seconds: u32,
+    /// Set if the client polls by HTTP.
+    pub polling: Option<Box<Polling>>,
     /// The state of the modules. Always the default for bridges.
     pub(super) slots: SessionSlots,
     /// The bridge's own limits, copied from the bridge.

@@ -11,12 +11,15 @@
 
 pub(super) mod metadata;
 
+use std::collections::BTreeMap;
 use std::io::{self, Read, Write};
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::{AnonymousUser, Level, LimitChange, Malformed, Newer, Router, SessionId, legacy};
+use super::{
+    AnonymousUser, Domain, Level, LimitChange, Malformed, Newer, Polling, Router, SessionId, legacy,
+};
 use crate::jid::Jid;
 use crate::module::{Listed, Module, Stored};
 use crate::modules::each_module;
@@ -26,11 +29,12 @@ const VERSION: u8 = 9;
 /// The tag and the version of the kernel's section.
 const KERNEL: (&str, u32) = ("kernel", 1);
 
-/// The kernel's section after the level: former clusters, budgets, and all else but texts.
+/// The kernel's section after the level: former clusters, budgets, domains, and all else but texts.
 type Kernel = (
     Vec<(String, u64)>,
     Vec<(String, Option<u64>)>,
-    Metadata<u32, Option<Box<AnonymousUser>>>,
+    BTreeMap<String, Domain>,
+    Metadata<(u32, Option<Box<Polling>>), Option<Box<AnonymousUser>>>,
 );
 
 /// The section of a module: its three kinds of state.
@@ -51,7 +55,7 @@ impl Router {
         }
         let metadata = Metadata::new(
             self,
-            |it| it.detach_seconds,
+            |it| (it.detach_seconds, &it.polling),
             |jid, it| (jid.as_str(), it.temporary.clone()),
         );
         out.write_all(&[VERSION])?;
@@ -62,6 +66,7 @@ impl Router {
                 self.level,
                 &self.former,
                 self.budgets_set(),
+                &self.domains,
                 metadata,
             ),
         )?;
@@ -117,13 +122,13 @@ impl Router {
             return Err(invalid(Newer::new("section version", version)));
         }
         let (level, rest) = take_level(rest)?;
-        let (former, budgets, metadata): Kernel = decode(rest)?;
+        let (former, budgets, domains, metadata): Kernel = decode(rest)?;
         let mut router = metadata.restore(
             input,
-            |it, seconds| it.detach_seconds = seconds,
+            |it, added| (it.detach_seconds, it.polling) = added,
             |it, anonymous| it.temporary = anonymous,
         )?;
-        (router.level, router.former) = (level, former);
+        (router.level, router.former, router.domains) = (level, former, domains);
         let budgets = LimitChange {
             budgets,
             ..LimitChange::default()

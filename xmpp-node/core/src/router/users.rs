@@ -184,16 +184,30 @@ impl Deref for Users {
 }
 
 impl Router {
-    /// A user by name: the normalised localpart of the address.
+    /// A user by name: see [`Self::name_of`].
     #[must_use]
     pub fn user(&self, name: &str) -> Option<&User> {
-        self.users.find(name, &self.domain)
+        let (local, domain) = name.split_once('@').unwrap_or((name, &self.domain));
+        self.users.find(local, domain)
     }
 
-    /// All users in the order of their names, temporary ones included.
+    /// All users with their names, temporary ones included, in the order of domains and localparts.
+    pub fn users(&self) -> impl Iterator<Item = (&str, &User)> {
+        self.users
+            .iter()
+            .map(|(jid, user)| (self.name_of(jid), user))
+    }
+
+    /// The users of one domain, by their localparts.
     #[must_use]
-    pub fn users(&self) -> impl ExactSizeIterator<Item = (&str, &User)> {
-        self.users.at(&self.domain)
+    pub fn users_at(&self, domain: &str) -> impl ExactSizeIterator<Item = (&str, &User)> + use<'_> {
+        self.users.at(domain)
+    }
+
+    /// The number of users, temporary ones included.
+    #[must_use]
+    pub fn user_count(&self) -> usize {
+        self.users.len()
     }
 
     /// The user with a bare JID.
@@ -206,11 +220,6 @@ impl Router {
         Some(self.sessions.get(&session)?.name.clone())
     }
 
-    /// The JID of a user that a command or a snapshot names by its localpart.
-    pub(super) fn jid_named(&self, name: &str) -> Option<Jid> {
-        Jid::from_normalized(&format!("{name}@{}", self.domain)).ok()
-    }
-
     /// The sessions of a user in the order of their resources.
     pub(crate) fn sessions_of(&self, user: BareJid<'_>) -> Vec<SessionId> {
         let user = self.users.get(user);
@@ -220,7 +229,7 @@ impl Router {
     /// The session that receives what is sent to an address: the session of a client with this full
     /// address, or the session of the bridge that the address belongs to.
     pub(super) fn session_of(&mut self, address: &Jid, stanza: &RoutedStanza) -> Option<SessionId> {
-        if address.domain() != self.domain {
+        if !self.is_local(address.domain()) {
             let bridge = self.bridges.get(address.domain())?;
             return match bridge.is_shared() {
                 true => self.shared_session_for(address.domain(), stanza),

@@ -42,13 +42,16 @@ impl Stanza {
         Ok(())
     }
 
-    /// Normalises all addresses and nicks in a stanza to a room at `domain`. Other stanzas stay as they are.
+    /// Normalises all addresses and nicks in a stanza to a room at a domain that `is_service` accepts. Other stanzas stay as they are.
     ///
     /// If the nick in `to` is not valid, the room becomes the recipient, so that the error comes from there.
     ///
     /// # Errors
     /// `bad-request` if an address is not valid, and `not-acceptable` if a nick is not.
-    pub fn normalise_for_rooms(&mut self, domain: &str) -> Result<(), StanzaCondition> {
+    pub fn normalise_for_rooms(
+        &mut self,
+        is_service: impl Fn(&str) -> bool,
+    ) -> Result<(), StanzaCondition> {
         if let Some(
             JidError::Empty(Part::Resource)
             | JidError::TooLong(Part::Resource)
@@ -59,13 +62,13 @@ impl Stanza {
             let to = tag.and_then(|tag| tag.find(|name| name.is("to")));
             self.to = to
                 .and_then(|to| Jid::parse_valid(&to.value()))
-                .filter(|to| to.domain() == domain);
+                .filter(|to| is_service(to.domain()));
             return Ok(());
         }
         let to_room = self
             .to
             .as_ref()
-            .is_some_and(|to| to.domain() == domain && to.is_bare());
+            .is_some_and(|to| to.is_bare() && is_service(to.domain()));
         if !to_room || !self.answerable || self.stanza_type().as_deref() == Some("groupchat") {
             return Ok(());
         }
@@ -97,6 +100,26 @@ impl Stanza {
             self.content = content.freeze();
         }
         Ok(())
+    }
+
+    /// Removes each `<stanza-id/>` that claims to be from a domain that `is_local` accepts, or from a JID there (XEP-0359, 3).
+    pub fn remove_stanza_ids(&mut self, is_local: impl Fn(&str) -> bool) {
+        if memchr::memmem::find(&self.content, b"stanza-id").is_none() {
+            return;
+        }
+        let is_forged = |child: &Child<'_>| {
+            let by = child.value("by").and_then(|by| Jid::parse(&by).ok());
+            child.is("stanza-id", ns::STANZA_ID) && by.is_some_and(|by| is_local(by.domain()))
+        };
+        let mut edits = Edits::new(&self.content);
+        edits.parts.extend(
+            self.children()
+                .filter(is_forged)
+                .map(|it| (it.whole, String::new())),
+        );
+        if let Some(content) = edits.finish() {
+            self.content = content.freeze();
+        }
     }
 
     fn children(&self) -> Children<'_> {

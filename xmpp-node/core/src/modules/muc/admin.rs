@@ -15,7 +15,7 @@ use super::{
     change_room, find_room, may_replace,
 };
 use crate::error::StanzaCondition;
-use crate::jid::BareJid;
+use crate::jid::{BareJid, Jid};
 use crate::module::Outcome;
 use crate::ns;
 use crate::router::{Effects, Level, Router};
@@ -23,7 +23,7 @@ use crate::tag::Child;
 use crate::xml::{Xml, element};
 
 /// The most changes in one request.
-pub(super) const CHANGES: usize = 100;
+pub(in crate::modules) const CHANGES: usize = 100;
 
 /// A change that somebody asks for.
 pub(super) enum Change {
@@ -61,7 +61,10 @@ pub(super) fn handle_admin_get(
         if own < Affiliation::Admin && !(open && own >= Affiliation::Member) {
             return Err(StanzaCondition::Forbidden);
         }
-        let listed = room.affiliations.iter();
+        let listed = find_room(router, router.state(THIS).root(request.room))
+            .unwrap_or(room)
+            .affiliations
+            .iter();
         for (address, _) in listed.filter(|(_, affiliation)| **affiliation == wanted) {
             items += element("item")
                 .attr("affiliation", wanted.as_str())
@@ -206,7 +209,8 @@ fn permitted(
     if new == Affiliation::Outcast && address == request.bare() {
         return Err(StanzaCondition::Conflict);
     }
-    let owners = room
+    let owners = find_room(router, router.state(THIS).root(request.room))
+        .unwrap_or(room)
         .affiliations
         .values()
         .filter(|one| **one == Affiliation::Owner)
@@ -225,7 +229,7 @@ pub(super) fn check_space_for_affiliation(
     address: &str,
     new: Affiliation,
 ) -> Result<(), StanzaCondition> {
-    let known = find_room(router, room).map(|room| &room.affiliations);
+    let known = find_room(router, router.state(THIS).root(room)).map(|room| &room.affiliations);
     let fits = known.is_none_or(|known| {
         let space = known.len() < AFFILIATIONS && known.bytes() < AFFILIATION_BYTES;
         new == Affiliation::None
@@ -264,6 +268,31 @@ pub(super) fn change_affiliation(
 ) {
     let old = cx.state(THIS).affiliation(name, address);
     cx.change_state(THIS, |rooms| rooms.affiliate(name, address, new));
+    let root = cx.state(THIS).root(name).to_jid();
+    let children = root
+        .entity()
+        .map(|it| cx.state(THIS).children(it))
+        .unwrap_or_default();
+    for room in [root].iter().chain(&children).filter_map(Jid::entity) {
+        // The actor's nick means nothing in another room.
+        follow_affiliation(
+            cx,
+            room,
+            address,
+            (old, new),
+            if room == name { why } else { ("", why.1) },
+        );
+    }
+}
+
+/// Gives the occupants of an address the role that goes with its new affiliation, or removes them.
+fn follow_affiliation(
+    cx: &mut Effects<'_>,
+    name: BareJid<'_>,
+    address: &str,
+    (old, new): (Affiliation, Affiliation),
+    why: (&str, &str),
+) {
     let Some(room) = find_room(cx, name) else {
         return;
     };

@@ -89,6 +89,9 @@ fn presence_for(router: &Router, client: &Jid, occupant: &str) -> Option<RoutedS
     let own = rooms.nick(client, jid).filter(|own| *own != nick)?;
     let room = rooms.get(jid)?;
     let with_address = room.shows_addresses_to(room.occupants.get(own)?.role);
-    let other = room.occupants.get(nick).filter(|it| it.shown)?;
+    let other = room
+        .occupants
+        .get(nick)
+        .filter(|it| it.shown && !room.traits.isolated)?;
     Some(Notice::of(nick, other, other.introduction.affiliation).seen(with_address, false))
 }

@@ -10,10 +10,12 @@ use ring::digest::{SHA256, digest};
 
 use super::blocking::is_blocked_by;
 use super::departures::remove_full;
+use super::extension::{RoomEvent, emit};
 use super::presence::change_occupant;
 use super::shared_nicks::Recipient;
 use super::{Affiliation, Occupant, Role, Room, THIS, change_room, find_occupant, find_room};
 use crate::jid::{BareJid, Jid};
+use crate::module::OwnPresence;
 use crate::ns;
 use crate::router::{Effects, Position, Router};
 use crate::stanza::{Kind, RoutedStanza};
@@ -53,6 +55,8 @@ pub(super) struct Notice<'a> {
     pub(super) codes: &'a [u16],
     /// Status codes for the occupant itself, beside 110.
     pub(super) own_codes: &'a [u16],
+    /// Whether it ends the introduction of a newcomer.
+    pub(super) is_joining: bool,
 }
 
 impl<'a> Notice<'a> {
@@ -74,11 +78,16 @@ impl<'a> Notice<'a> {
             ending: None,
             codes: &[],
             own_codes: &[],
+            is_joining: false,
         }
     }
 
     /// The presence for one of its recipients.
     pub(super) fn seen(&self, with_address: bool, own: bool) -> RoutedStanza {
+        self.seen_with(with_address, own, Xml::default())
+    }
+
+    fn seen_with(&self, with_address: bool, own: bool, added: Xml) -> RoutedStanza {
         let item = element("item")
             .attr("affiliation", self.affiliation.as_str())
             .attr("role", self.role.as_str())
@@ -93,8 +102,10 @@ impl<'a> Notice<'a> {
             self.ending.cloned().unwrap_or_default(),
             statuses(own_codes.chain(self.codes)),
         ];
-        self.presence
-            .with(None, &element("x").ns(ns::MUC_USER).children(content))
+        self.presence.with(
+            None,
+            &(element("x").ns(ns::MUC_USER).children(content) + added),
+        )
     }
 }
 
@@ -187,6 +198,16 @@ pub(super) fn broadcast_notice(
     notice: &Notice<'_>,
 ) -> Vec<Jid> {
     let (mut hidden, mut open) = (None, None);
+    let is_leaving = notice.role == Role::None || notice.new_nick.is_some();
+    let mut added = match is_leaving {
+        true => Xml::default(),
+        false => cx.own_presence(&OwnPresence {
+            room,
+            nick: notice.nick,
+            is_joining: notice.is_joining,
+            actor: notice.actor,
+        }),
+    };
     broadcast_each(cx, room, |room, nick, occupant| {
         let own = nick == notice.nick;
         match notice.audience {
@@ -196,7 +217,13 @@ pub(super) fn broadcast_notice(
         }
         let with_address = room.shows_addresses_to(occupant.role);
         if own {
-            return Some((2, notice.seen(with_address, true)));
+            return Some((
+                2,
+                notice.seen_with(with_address, true, std::mem::take(&mut added)),
+            ));
+        }
+        if !room.shows_to(occupant.role, notice.affiliation, is_leaving) {
+            return None;
         }
         let (number, form) = match with_address {
             true => (1, &mut open),
@@ -275,6 +302,7 @@ pub(super) fn broadcast_occupant(
         ..Notice::of(nick, &occupant, affiliation)
     };
     full.extend(broadcast_notice(cx, room, &notice));
+    emit(cx, room, RoomEvent::Changed(nick));
     remove_full(cx, room, full);
 }
 
@@ -294,12 +322,11 @@ pub(super) fn put_occupant(
 pub(super) fn occupant_id(router: &Router, room: BareJid<'_>, bare: &str) -> Xml {
     let salt = router
         .state(THIS)
-        .service
-        .as_ref()
+        .service_at(room.domain())
         .map_or(0, |service| service.salt);
     let mut text = salt.to_be_bytes().to_vec();
     // A slash occurs in neither of the two.
-    text.extend_from_slice(format!("{}/{bare}", room.local()).as_bytes());
+    text.extend_from_slice(format!("{}/{bare}", router.state(THIS).name_of(room)).as_bytes());
     let digest = digest(&SHA256, &text);
     let id: String = digest
         .as_ref()

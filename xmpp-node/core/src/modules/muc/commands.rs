@@ -6,8 +6,8 @@ use super::admin::change_affiliation;
 use super::join::put_new_room;
 use super::owner::{configure_room, destroy_room, end_rooms};
 use super::{
-    AFFILIATION_BYTES, AFFILIATIONS, Affiliation, Muc, ROOMS, Room, RoomService, RoomSettings,
-    THIS, find_room,
+    AFFILIATION_BYTES, AFFILIATIONS, Affiliation, MAX_SERVICES, Muc, ROOMS, Room, RoomService,
+    RoomSettings, ServicePolicy, THIS, Traits, find_room,
 };
 use crate::jid::Jid;
 use crate::router::{ConfigureError, Effects, Level, ModuleCommand};
@@ -29,11 +29,15 @@ pub struct RoomChange {
 pub enum Command {
     /// Creates or changes a room.
     Put {
-        /// The localpart of the room's JID.
+        /// The name of the room: its localpart, or outside the default service its JID.
         room: String,
         /// What the room gets.
         change: RoomChange,
     },
+    /// Adds a service, or changes the one that has this domain. Rooms of tenants end if the wildcard changes.
+    PutService(RoomService, ServicePolicy),
+    /// Ends a service and all of its rooms.
+    RemoveService(String),
 }
 
 impl From<Command> for crate::router::Command<'static> {
@@ -42,7 +46,7 @@ impl From<Command> for crate::router::Command<'static> {
     }
 }
 
-/// Says where the rooms are from now on. All rooms end if that changes.
+/// Says where the default service is from now on. Its rooms end if that changes.
 pub(crate) fn serve(
     cx: &mut Effects<'_>,
     mut service: Option<RoomService>,
@@ -51,26 +55,82 @@ pub(crate) fn serve(
         return Err(ConfigureError::LevelTooLow);
     }
     let domain = service.as_ref().map(|service| service.domain.as_str());
-    if domain.is_some_and(|domain| domain == cx.domain() || cx.bridge(domain).is_some()) {
+    let old = cx.state(THIS).service.as_ref();
+    if let Some(domain) = domain.filter(|it| cx.state(THIS).domain() != Some(it))
+        && cx.is_domain_taken(domain)
+    {
         return Err(ConfigureError::Exists);
     }
-    if cx.state(THIS).domain() != domain {
-        end_rooms(cx);
-    } else if let Some((new, old)) = service.as_mut().zip(cx.state(THIS).service.as_ref()) {
+    match (service.as_mut(), old) {
         // Occupant ids stay the same as long as the domain does.
-        new.salt = old.salt;
+        (Some(new), Some(old)) if new.domain == old.domain => {
+            (new.salt, new.policy) = (old.salt, old.policy.clone())
+        }
+        (_, Some(old)) => end_rooms(cx, &old.clone(), None),
+        (_, None) => {}
     }
     cx.change_state(THIS, |rooms| rooms.service = service);
+    Ok(())
+}
+
+pub(super) fn put_service(
+    cx: &mut Effects<'_>,
+    mut new: RoomService,
+) -> Result<(), ConfigureError> {
+    let rooms = cx.state(THIS);
+    let old = rooms.services().find(|it| it.domain == new.domain).cloned();
+    let mut others = rooms.services().filter(|it| it.domain != new.domain);
+    let overlaps = |other: &RoomService| match (&new.policy.wildcard, &other.policy.wildcard) {
+        (Some(one), Some(other)) => {
+            let (one, other): (Vec<&str>, Vec<&str>) =
+                (one.split('.').collect(), other.split('.').collect());
+            one.len() == other.len()
+                && one
+                    .iter()
+                    .zip(other)
+                    .all(|(one, other)| *one == other || [*one, other].contains(&"*"))
+        }
+        _ => false,
+    };
+    if old.is_none() && cx.is_domain_taken(&new.domain)
+        || cx.taken_domains().any(|it| new.tenant(it).is_some())
+        || others.any(overlaps)
+    {
+        return Err(ConfigureError::Exists);
+    }
+    drop(others);
+    match old {
+        Some(old) => {
+            new.salt = old.salt;
+            end_rooms(cx, &old, Some(&new));
+        }
+        None if rooms.further.len() >= MAX_SERVICES => return Err(ConfigureError::Full),
+        None => {}
+    }
+    cx.change_state(THIS, |rooms| match rooms.domain() == Some(&new.domain) {
+        true => rooms.service = Some(new),
+        false => drop(rooms.further.insert(new.domain.clone(), new)),
+    });
+    Ok(())
+}
+
+pub(super) fn remove_service(cx: &mut Effects<'_>, domain: &str) -> Result<(), ConfigureError> {
+    if cx.state(THIS).domain() == Some(domain) {
+        return serve(cx, None);
+    }
+    let old = cx.state(THIS).further.get(domain).cloned();
+    end_rooms(cx, &old.ok_or(ConfigureError::Unknown)?, None);
+    cx.change_state(THIS, |rooms| rooms.further.remove(domain));
     Ok(())
 }
 
 /// Makes the whole change, or nothing. Occupants are told as if an owner had made it.
 pub(super) fn put_room(
     cx: &mut Effects<'_>,
-    localpart: &str,
+    named: &str,
     change: &RoomChange,
 ) -> Result<(), ConfigureError> {
-    let jid = cx.state(THIS).jid_named(localpart);
+    let jid = cx.state(THIS).jid_named(named);
     let name = jid
         .as_ref()
         .and_then(Jid::entity)
@@ -98,21 +158,23 @@ pub(super) fn put_room(
         return Err(ConfigureError::Full);
     }
     if change.expected.is_none() {
-        put_new_room(cx, name);
+        put_new_room(cx, name, Traits::default());
     }
     // New members must not be removed when the room becomes members-only.
     for (address, new) in &change.affiliations {
-        if cx.state(THIS).affiliation(name, address) != *new && !cx.state(THIS).owns_all(address) {
+        if cx.state(THIS).affiliation(name, address) != *new
+            && !cx.state(THIS).owns_all(name, address)
+        {
             change_affiliation(cx, name, address, *new, ("", ""));
         }
     }
-    configure_room(cx, name, &old, change.settings.clone());
+    configure_room(cx, name, &old, change.settings.clone(), "");
     Ok(())
 }
 
 /// Destroys a room.
-pub(crate) fn destroy(cx: &mut Effects<'_>, localpart: &str) -> Result<(), ConfigureError> {
-    let jid = cx.state(THIS).jid_named(localpart);
+pub(crate) fn destroy(cx: &mut Effects<'_>, named: &str) -> Result<(), ConfigureError> {
+    let jid = cx.state(THIS).jid_named(named);
     let room = jid
         .as_ref()
         .and_then(Jid::entity)

@@ -26,20 +26,37 @@ pub const ROOM_LIMITS: [(&str, u64); 7] = [
 
 /// What the node may ask of the rooms.
 impl Router {
-    /// Where the rooms are; `None` if there are none.
+    /// All room services, beginning with the default one.
+    pub fn room_services(&self) -> impl Iterator<Item = &RoomService> {
+        self.state(THIS).services()
+    }
+
+    /// The room service at a domain, which may be that of a tenant.
+    #[must_use]
+    pub fn room_service_at(&self, domain: &str) -> Option<&RoomService> {
+        self.state(THIS).service_at(domain)
+    }
+
+    /// The JID of the room with this name, whether or not it exists; `None` if no service has its domain.
+    #[must_use]
+    pub fn room_jid(&self, name: &str) -> Option<Jid> {
+        self.state(THIS).jid_named(name)
+    }
+
+    /// The default room service.
     #[must_use]
     pub fn room_service(&self) -> Option<&RoomService> {
         self.state(THIS).service.as_ref()
     }
 
-    /// All rooms by their localparts, in order.
+    /// All rooms by their names, in order: localparts in the default service, and bare JIDs in others.
     pub fn rooms(&self) -> impl Iterator<Item = (&str, &Room)> {
         self.state(THIS)
             .iter()
-            .map(|(jid, room)| (jid.local(), room))
+            .map(|(jid, room)| (self.state(THIS).name_of(jid), room))
     }
 
-    /// A room by its localpart.
+    /// A room by its name, or by its JID.
     #[must_use]
     pub fn room(&self, name: &str) -> Option<&Room> {
         self.state(THIS)
@@ -65,7 +82,7 @@ impl Router {
     /// are offered.
     #[must_use]
     pub fn room_usage(&self) -> Vec<(&'static str, u64, u64)> {
-        if self.state(THIS).service.is_none() {
+        if self.room_services().next().is_none() {
             return Vec::new();
         }
         let sizes = self.rooms().map(|(_, room)| room.occupants.len() as u64);
@@ -83,14 +100,16 @@ impl Router {
     /// The estimated fan-out of a stanza; 0 if it concerns no room, or only one occupant.
     #[must_use]
     pub fn fan_out(&self, stanza: &Stanza) -> usize {
-        let (Some(_), Some(from)) = (&self.state(THIS).service, &stanza.from) else {
+        let (Some(_), Some(from)) = (self.room_services().next(), &stanza.from) else {
             return 0;
         };
         let is = |wanted: &str| stanza.stanza_type().as_deref() == Some(wanted);
         let to = stanza.to.as_ref();
         let to = to.filter(|to| self.state(THIS).serves(to.domain()));
         let Some((room, nick)) = to.and_then(|to| Some((to.entity()?, to.resource()))) else {
-            return match stanza.kind == Kind::Presence && is("unavailable") {
+            return match stanza.kind == Kind::Presence && is("unavailable")
+                || self.commands_service(stanza)
+            {
                 true => self.fan_out_of_leaving(from),
                 false => 0,
             };
@@ -115,17 +134,30 @@ impl Router {
             .sum()
     }
 
-    /// The room to all of whose occupants a stanza may go, unless its sender owns all rooms.
+    /// Whether a stanza is a message to a service itself, which may then write to all who are in a room with its sender.
+    fn commands_service(&self, stanza: &Stanza) -> bool {
+        stanza.kind == Kind::Message
+            && stanza
+                .to
+                .as_ref()
+                .is_some_and(|to| to.local().is_none() && self.is_service(to.domain()))
+    }
+
+    /// The JID of the room to all of whose occupants a stanza may go, unless its sender owns all rooms.
     #[must_use]
-    pub fn audience<'a>(&self, stanza: &'a Stanza) -> Option<&'a str> {
-        let to = stanza
-            .to
-            .as_ref()
-            .filter(|to| self.state(THIS).serves(to.domain()))?;
-        let to_all = stanza.kind == Kind::Presence || to.is_bare();
-        let from = stanza.from.as_ref()?;
-        to.local()
-            .filter(|_| to_all && !self.state(THIS).owns_all(from.bare_str()))
+    pub fn audience<'a>(&'a self, stanza: &'a Stanza) -> Option<&'a str> {
+        let (rooms, from, to) = (self.state(THIS), stanza.from.as_ref()?, stanza.to.as_ref()?);
+        let room = match to.entity() {
+            Some(room) => (rooms.serves(room.domain())
+                && (stanza.kind == Kind::Presence || to.is_bare()))
+            .then_some(room)?,
+            None if self.commands_service(stanza) => rooms
+                .places(from)
+                .map(|(room, _)| room)
+                .max_by_key(|it| rooms.get(*it).map(|it| it.occupants.len()))?,
+            None => return None,
+        };
+        (!rooms.owns_all(room, from.bare_str())).then(|| room.as_str())
     }
 
     /// How far the slowest reader of a room is behind, as a part of the limits of its queue. At 1.5 it must leave. The

@@ -9,10 +9,11 @@
 //! have entered meanwhile get the announcement too. Postponed announcements count towards the byte
 //! limit of the rooms, at which rooms admit nobody.
 
-use super::THIS;
 use super::broadcast::broadcast_each;
 use super::departures::remove_full;
 use super::room::Counts;
+use super::state::Rooms;
+use super::{Affiliation, THIS};
 use crate::jid::BareJid;
 use crate::router::{ChecksumHasher, ChecksumInput, Effects, Level, Router};
 use crate::stanza::RoutedStanza;
@@ -37,13 +38,16 @@ impl ChecksumInput for DeferredLeave {
 }
 
 /// The name of a room has no slash.
-pub(super) fn key(room: BareJid<'_>, nick: &str) -> String {
-    format!("{}/{nick}", room.local())
+pub(super) fn key(rooms: &Rooms, room: BareJid<'_>, nick: &str) -> String {
+    format!("{}/{nick}", rooms.name_of(room))
 }
 
 /// Whether a room still believes that somebody has this nick who has left.
 pub(super) fn is_leave_deferred(router: &Router, room: BareJid<'_>, nick: &str) -> bool {
-    router.state(THIS).departed.contains_key(&key(room, nick))
+    router
+        .state(THIS)
+        .departed
+        .contains_key(&key(router.state(THIS), room, nick))
 }
 
 /// Whether the current command has told enough.
@@ -52,7 +56,9 @@ pub(super) fn must_defer(cx: &mut Effects<'_>) -> bool {
 }
 
 pub(super) fn defer(cx: &mut Effects<'_>, room: BareJid<'_>, nick: &str, departed: DeferredLeave) {
-    cx.change_state(THIS, |all| all.departed.insert(&key(room, nick), departed));
+    cx.change_state(THIS, |all| {
+        all.departed.insert(&key(all, room, nick), departed)
+    });
 }
 
 /// Tells as many departures as one command may.
@@ -70,14 +76,15 @@ pub(crate) fn broadcast_deferred_leaves(cx: &mut Effects<'_>) {
 /// Tells a room that this nick has left, if that was put off.
 pub(super) fn broadcast_deferred_leave(cx: &mut Effects<'_>, room: BareJid<'_>, nick: &str) {
     let Some(DeferredLeave(forms)) =
-        cx.change_state(THIS, |all| all.departed.remove(&key(room, nick)))
+        cx.change_state(THIS, |all| all.departed.remove(&key(all, room, nick)))
     else {
         return;
     };
     cx.add_work(cx.state(THIS).size_of_room(room).max(1));
     let full = broadcast_each(cx, room, |room, _, occupant| {
         let form = room.shows_addresses_to(occupant.role);
-        Some((form.into(), forms[usize::from(form)].clone()))
+        room.shows_to(occupant.role, Affiliation::None, true)
+            .then(|| (form.into(), forms[usize::from(form)].clone()))
     });
     remove_full(cx, room, full);
 }

@@ -10,7 +10,9 @@ use super::broadcast::{
     Notice, broadcast_notice, broadcast_presence, occupant_id, send_final_to_all,
 };
 use super::deferred_leaves::{DeferredLeave, defer, must_defer};
+use super::extension::{RoomEvent, emit};
 use super::messages::is_forged;
+use super::owner::destroy_room;
 use super::shared_nicks::take_client;
 use super::{Occupant, Role, THIS, change_room, find_room};
 use crate::jid::{BareJid, Jid};
@@ -18,6 +20,7 @@ use crate::modules::presence::PRESENCE_BYTES;
 use crate::router::{Effects, Level, Router, User};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::tag::Child;
+use crate::xml::element;
 
 /// How an occupant leaves a room.
 #[derive(Default)]
@@ -67,10 +70,10 @@ pub(super) fn leave_rooms(cx: &mut Effects<'_>, address: &Jid, said: Option<&Rou
 
 /// All addresses of a bridge leave all rooms, because its last session is over.
 pub(super) fn leave_rooms_as_bridge(cx: &mut Effects<'_>, domain: &str) {
-    let mut leaving: BTreeMap<&str, (Jid, Vec<Departure>)> = BTreeMap::new();
+    let mut leaving: BTreeMap<(&str, &str), (Jid, Vec<Departure>)> = BTreeMap::new();
     for (room, nick) in cx.state(THIS).places_at(domain) {
         let (_, together) = leaving
-            .entry(room.local())
+            .entry((room.domain(), room.local()))
             .or_insert_with(|| (room.to_jid(), Vec::new()));
         together.push(Departure {
             nick: nick.clone(),
@@ -112,6 +115,21 @@ pub(super) fn remove_occupants(cx: &mut Effects<'_>, room: BareJid<'_>, leaving:
     let mut gone = take_occupants(cx, room, leaving);
     while let Some(next) = gone.pop_front() {
         let full = broadcast_leave(cx, room, &next);
+        if !next.stays {
+            let Departure {
+                nick, code, actor, ..
+            } = &next.departure;
+            let kicked_by = matches!(code, Some(301 | 307)).then_some(actor.as_str());
+            emit(
+                cx,
+                room,
+                RoomEvent::Left {
+                    nick,
+                    occupant: &next.occupant,
+                    kicked_by,
+                },
+            );
+        }
         let full = overflowed(cx, room, full);
         gone.extend(take_occupants(cx, room, full));
     }
@@ -120,10 +138,12 @@ pub(super) fn remove_occupants(cx: &mut Effects<'_>, room: BareJid<'_>, leaving:
 
 pub(super) fn end_if_empty(cx: &mut Effects<'_>, room: BareJid<'_>) {
     let over = find_room(cx, room).is_some_and(|room| {
-        room.occupants.is_empty() && (room.locked || !room.settings.persistent)
+        room.occupants.is_empty()
+            && !room.traits.pinned
+            && (room.locked || !room.settings.persistent)
     });
     if over {
-        cx.change_state(THIS, |rooms| rooms.remove(room));
+        destroy_room(cx, room, element("destroy").empty());
     }
 }
 

@@ -23,6 +23,7 @@ const RESERVED_NICK: &str = "x-roomuser-item";
 pub(super) fn handle_service_stanza(
     router: &Router,
     from: &Jid,
+    domain: &str,
     stanza: &RoutedStanza,
     now: u64,
 ) -> Result<Outcome, StanzaCondition> {
@@ -56,10 +57,9 @@ pub(super) fn handle_service_stanza(
                 !guest && !room.is_locked(router.level(), now) && room.settings.public
                     || router.state(THIS).nick(from, name).is_some()
             };
-            let rooms = router
-                .state(THIS)
-                .iter()
-                .filter(|(jid, room)| may_know(router, from, *jid) && shown(*jid, room));
+            let rooms = router.state(THIS).iter().filter(|(jid, room)| {
+                jid.domain() == domain && may_know(router, from, *jid) && shown(*jid, room)
+            });
             let rooms: Vec<_> = rooms.collect();
             let names: Vec<&str> = rooms.iter().map(|(jid, _)| jid.local()).collect();
             let (range, set) = if router.level().is_legacy() {
@@ -165,7 +165,11 @@ pub(super) fn describe_room(
             settings.open_invitations,
         ),
     ]);
-    let content = [identity(title(request.room, room)), features, form.xml()];
+    let content = [
+        identity(title(request.room, room)),
+        features,
+        form.overridden(router.room_fields(request.room)).xml(),
+    ];
     Ok(Outcome::Result(
         element("query").ns(ns::DISCO_INFO).children(content),
     ))
@@ -181,7 +185,7 @@ pub(super) fn list_occupants(
         return Err(StanzaCondition::ItemNotFound);
     }
     let mut items = Xml::default();
-    if may_look_into(router, request, room) {
+    if may_look_into(router, request, room) && !room.traits.isolated {
         let all = room.occupants.iter();
         let shown = all.filter(|(_, one)| one.shown || !has_guards(router));
         for (nick, _) in shown.take(LISTED) {

@@ -24,18 +24,18 @@ pub(super) fn has_guards(router: &Router) -> bool {
 
 /// Whether a room exists for an address. An anonymous user may have been admitted for one room only, which a web app
 /// may spell with percent signs.
-pub(super) fn may_know(router: &Router, from: &Jid, room: BareJid<'_>) -> bool {
+pub(in crate::modules) fn may_know(router: &Router, from: &Jid, room: BareJid<'_>) -> bool {
     let user = BareJid::of(from.bare_str()).and_then(|it| router.account(it));
     let only = user.and_then(|user| user.temporary.as_ref()?.room.as_deref());
-    only.is_none_or(|only| {
-            only == room.local()
+    only.is_none_or(|only| { let room = router.state(THIS).root(room);
+ only == room.local()
                 // JavaScript writes a capital sigma at the end of a word as a final sigma.
 || router.level() >= Level::V0_3 && percent_encoded(only) == room.local().replace("%cf%82", "%cf%83")
         })
 }
 
 /// Whether an address is banned: itself, or its domain if it has no affiliation of its own (XEP-0045, 9.2).
-pub(super) fn is_banned(router: &Router, room: BareJid<'_>, address: &Jid) -> bool {
+pub(in crate::modules) fn is_banned(router: &Router, room: BareJid<'_>, address: &Jid) -> bool {
     let own = match router.state(THIS).affiliation(room, address.bare_str()) {
         Affiliation::None if has_guards(router) => {
             router.state(THIS).affiliation(room, address.domain())
@@ -80,11 +80,15 @@ pub(super) fn guard_changes(
     };
     let lowers_owner_of_all = |change: &Change| match change {
         Change::Role(nick, role) => {
-            let owns_all = |one: &Occupant| router.state(THIS).owns_all(one.address.bare_str());
+            let owns_all = |one: &Occupant| {
+                router
+                    .state(THIS)
+                    .owns_all(request.room, one.address.bare_str())
+            };
             *role < Role::Moderator && room.occupants.get(nick).is_some_and(owns_all)
         }
         Change::Affiliation(address, new) => {
-            *new < Affiliation::Owner && router.state(THIS).owns_all(address)
+            *new < Affiliation::Owner && router.state(THIS).owns_all(request.room, address)
         }
     };
     if changes.iter().any(lowers_owner_of_all) {

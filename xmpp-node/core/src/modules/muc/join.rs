@@ -12,6 +12,7 @@ use super::broadcast::{
 };
 use super::deferred_leaves::{broadcast_deferred_leave, is_leave_deferred};
 use super::departures::{remove_full, remove_occupants, take_occupant};
+use super::extension::{RoomEvent, Traits, affiliate, emit};
 use super::guards::{has_guards, is_banned};
 use super::history::Wanted;
 use super::presence::{introduction, presence_in_room};
@@ -56,7 +57,7 @@ pub(super) fn join(
         true => ROOMS_OF_ANONYMOUS,
         false => ROOMS_OF_ONE,
     };
-    if cx.budget(THIS).is_full() || elsewhere >= most && !cx.state(THIS).owns_all(bare) {
+    if cx.budget(THIS).is_full() || elsewhere >= most && !request.owns_all(cx) {
         return Err(StanzaCondition::ResourceConstraint);
     }
     if is_banned(cx, request.room, &request.from) {
@@ -67,6 +68,7 @@ pub(super) fn join(
         room.admits(
             cx.state(THIS).affiliation(request.room, bare),
             x.text_of("password").as_deref(),
+            request.admission,
         )?;
         put_client(cx, request, wanted);
         let codes = join_codes(cx, request, wanted, false);
@@ -82,8 +84,18 @@ pub(super) fn join(
     let created = found.is_none();
     let nick = match found {
         Some(room) => {
-            room.admits(affiliation, x.text_of("password").as_deref())?;
-            if inherited.is_none() && !room.has_place_for(affiliation) {
+            room.admits(
+                affiliation,
+                x.text_of("password").as_deref(),
+                request.admission,
+            )?;
+            if inherited.is_none()
+                && !room.has_place_for(if request.admission.beyond_size {
+                    Affiliation::Admin
+                } else {
+                    affiliation
+                })
+            {
                 return Err(StanzaCondition::ServiceUnavailable);
             }
             free_nick(cx, request, wanted)?
@@ -93,6 +105,9 @@ pub(super) fn join(
             wanted.to_owned()
         }
     };
+    if request.admission.affiliation > affiliation {
+        affiliate(cx, request.room, bare, request.admission.affiliation);
+    }
     let affiliation = cx.state(THIS).affiliation(request.room, bare);
     let settings = find_room(cx, request.room).map(|room| &room.settings);
     let settings = settings.cloned().unwrap_or_default();
@@ -150,14 +165,11 @@ fn is_detached(router: &Router, occupant: &Occupant) -> bool {
 
 /// For an owner of all rooms, takes a nick away from everybody who is none.
 pub(super) fn vacate(cx: &mut Effects<'_>, request: &RoomRequest<'_>, nick: &str) {
-    let (name, entitled) = (
-        request.room,
-        has_guards(cx) && cx.state(THIS).owns_all(request.bare()),
-    );
+    let (name, entitled) = (request.room, has_guards(cx) && request.owns_all(cx));
     let Some(room) = find_room(cx, name).filter(|_| entitled) else {
         return;
     };
-    let yields = |address: &str| !cx.state(THIS).owns_all(address);
+    let yields = |address: &str| !cx.state(THIS).owns_all(name, address);
     let holder = room.occupants.get(nick);
     let held = holder.is_some_and(|one| yields(one.address.bare_str()));
     if room.reserved_nicks.get(nick).is_some_and(|one| yields(one)) {
@@ -171,13 +183,14 @@ pub(super) fn vacate(cx: &mut Effects<'_>, request: &RoomRequest<'_>, nick: &str
 }
 
 fn create_room(cx: &mut Effects<'_>, request: &RoomRequest<'_>) -> Result<(), StanzaCondition> {
-    if !cx.state(THIS).may_create(request.bare()) {
+    let service = cx.state(THIS).service_at(request.room.domain());
+    if !service.is_some_and(|it| it.may_create(cx, &request.from)) {
         return Err(StanzaCondition::NotAllowed);
     }
     if cx.state(THIS).len() >= ROOMS {
         return Err(StanzaCondition::ResourceConstraint);
     }
-    put_new_room(cx, request.room);
+    put_new_room(cx, request.room, Traits::default());
     cx.change_state(THIS, |rooms| {
         rooms.affiliate(request.room, request.bare(), Affiliation::Owner)
     });
@@ -185,9 +198,15 @@ fn create_room(cx: &mut Effects<'_>, request: &RoomRequest<'_>) -> Result<(), St
 }
 
 /// Adds a room that is not configured yet.
-pub(super) fn put_new_room(cx: &mut Effects<'_>, name: BareJid<'_>) {
+pub(super) fn put_new_room(cx: &mut Effects<'_>, name: BareJid<'_>, traits: Traits) {
+    let policy = cx
+        .state(THIS)
+        .service_at(name.domain())
+        .map(|it| &it.policy);
     let room = Room {
-        locked: true,
+        settings: policy.map(|it| it.defaults.clone()).unwrap_or_default(),
+        traits,
+        locked: policy.is_none_or(|it| !it.unlocked),
         created: cx.now(),
         ..Room::default()
     };
@@ -256,12 +275,16 @@ pub(super) fn introduce(
     };
     let with_address = room.shows_addresses_to(newcomer.role);
     let (to, mut fits) = (newcomer.recipient(), true);
-    let others = room.occupants.iter();
+    let others = room
+        .occupants
+        .iter()
+        .filter(|(_, one)| room.shows_to(newcomer.role, one.introduction.affiliation, false));
     for (other, occupant) in others.filter(|(other, one)| *other != nick && one.shown) {
         fits &= send_presence_of(cx, to, (other, occupant), with_address);
     }
     let notice = Notice {
         own_codes,
+        is_joining: true,
         ..Notice::of(nick, newcomer, newcomer.affiliation(cx, name))
     };
     let mut full = broadcast_notice(cx, name, &notice);
@@ -289,5 +312,6 @@ pub(super) fn introduce(
     }
     // Otherwise a change would have to copy the whole room.
     drop(room);
+    emit(cx, name, RoomEvent::Joined(nick));
     remove_full(cx, name, full);
 }

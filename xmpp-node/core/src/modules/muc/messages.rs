@@ -99,7 +99,10 @@ fn handle_groupchat(
         && request.stanza.has_plain_child("subject")
         && !(interop && request.stanza.has_plain_child("thread"));
     let hint = |name: &str| interop && request.stanza.has_child(name, ns::HINTS);
-    let kept = (body || hint("store")) && !hint("no-store") && !hint("no-permanent-store");
+    let kept = (body || hint("store"))
+        && !room.traits.isolated
+        && !hint("no-store")
+        && !hint("no-permanent-store");
     let least = match changes_subject && !room.settings.open_subject {
         true => Role::Moderator,
         false => Role::Participant,
@@ -135,7 +138,9 @@ fn handle_groupchat(
     } else if kept && !cx.budget(THIS).is_full() {
         change_room(cx, request.room, |room| room.history.push(said));
     }
-    let full = broadcast_each(cx, request.room, |_, _, _| Some((0, stanza.clone())));
+    let full = broadcast_each(cx, request.room, |room, _, other| {
+        room.connects(role, other.role).then(|| (0, stanza.clone()))
+    });
     remove_full(cx, request.room, full);
     Ok(Outcome::Handled)
 }
@@ -193,7 +198,9 @@ pub(super) fn pass_on(
         return Err(StanzaCondition::Forbidden);
     }
     let target = found.occupants.get(nick).cloned();
-    let target = target.ok_or(StanzaCondition::ItemNotFound)?;
+    let target = target
+        .filter(|it| found.connects(role.unwrap_or_default(), it.role))
+        .ok_or(StanzaCondition::ItemNotFound)?;
     if has_guards(cx) && blocklists::has_blocked(cx, target.address.as_str(), &from) {
         return Err(StanzaCondition::ServiceUnavailable);
     }

@@ -3,10 +3,11 @@
 use super::admin::removed;
 use super::broadcast::{Notice, broadcast_each, send_final_to_all, statuses};
 use super::departures::{end_if_empty, remove_full, remove_occupants, take_occupant};
+use super::extension::{RoomEvent, emit};
 use super::guards::has_guards;
 use super::{
-    Affiliation, Role, RoomRequest, RoomSettings, THIS, bare_address, change_room, find_room,
-    may_replace,
+    Affiliation, Role, RoomRequest, RoomService, RoomSettings, THIS, bare_address, change_room,
+    find_room, may_replace,
 };
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
@@ -22,7 +23,9 @@ pub(super) fn show_settings(
     request: &RoomRequest<'_>,
 ) -> Result<Outcome, StanzaCondition> {
     let settings = settings_of_own(router, request)?;
-    let form = settings.form(router.level());
+    let form = settings
+        .form(router.level())
+        .with(router.room_fields(request.room));
     let answer = element("query").ns(ns::MUC_OWNER).child(form.xml());
     Ok(Outcome::Result(answer))
 }
@@ -51,13 +54,15 @@ pub(super) fn handle_owner_iq(
     let form = form.ok_or(StanzaCondition::BadRequest)?;
     match form.value("type").as_deref() {
         Some("submit") => {
-            let new = old.changed(&form)?;
+            let service = cx.state(THIS).service_at(request.room.domain());
+            let new = old.changed(&form, service.map_or(&[], |it| &it.policy.fixed))?;
             // Its owner ends with its session, and nobody else could end the room.
             if new.persistent && !old.persistent && cx.is_temporary(request.sender) {
                 return Err(StanzaCondition::NotAllowed);
             }
             may_replace(cx, old.cost(), new.cost())?;
-            configure_room(cx, request.room, &old, new);
+            let actor = request.own_nick(cx).unwrap_or_default().to_owned();
+            configure_room(cx, request.room, &old, new, &actor);
         }
         // A room whose creator does not want it ends.
         Some("cancel") => {
@@ -96,6 +101,7 @@ pub(super) fn configure_room(
     name: BareJid<'_>,
     old: &RoomSettings,
     new: RoomSettings,
+    actor: &str,
 ) {
     let codes = old.codes_of_change(&new);
     let closes = new.members_only && !old.members_only;
@@ -103,6 +109,7 @@ pub(super) fn configure_room(
         room.settings = new;
         std::mem::take(&mut room.locked)
     });
+    emit(cx, name, RoomEvent::Configured { old, actor });
     if closes {
         let occupants = find_room(cx, name)
             .into_iter()
@@ -127,21 +134,35 @@ pub(super) fn configure_room(
 }
 
 /// Destroys a room, and tells each occupant. `destroy` is the element that says why (XEP-0045, 10.9).
-pub(super) fn destroy_room(cx: &mut Effects<'_>, name: BareJid<'_>, destroy: Xml) {
+pub(in crate::modules) fn destroy_room(cx: &mut Effects<'_>, name: BareJid<'_>, destroy: Xml) {
     end_room(cx, name, Some(&destroy), &[]);
 }
 
-/// Ends all rooms, because there are none any more at their domain.
-pub(super) fn end_rooms(cx: &mut Effects<'_>) {
-    let rooms: Vec<Jid> = cx.state(THIS).iter().map(|(jid, _)| jid.to_jid()).collect();
+/// Ends the rooms of a service that its `successor` does not have.
+pub(super) fn end_rooms(
+    cx: &mut Effects<'_>,
+    service: &RoomService,
+    successor: Option<&RoomService>,
+) {
+    let has = |service: &RoomService, room: BareJid<'_>| {
+        service.domain == room.domain() || service.tenant(room.domain()).is_some()
+    };
+    let rooms = cx
+        .state(THIS)
+        .iter()
+        .map(|(jid, _)| jid)
+        .filter(|jid| has(service, *jid) && !successor.is_some_and(|it| has(it, *jid)));
+    let rooms: Vec<Jid> = rooms.map(BareJid::to_jid).collect();
     for name in rooms.iter().filter_map(Jid::entity) {
         end_room(cx, name, None, &[332]);
     }
 }
 
 fn end_room(cx: &mut Effects<'_>, name: BareJid<'_>, destroy: Option<&Xml>, codes: &[u16]) {
-    let nicks = find_room(cx, name).map(|room| room.occupants.keys().cloned().collect());
-    let nicks: Vec<String> = nicks.unwrap_or_default();
+    let Some(room) = find_room(cx, name) else {
+        return;
+    };
+    let nicks: Vec<String> = room.occupants.keys().cloned().collect();
     let address = name;
     for nick in nicks {
         let Some(occupant) = take_occupant(cx, name, &nick) else {
@@ -159,5 +180,10 @@ fn end_room(cx: &mut Effects<'_>, name: BareJid<'_>, destroy: Option<&Xml>, code
         };
         send_final_to_all(cx, &occupant, &notice.seen(false, true));
     }
+    let children = cx.state(THIS).children(name);
     cx.change_state(THIS, |rooms| rooms.remove(name));
+    emit(cx, name, RoomEvent::Ended);
+    for child in children.iter().filter_map(Jid::entity) {
+        end_room(cx, child, destroy, codes);
+    }
 }

@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 use std::ops::Deref;
 use std::sync::OnceLock;
 
+use super::extension::Admission;
 use super::history::{History, HistoryEntry};
 use super::shared_nicks::Client;
-use super::{Affiliation, OCCUPANTS, Role, RoomSettings};
+use super::{Affiliation, OCCUPANTS, Role, RoomSettings, Traits};
 use crate::error::StanzaCondition;
 use crate::jid::Jid;
 use crate::router::{
@@ -43,6 +44,8 @@ pub struct Room {
     pub reserved_nicks: Counted<String>,
     pub(crate) subject: Option<HistoryEntry>,
     pub(crate) history: History,
+    /// What another module has decided about it.
+    pub traits: Traits,
 }
 
 /// Somebody who is in a room. Of several clients that share the nick, `address`, `session` and `presence` are those of
@@ -109,6 +112,18 @@ impl PartialEq for Introduction {
 }
 
 impl Eq for Introduction {}
+
+impl Occupant {
+    /// The name by which it wants to be shown (XEP-0172).
+    #[must_use]
+    pub fn display_name(&self) -> Option<String> {
+        let nick = self
+            .presence
+            .children()
+            .find(|it| it.is("nick", crate::ns::NICK));
+        nick.map(|it| it.text())
+    }
+}
 
 /// What is kept in a list of a room.
 pub trait Counts {
@@ -250,9 +265,19 @@ impl Room {
             reserved_nicks,
             subject,
             history,
+            traits,
         } = self;
+        let Traits {
+            parent,
+            isolated,
+            pinned,
+        } = traits;
+        // Released digests know no traits, so the default adds nothing.
+        let traits = parent.as_ref().map_or(0, |it| checksum(it.as_str()))
+            ^ u64::from(*isolated)
+            ^ u64::from(*pinned) << 1;
         checksum_numbers([
-            checksum(settings),
+            checksum(settings) ^ traits,
             u64::from(*locked),
             *created,
             occupants.checksum(),
@@ -302,6 +327,7 @@ impl Room {
         &self,
         affiliation: Affiliation,
         password: Option<&str>,
+        admission: Admission,
     ) -> Result<(), StanzaCondition> {
         let settings = &self.settings;
         if affiliation == Affiliation::Outcast {
@@ -311,12 +337,12 @@ impl Room {
         if self.locked && affiliation < Affiliation::Owner {
             return Err(StanzaCondition::ItemNotFound);
         }
-        if settings.members_only && affiliation < Affiliation::Member {
+        if settings.members_only && affiliation.max(admission.affiliation) < Affiliation::Member {
             return Err(StanzaCondition::RegistrationRequired);
         }
         // An owner can read the password, so asking for it would only keep a program out that has just started again.
         let known = settings.password.is_empty() || password == Some(&settings.password);
-        if !known && affiliation < Affiliation::Owner {
+        if !known && !admission.without_password && affiliation < Affiliation::Owner {
             return Err(StanzaCondition::NotAuthorized);
         }
         Ok(())
@@ -330,6 +356,21 @@ impl Room {
             false => most,
         };
         self.occupants.len() < most
+    }
+
+    /// Whether an occupant gets the presence of another one, who has this affiliation and may be leaving.
+    pub(super) fn shows_to(&self, recipient: Role, other: Affiliation, is_leaving: bool) -> bool {
+        !self.traits.isolated
+            || if other >= Affiliation::Admin {
+                is_leaving
+            } else {
+                recipient == Role::Moderator
+            }
+    }
+
+    /// Whether messages pass between two occupants.
+    pub(super) fn connects(&self, one: Role, other: Role) -> bool {
+        !self.traits.isolated || one.max(other) == Role::Moderator
     }
 
     /// Whether an occupant sees the real addresses of others.

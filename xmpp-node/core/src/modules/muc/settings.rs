@@ -237,15 +237,22 @@ impl RoomSettings {
         }
     }
 
-    /// The settings after an owner submitted a form. What the form leaves out stays.
+    /// The settings after an owner submitted a form. What the form leaves out stays, and so do the `fixed` fields.
     ///
     /// # Errors
     /// `not-acceptable` for a value that is not possible.
-    pub(super) fn changed(&self, form: &Child<'_>) -> Result<Self, StanzaCondition> {
+    pub(super) fn changed(
+        &self,
+        form: &Child<'_>,
+        fixed: &[String],
+    ) -> Result<Self, StanzaCondition> {
         let mut new = self.clone();
         let mut protected = None;
         for (name, value) in DataForm::read(form).values() {
-            let Some(name) = name.strip_prefix("muc#roomconfig_") else {
+            let Some(name) = name
+                .strip_prefix("muc#roomconfig_")
+                .filter(|name| !fixed.iter().any(|it| it == name))
+            else {
                 continue;
             };
             match name {

@@ -10,7 +10,9 @@ use super::deferred_leaves::DeferredLeave;
 use super::history::{History, HistoryEntry};
 use super::room::Introduction;
 use super::shared_nicks::Client;
-use super::{Affiliation, Occupant, Role, Room, RoomService, RoomSettings, Rooms};
+use super::{
+    Affiliation, Occupant, Role, Room, RoomService, RoomSettings, Rooms, ServicePolicy, Traits,
+};
 use crate::jid::Jid;
 use crate::router::SessionId;
 use crate::stanza::{Kind, RoutedStanza};
@@ -21,6 +23,7 @@ impl Serialize for Rooms {
             StoredRooms::new(self),
             StoredLeaves::new(self),
             StoredSharedNicks::new(self),
+            Additions::new(self),
         )
             .serialize(serializer)
     }
@@ -28,8 +31,9 @@ impl Serialize for Rooms {
 
 impl<'de> Deserialize<'de> for Rooms {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        Deserialize::deserialize(deserializer)
-            .map(|(rooms, departed, shared)| StoredRooms::restored(rooms, departed, shared))
+        Deserialize::deserialize(deserializer).map(|(rooms, departed, shared, additions)| {
+            StoredRooms::restored(rooms, departed, shared, additions)
+        })
     }
 }
 
@@ -86,6 +90,30 @@ impl StoredLeaves {
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct StoredSharedNicks(BTreeMap<(String, String), Vec<StoredClient>>);
 
+/// Services with their policies, and the traits of rooms, from version 9 on.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Additions {
+    services: Vec<(RoomService, ServicePolicy)>,
+    traits: BTreeMap<String, Traits>,
+}
+
+impl Additions {
+    fn new(rooms: &Rooms) -> Self {
+        let special = rooms
+            .iter()
+            .filter(|(_, room)| room.traits != Traits::default());
+        Self {
+            services: rooms
+                .services()
+                .map(|it| (it.clone(), it.policy.clone()))
+                .collect(),
+            traits: special
+                .map(|(jid, room)| (rooms.name_of(jid).to_owned(), room.traits.clone()))
+                .collect(),
+        }
+    }
+}
+
 /// The real address, the session and the presence.
 #[derive(Debug, Serialize, Deserialize)]
 struct StoredClient(Jid, SessionId, Text);
@@ -101,7 +129,7 @@ impl StoredSharedNicks {
                 .filter(|(_, it)| !it.others.is_empty());
             shared.map(move |(nick, it)| {
                 (
-                    (name.local().to_owned(), nick.clone()),
+                    (rooms.name_of(name).to_owned(), nick.clone()),
                     it.others.iter().map(client).collect(),
                 )
             })
@@ -190,12 +218,17 @@ impl StoredRooms {
         Self {
             service: rooms.service.clone(),
             rooms: all
-                .map(|(name, it)| (name.local().to_owned(), room(it)))
+                .map(|(name, it)| (rooms.name_of(name).to_owned(), room(it)))
                 .collect(),
         }
     }
 
-    pub(crate) fn restored(self, departed: StoredLeaves, mut shared: StoredSharedNicks) -> Rooms {
+    pub(crate) fn restored(
+        self,
+        departed: StoredLeaves,
+        mut shared: StoredSharedNicks,
+        mut additions: Additions,
+    ) -> Rooms {
         let mut occupant = |room: &str, (nick, outline): (String, StoredOccupant)| {
             let occupant = Occupant {
                 address: outline.address,
@@ -231,6 +264,7 @@ impl StoredRooms {
                 reserved_nicks: outline.reserved_nicks.into_iter().collect(),
                 subject: outline.subject.map(StoredHistoryEntry::restored),
                 history,
+                traits: additions.traits.remove(&name).unwrap_or_default(),
             };
             (name, room)
         };
@@ -239,6 +273,13 @@ impl StoredRooms {
         let departed = departed.map(|(key, forms)| (key, DeferredLeave(forms.map(presence))));
         let mut rooms = Rooms::default();
         (rooms.service, rooms.departed) = (self.service, departed.collect());
+        for (service, policy) in additions.services {
+            let service = RoomService { policy, ..service };
+            match rooms.domain() == Some(&service.domain) {
+                true => rooms.service = Some(service),
+                false => drop(rooms.further.insert(service.domain.clone(), service)),
+            }
+        }
         for (name, room) in self.rooms.into_iter().map(room) {
             if let Some(jid) = rooms.jid_named(&name)
                 && let Some(jid) = jid.entity()

@@ -3,42 +3,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
-
 use super::deferred_leaves::DeferredLeave;
-use super::{Affiliation, Counted, Room};
+use super::{Affiliation, Counted, Room, RoomService};
 use crate::jid::{BareJid, Jid, JidMap};
 use crate::module::Stored;
-
-/// Where the rooms are, and who may do what in all of them.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct RoomService {
-    /// The domain of the rooms, such as `conference.example.test`.
-    pub domain: String,
-    /// Keeps others from computing real addresses out of occupant ids (XEP-0421).
-    pub(super) salt: u128,
-    /// The bare addresses that may create rooms. If there is none, everybody may.
-    pub creators: Vec<String>,
-    /// The bare addresses that own all rooms.
-    pub owners: Vec<String>,
-}
-
-impl RoomService {
-    pub(crate) fn new(domain: &str, salt: u128, creators: &[&str], owners: &[&str]) -> Self {
-        let owned = |jids: &[&str]| jids.iter().map(|jid| (*jid).to_owned()).collect();
-        Self {
-            domain: domain.to_owned(),
-            salt,
-            creators: owned(creators),
-            owners: owned(owners),
-        }
-    }
-}
 
 /// All rooms.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Rooms {
+    /// The default service.
     pub(crate) service: Option<RoomService>,
+    /// All other services, by their domains.
+    pub(super) further: BTreeMap<String, RoomService>,
     /// Departures that were put off, by `room/nick`.
     pub(crate) departed: Counted<DeferredLeave>,
     /// Clones share the rooms until they change, so a clone for a snapshot copies none.
@@ -49,6 +25,8 @@ pub(crate) struct Rooms {
     places: BTreeMap<Jid, JidMap<String>>,
     /// The rooms in which each bare JID has an affiliation.
     affiliated: BTreeMap<String, BTreeSet<Jid>>,
+    /// The rooms that have each room as their parent.
+    children: BTreeMap<Jid, BTreeSet<Jid>>,
 }
 
 impl Stored for Rooms {
@@ -91,12 +69,34 @@ impl Rooms {
         occupants.map(|it| 1 + it.others.len()).sum()
     }
 
-    /// The JID of a room that a command names by its localpart.
-    pub(super) fn jid_named(&self, name: &str) -> Option<Jid> {
-        Jid::from_normalized(&format!("{name}@{}", self.domain()?)).ok()
+    /// The room that holds the affiliations of this one: its parent, or itself.
+    pub(super) fn root<'a>(&'a self, room: BareJid<'a>) -> BareJid<'a> {
+        let parent = self
+            .get(room)
+            .and_then(|it| it.traits.parent.as_ref()?.entity());
+        parent.unwrap_or(room)
+    }
+
+    /// The rooms whose parent this one is.
+    pub(super) fn children(&self, room: BareJid<'_>) -> Vec<Jid> {
+        if self.children.is_empty() {
+            return Vec::new();
+        }
+        self.children
+            .get(&room.to_jid())
+            .into_iter()
+            .flatten()
+            .cloned()
+            .collect()
     }
 
     pub(crate) fn insert(&mut self, jid: BareJid<'_>, room: Room) {
+        if let Some(parent) = &room.traits.parent {
+            self.children
+                .entry(parent.clone())
+                .or_default()
+                .insert(jid.to_jid());
+        }
         for address in room.affiliations.keys() {
             self.index_affiliation(address, jid, true);
         }
@@ -130,7 +130,15 @@ impl Rooms {
         for address in room.affiliations.keys() {
             self.index_affiliation(address, jid, false);
         }
-        let prefix = super::deferred_leaves::key(jid, "");
+        if let Some(parent) = &room.traits.parent
+            && let Some(siblings) = self.children.get_mut(parent)
+        {
+            siblings.remove(&jid.to_jid());
+            if siblings.is_empty() {
+                self.children.remove(parent);
+            }
+        }
+        let prefix = super::deferred_leaves::key(self, jid, "");
         let keys = self
             .departed
             .range(prefix.clone()..)
@@ -145,6 +153,8 @@ impl Rooms {
 
     /// Sets an affiliation without a word.
     pub(super) fn affiliate(&mut self, room: BareJid<'_>, address: &str, new: Affiliation) {
+        let root = self.root(room).to_jid();
+        let room = root.entity().unwrap_or(room);
         let changed = self.change(room, |room| room.affiliate(address, new));
         self.index_affiliation(address, room, changed.is_some() && new != Affiliation::None);
     }
@@ -186,16 +196,6 @@ impl Rooms {
         own.flat_map(|(_, places)| places.iter())
     }
 
-    /// Whether this is the domain of the rooms.
-    pub(super) fn serves(&self, domain: &str) -> bool {
-        self.domain() == Some(domain)
-    }
-
-    /// The domain of the rooms, if there are any.
-    pub(super) fn domain(&self) -> Option<&str> {
-        self.service.as_ref().map(|service| service.domain.as_str())
-    }
-
     /// The nick of an address in a room.
     pub(super) fn nick(&self, address: &Jid, room: BareJid<'_>) -> Option<&str> {
         self.places.get(address)?.get(room).map(String::as_str)
@@ -217,23 +217,14 @@ impl Rooms {
 
     /// The affiliation of a bare address.
     pub(super) fn affiliation(&self, room: BareJid<'_>, address: &str) -> Affiliation {
-        if self.owns_all(address) {
+        if self.owns_all(room, address) {
             return Affiliation::Owner;
         }
-        let room = self.map.get(room);
+        let room = self.get(room).and_then(|room| match &room.traits.parent {
+            Some(parent) => self.get(parent.entity()?),
+            None => Some(room),
+        });
         let known = room.and_then(|room| room.affiliations.get(address));
         known.copied().unwrap_or_default()
-    }
-
-    pub(super) fn owns_all(&self, address: &str) -> bool {
-        let service = self.service.as_ref();
-        service.is_some_and(|service| service.owners.iter().any(|owner| owner == address))
-    }
-
-    pub(super) fn may_create(&self, address: &str) -> bool {
-        self.owns_all(address)
-            || self.service.as_ref().is_some_and(|service| {
-                service.creators.is_empty() || service.creators.iter().any(|one| one == address)
-            })
     }
 }

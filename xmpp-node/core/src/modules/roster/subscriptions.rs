@@ -20,10 +20,10 @@ pub(super) fn send(
 ) -> Result<(), StanzaCondition> {
     let jid = to.bare_str();
     // The domain itself has no presence and would never answer.
-    if jid == user.as_str() || jid == user.domain() || cx.is_anonymous(user) {
+    if jid == user.as_str() || cx.is_local(jid) || cx.is_anonymous(user) {
         return Err(StanzaCondition::NotAllowed);
     }
-    if to.domain() != cx.domain() && cx.bridge(to.domain()).is_none() {
+    if !cx.is_local(to.domain()) && cx.bridge(to.domain()).is_none() {
         return Err(StanzaCondition::RemoteServerNotFound);
     }
     if !has_space_for(cx, user, jid) {

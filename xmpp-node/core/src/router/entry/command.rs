@@ -3,7 +3,10 @@
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use crate::router::{BridgeLimits, Level, LimitChange, Limits, ModuleCommand, Newer, SessionId};
+use crate::router::{
+    BridgeLimits, Domain, Level, LimitChange, Limits, ModuleCommand, Newer, Poll, SessionId,
+    TokenClaims,
+};
 
 /// One change for `apply` to decide on.
 ///
@@ -154,7 +157,7 @@ pub enum Command<'a> {
     },
     /// Adds a user, or replaces the credentials of a user.
     PutUser {
-        /// The name of the user: the localpart of the address.
+        /// The name of the user: the localpart of the address, or outside the first domain the bare JID.
         name: &'a str,
         /// The generation of the current credentials; 0 if the user must be new.
         expected: u32,
@@ -268,6 +271,33 @@ pub enum Command<'a> {
     Module(Box<ModuleCommand>),
     /// Changes limits and budgets. Needs level 5.
     SetLimits(Box<LimitChange>),
+    /// Adds, changes or removes a domain. Needs level 5.
+    PutDomain {
+        /// The domain.
+        name: &'a str,
+        /// Its settings; `None` removes it.
+        settings: Option<Domain>,
+    },
+    /// The stream of an anonymous user has shown a token. Needs level 5.
+    Authorize {
+        /// The session.
+        session: SessionId,
+        /// The stream: the number of the request that bound or resumed the session.
+        stream: u64,
+        /// What the token says.
+        claims: Box<TokenClaims>,
+    },
+    /// Records a request or a response of a client that polls by HTTP. Needs level 5.
+    Poll {
+        /// The session.
+        session: SessionId,
+        /// The stream: the number of the request that bound or resumed the session.
+        stream: u64,
+        /// What is recorded.
+        step: Poll,
+    },
+    /// The time that [`Router::deadline`](crate::router::Router::deadline) gave has come. Needs level 5.
+    Tick,
 }
 
 /// What the node knows of a client that wants to be an anonymous user.
@@ -282,8 +312,9 @@ pub struct AnonymousClaims<'a> {
     pub identity: &'a str,
 }
 
-/// The place of the last command, [`Command::SetLimits`], in the enum.
-const LAST: u32 = 31;
+/// The places in the enum of [`Command::Module`], and of the last command.
+const MODULE: u32 = 30;
+const LAST: u32 = 35;
 
 /// The choices for a resource that is bound already (RFC 6120, 7.7.2.2).
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -339,7 +370,7 @@ pub(crate) fn next_command<'a>(
             0
         }
         Command::Module(ref command) if !command.is_known() => {
-            return Err(Newer::new("command", LAST - 1).into());
+            return Err(Newer::new("command", MODULE).into());
         }
         _ => 0,
     };

@@ -89,9 +89,10 @@ pub(in crate::router) fn read(version: u8, input: &mut dyn Read) -> io::Result<R
         |it, roster| *Rosters::user_mut(&mut it.slots) = roster,
     )?;
     router.level = level;
-    Muc::entry_mut(&mut router.modules).state = additions
-        .rooms
-        .restored(departed, StoredSharedNicks::default());
+    Muc::entry_mut(&mut router.modules).state =
+        additions
+            .rooms
+            .restored(departed, StoredSharedNicks::default(), Default::default());
     for (id, (carbons, blocklist, seconds)) in additions.clients {
         if let Some(session) = router.sessions.get_mut(&id) {
             *Carbons::session_mut(&mut session.slots) = carbons;

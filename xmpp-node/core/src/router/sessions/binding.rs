@@ -96,6 +96,7 @@ impl Router {
             newcomer: None,
             unconfirmed: false,
             detach_seconds: 0,
+            polling: None,
             slots: SessionSlots::default(),
             limits,
             shared: shared.then(Box::default),

@@ -99,7 +99,8 @@ impl Router {
             true => Some(longest().ok_or(Refusal::TooManyResources)?),
             false => replaced,
         };
-        let address = format!("{}@{}/{resource}", wanted.username, self.domain);
+        let user = self.jid_named(wanted.username).ok_or(Refusal::Conflict)?;
+        let address = format!("{user}/{resource}");
         let name = Jid::from_normalized(&address).map_err(|_| Refusal::Conflict)?;
         if let Some(replaced) = replaced {
             self.end_client(replaced, context);
@@ -144,7 +145,8 @@ impl Router {
     pub(crate) fn condense(&mut self, id: SessionId, written: u64) {
         let (quick, modules) = (self.level >= Level::GUARDS, &self.modules);
         let session = self.sessions.get_mut(&id);
-        let Some(session) = session.filter(|session| session.is_client()) else {
+        // The responses to a client that polls are recorded by their positions.
+        let Some(session) = session.filter(|it| it.is_client() && it.polling.is_none()) else {
             return;
         };
         let after = if quick {

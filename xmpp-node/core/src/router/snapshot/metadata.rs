@@ -166,6 +166,7 @@ impl<S, U> Metadata<S, U> {
                 newcomer: it.newcomer,
                 unconfirmed: it.unconfirmed,
                 detach_seconds: 0,
+                polling: None,
                 slots: SessionSlots::default(),
                 shared: it.shared.map(|shared| Box::new(shared.restored())),
             };

@@ -227,7 +227,7 @@ fn rfc_6121_4_5_2_a_client_gets_its_own_unavailable_presence() {
 fn xep_0030_3_2_nodes_that_do_not_exist_are_not_found() {
     let mut place = Place::new();
     let client = place.client("u", "r");
-    let capabilities = place.harness.router.capabilities();
+    let capabilities = place.harness.router.capabilities(DOMAIN);
     let known = format!("urn:xmppcluster:node#{capabilities}");
     for (to, what, node, found) in [
         (DOMAIN, "info", "x", false),

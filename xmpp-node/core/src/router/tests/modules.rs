@@ -208,7 +208,7 @@ fn xep_0157_addresses_are_in_service_discovery_and_change_the_capabilities() {
             &format!("<query xmlns='{}'/>", ns::DISCO_INFO),
         )
     };
-    let without = (info(&mut place), place.harness.router.capabilities());
+    let without = (info(&mut place), place.harness.router.capabilities(DOMAIN));
     set_contacts(
         &mut place,
         "abuse",
@@ -216,10 +216,10 @@ fn xep_0157_addresses_are_in_service_discovery_and_change_the_capabilities() {
     );
     let field = "<field var='abuse-addresses' type='list-multi'><value>https://example.test/?a&amp;b</value><value>mailto:";
     assert!(info(&mut place).contains(field));
-    assert_ne!(place.harness.router.capabilities(), without.1);
+    assert_ne!(place.harness.router.capabilities(DOMAIN), without.1);
     set_contacts(&mut place, "abuse", &[]);
     assert_eq!(
-        (info(&mut place), place.harness.router.capabilities()),
+        (info(&mut place), place.harness.router.capabilities(DOMAIN)),
         without
     );
 }

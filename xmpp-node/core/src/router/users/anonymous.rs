@@ -21,10 +21,11 @@ use serde::{Deserialize, Serialize};
 
 use super::User;
 use crate::jid::{BareJid, Jid};
+use crate::module::Event;
 use crate::router::sessions::clients::unpredictable;
 use crate::router::{
-    AnonymousClaims, BindRequest, ChecksumHasher, ChecksumInput, Context, Level, Queue, Refusal,
-    Router, SealedSecret, SessionId,
+    AnonymousClaims, BindRequest, ChecksumHasher, ChecksumInput, Context, Level, NodeRun, Queue,
+    Refusal, Router, SealedSecret, SessionId,
 };
 
 /// What is known of an anonymous user.
@@ -36,6 +37,23 @@ pub struct AnonymousUser {
     pub room: Option<String>,
     /// Who it is, as others in a room see it: an element `identity`, or nothing.
     pub identity: String,
+}
+
+/// What a verified token says of an anonymous user.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TokenClaims {
+    /// The domain whose keys have verified it.
+    pub domain: String,
+    /// See [`AnonymousUser::room`].
+    pub room: Option<String>,
+    /// See [`AnonymousUser::identity`].
+    pub identity: String,
+    /// The claim `sub`, in lower case.
+    pub subject: String,
+    /// Whether it calls its owner a moderator.
+    pub moderator: bool,
+    /// What it allows and forbids, by name; `None` if it says nothing of that.
+    pub features: Option<BTreeMap<String, bool>>,
 }
 
 impl From<AnonymousClaims<'_>> for AnonymousUser {
@@ -127,14 +145,16 @@ impl Router {
         context: &mut Context,
     ) {
         let resource = unpredictable(newcomer.session);
-        let address = Jid::from_normalized(&format!("{username}@{}/{resource}", self.domain));
+        let address = self
+            .jid_named(username)
+            .and_then(|user| Jid::from_normalized(&format!("{user}/{resource}")).ok());
         // Names and ids are random, so a duplicate means that a node chose a bad one.
         let taken = self.user(username).is_some() || self.sessions.contains_key(&newcomer.session);
         let name = match address {
             _ if self.level < Level::ANONYMOUS => {
                 return context.refuse(newcomer, Refusal::NotAuthorized);
             }
-            Ok(name) if !taken && name.local().is_some() => name,
+            Some(name) if !taken && name.local().is_some() => name,
             _ => return context.refuse(newcomer, Refusal::Conflict),
         };
         let origins = &self.users.origins;
@@ -159,6 +179,30 @@ impl Router {
             self.users.insert(jid, user);
         }
         self.begin_session(newcomer, name, Queue::default(), context);
+    }
+
+    /// Replaces what is known of an anonymous user by the claims of a token, which must be one of the user's own domain.
+    pub(in crate::router) fn authorize(
+        &mut self,
+        id: SessionId,
+        (at, stream): (NodeRun, u64),
+        claims: &TokenClaims,
+        context: &mut Context,
+    ) {
+        let Some(name) = self.served(id, at, stream).map(|it| it.name.clone()) else {
+            return;
+        };
+        let is_valid =
+            self.level >= Level::V0_3 && self.is_temporary(id) && name.domain() == claims.domain;
+        let Some(jid) = name.entity().filter(|_| is_valid) else {
+            return;
+        };
+        self.users.change(jid, |user| {
+            if let Some(known) = &mut user.temporary {
+                (known.room, known.identity) = (claims.room.clone(), claims.identity.clone());
+            }
+        });
+        self.emit(Event::Authorized(id, claims), context);
     }
 
     /// The session of an anonymous user from this origin that has waited longest for a stream.

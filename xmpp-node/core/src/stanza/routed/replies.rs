@@ -13,7 +13,17 @@ impl RoutedStanza {
     /// 6120, 8.3.1). `text` is an explanation for people, in English. `None` if the stanza may not
     /// be answered by an error.
     pub fn error_reply(&self, condition: StanzaCondition, text: Option<&str>) -> Option<Self> {
-        self.answer_by_error(self.quoted("to"), condition, text)
+        self.error_reply_with(condition, text, "")
+    }
+
+    /// The same with an application-specific condition, which is XML (RFC 6120, 8.3.4).
+    pub(crate) fn error_reply_with(
+        &self,
+        condition: StanzaCondition,
+        text: Option<&str>,
+        application: &str,
+    ) -> Option<Self> {
+        self.answer_by_error(self.quoted("to"), condition, text, application)
     }
 
     /// The error for a stanza to an address that the sender has blocked (XEP-0191, 3.3).
@@ -37,7 +47,7 @@ impl RoutedStanza {
         text: Option<&str>,
     ) -> Option<Self> {
         let quoted = format!("'{}'", escape(from));
-        self.answer_by_error(Some(&quoted), condition, text)
+        self.answer_by_error(Some(&quoted), condition, text, "")
     }
 
     /// The result that answers an IQ of type `get` or `set`; `None` for any other stanza. `payload`
@@ -56,6 +66,7 @@ impl RoutedStanza {
         from: Option<&str>,
         condition: StanzaCondition,
         text: Option<&str>,
+        application: &str,
     ) -> Option<Self> {
         if !self.answerable {
             return None;
@@ -68,6 +79,7 @@ impl RoutedStanza {
                 out.put_slice(escape(text).as_bytes());
                 out.put_slice(b"</text>");
             }
+            out.put_slice(application.as_bytes());
             out.put_slice(b"</error>");
         }))
     }

@@ -1,0 +1,187 @@
+//! What other modules may do with rooms, and what they learn of them.
+//!
+//! A module that stands before this one in the list sees each stanza to a room first. It can answer the stanza itself, or pass it on by
+//! [`route`](super::route) with an [`Admission`]. It learns of what follows by a [`RoomEvent`], and adds to presences and forms by the
+//! hooks `own_presence` and `room_fields`.
+
+use serde::{Deserialize, Serialize};
+
+use super::admin::check_space_for_affiliation;
+use super::broadcast::{broadcast_each, send_final_to_all};
+use super::departures::{end_if_empty, remove_full};
+use super::history::HistoryEntry;
+use super::join::put_new_room;
+use super::owner::configure_room;
+use super::{
+    Affiliation, Occupant, ROOMS, RoomSettings, THIS, change_room, find_occupant, find_room,
+};
+use crate::error::StanzaCondition;
+use crate::jid::{BareJid, Jid};
+use crate::module::Event;
+use crate::router::{Effects, Router};
+use crate::stanza::{Kind, RoutedStanza};
+use crate::xml::element;
+
+/// What another module has decided about a room.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Traits {
+    /// The room whose affiliations this one shares, and with which it ends. That room has no parent itself.
+    pub parent: Option<Jid>,
+    /// Whether occupants are kept from each other. Admins and owners see and hear all others, who only hear them and see them leave.
+    pub isolated: bool,
+    /// Whether it stays when it is empty, whatever its owners have set.
+    pub pinned: bool,
+}
+
+/// What a newcomer is granted, if it passes all other checks.
+#[derive(Debug, Clone, Copy, Default)]
+pub(in crate::modules) struct Admission {
+    /// Its affiliation from now on, unless it has a higher one. It passes a members-only room by that, but needs the password.
+    pub(in crate::modules) affiliation: Affiliation,
+    /// It needs no password.
+    pub(in crate::modules) without_password: bool,
+    /// It may enter a full room, like an admin.
+    pub(in crate::modules) beyond_size: bool,
+}
+
+/// What has happened in a room.
+#[derive(Clone, Copy)]
+pub(crate) enum RoomEvent<'a> {
+    /// The occupant of this nick has entered, and was sent the subject.
+    Joined(&'a str),
+    /// Its presence or its role has changed.
+    Changed(&'a str),
+    /// An occupant has left. `kicked_by` is the nick of who has kicked or banned it.
+    Left {
+        nick: &'a str,
+        occupant: &'a Occupant,
+        kicked_by: Option<&'a str>,
+    },
+    /// The room has new settings, by the occupant of this nick or by nobody's. If it has become members-only, strangers are removed next.
+    Configured {
+        old: &'a RoomSettings,
+        actor: &'a str,
+    },
+    /// The room does not exist any more. No event tells of the occupants that it had.
+    Ended,
+}
+
+pub(super) fn emit(cx: &mut Effects<'_>, room: BareJid<'_>, event: RoomEvent<'_>) {
+    cx.emit(Event::Room(room, event));
+}
+
+/// The rooms in which a real JID is, each with its nick there.
+pub(in crate::modules) fn places<'a>(
+    router: &'a Router,
+    address: &Jid,
+) -> impl Iterator<Item = (BareJid<'a>, &'a String)> + use<'a> {
+    router.state(THIS).places(address)
+}
+
+/// The nick of a real JID in a room.
+pub(in crate::modules) fn nick_of<'a>(
+    router: &'a Router,
+    address: &Jid,
+    room: BareJid<'_>,
+) -> Option<&'a str> {
+    router.state(THIS).nick(address, room)
+}
+
+pub(in crate::modules) fn affiliation_of(
+    router: &Router,
+    room: BareJid<'_>,
+    bare: &str,
+) -> Affiliation {
+    router.state(THIS).affiliation(room, bare)
+}
+
+/// Creates an empty room, which is open at once. It must be pinned or entered in the same command, or else [`set_pinned`] ends it.
+pub(in crate::modules) fn create(
+    cx: &mut Effects<'_>,
+    room: BareJid<'_>,
+    traits: Traits,
+) -> Result<(), StanzaCondition> {
+    if cx.state(THIS).len() >= ROOMS || cx.budget(THIS).is_full() {
+        return Err(StanzaCondition::ResourceConstraint);
+    }
+    if find_room(cx, room).is_some() || !cx.state(THIS).serves(room.domain()) {
+        return Err(StanzaCondition::Conflict);
+    }
+    put_new_room(cx, room, traits);
+    change_room(cx, room, |room| room.locked = false);
+    Ok(())
+}
+
+/// Says whether a room stays when it is empty. An empty one may end by that.
+pub(in crate::modules) fn set_pinned(cx: &mut Effects<'_>, room: BareJid<'_>, pinned: bool) {
+    change_room(cx, room, |room| room.traits.pinned = pinned);
+    end_if_empty(cx, room);
+}
+
+/// Changes settings as an administrator would.
+pub(in crate::modules) fn configure(
+    cx: &mut Effects<'_>,
+    room: BareJid<'_>,
+    change: impl FnOnce(&mut RoomSettings),
+) {
+    if let Some(old) = find_room(cx, room).map(|it| it.settings.clone()) {
+        let mut new = old.clone();
+        change(&mut new);
+        configure_room(cx, room, &old, new, "");
+    }
+}
+
+/// Sets an affiliation without a word, so it must not be one that changes an occupant's role. Returns whether there was space.
+pub(in crate::modules) fn affiliate(
+    cx: &mut Effects<'_>,
+    room: BareJid<'_>,
+    bare: &str,
+    new: Affiliation,
+) -> bool {
+    let fits = check_space_for_affiliation(cx, room, bare, new).is_ok();
+    if fits {
+        cx.change_state(THIS, |rooms| rooms.affiliate(room, bare, new));
+    }
+    fits
+}
+
+/// Sets the subject in the name of the room.
+pub(in crate::modules) fn set_subject(cx: &mut Effects<'_>, room: BareJid<'_>, subject: &str) {
+    let stanza = RoutedStanza::made(
+        Kind::Message,
+        &[("from", room.as_str()), ("type", "groupchat")],
+        &element("subject").text(subject),
+    );
+    let entry = HistoryEntry {
+        stanza: stanza.clone(),
+        stamp: cx.now(),
+        place: cx.reserve(1),
+    };
+    change_room(cx, room, |room| room.subject = Some(entry));
+    send_to_each(cx, room, &stanza, |_, _| true);
+}
+
+/// Sends a stanza without `to` to the occupants that `chosen` accepts. Those who have no space for it leave.
+pub(in crate::modules) fn send_to_each(
+    cx: &mut Effects<'_>,
+    room: BareJid<'_>,
+    stanza: &RoutedStanza,
+    chosen: impl Fn(&str, &Occupant) -> bool,
+) {
+    let full = broadcast_each(cx, room, |_, nick, occupant| {
+        chosen(nick, occupant).then(|| (0, stanza.clone()))
+    });
+    remove_full(cx, room, full);
+}
+
+/// Sends a stanza without `to` to one occupant.
+pub(in crate::modules) fn send_to_one(
+    cx: &mut Effects<'_>,
+    room: BareJid<'_>,
+    nick: &str,
+    stanza: &RoutedStanza,
+) {
+    if let Some(occupant) = find_occupant(cx, room, nick).cloned() {
+        send_final_to_all(cx, &occupant, stanza);
+    }
+}

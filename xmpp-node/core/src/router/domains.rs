@@ -1,0 +1,117 @@
+//! The domains at which users are. The first one is fixed when the cluster is initialised; further ones come and go by commands.
+//!
+//! Commands, snapshots and the admin API give a user a *name*: the localpart in the first domain, and the bare JID in any other. A
+//! localpart has no `@`, so the data of releases that knew one domain needs no migration.
+
+use serde::{Deserialize, Serialize};
+
+use super::{ConfigureError, Context, Router};
+use crate::jid::{BareJid, Jid};
+
+/// The most domains.
+pub const MAX_DOMAINS: usize = 256;
+
+/// The settings of a domain.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Domain {
+    /// Its ways to log in, its certificate and its relays, sealed. Only nodes read them.
+    pub sealed: Vec<u8>,
+}
+
+impl Router {
+    /// Whether users can be at this domain.
+    #[must_use]
+    pub fn is_local(&self, domain: &str) -> bool {
+        domain == self.domain || self.domains.contains_key(domain)
+    }
+
+    /// The settings of domains. The first domain is among them only if its settings replace those in the nodes' files.
+    #[must_use]
+    pub fn domains(&self) -> &std::collections::BTreeMap<String, Domain> {
+        &self.domains
+    }
+
+    /// The name of a user: see the module documentation.
+    #[must_use]
+    pub fn name_of<'a>(&self, user: BareJid<'a>) -> &'a str {
+        if user.domain() == self.domain {
+            user.local()
+        } else {
+            user.as_str()
+        }
+    }
+
+    /// The JID of the user with this name.
+    pub(super) fn jid_named(&self, name: &str) -> Option<Jid> {
+        match BareJid::of(name) {
+            Some(jid) => (jid.as_str() == name && self.is_local(jid.domain()))
+                .then(|| Jid::from_normalized(name).ok())?,
+            None => Jid::from_normalized(&format!("{name}@{}", self.domain)).ok(),
+        }
+    }
+
+    /// Whether users, a bridge or a service have this domain.
+    pub(crate) fn is_domain_taken(&self, domain: &str) -> bool {
+        self.is_local(domain) || self.bridges.contains_key(domain) || self.is_service(domain)
+    }
+
+    /// The domains of users, bridges and services, without those that a wildcard stands for.
+    pub(crate) fn taken_domains(&self) -> impl Iterator<Item = &str> {
+        let named = self
+            .domains
+            .keys()
+            .chain(self.bridges.keys())
+            .chain([&self.domain]);
+        named.map(String::as_str).chain(self.services())
+    }
+
+    /// The domain that lists a service or a bridge in service discovery: the nearest one above it, or else the first.
+    pub(crate) fn domain_above<'a>(&'a self, name: &'a str) -> &'a str {
+        let mut above = name.match_indices('.').map(|(at, _)| &name[at + 1..]);
+        above.find(|it| self.is_local(it)).unwrap_or(&self.domain)
+    }
+
+    /// Adds or changes a domain; without `settings`, removes it. The first domain only loses its settings.
+    pub(super) fn put_domain(
+        &mut self,
+        name: &str,
+        settings: Option<&Domain>,
+        context: &mut Context,
+    ) -> Result<(), ConfigureError> {
+        if self.level.is_legacy() {
+            return Err(ConfigureError::LevelTooLow);
+        }
+        let Some(settings) = settings else {
+            return self.remove_domain(name, context);
+        };
+        if !self.is_local(name) && self.is_domain_taken(name) {
+            return Err(ConfigureError::Exists);
+        }
+        if !self.is_local(name) && self.domains.len() >= MAX_DOMAINS {
+            return Err(ConfigureError::Full);
+        }
+        self.domains.insert(name.to_owned(), settings.clone());
+        Ok(())
+    }
+
+    /// Each user with a password must be removed before, by a command of its own: removing thousands at once would stop the cluster.
+    fn remove_domain(&mut self, name: &str, context: &mut Context) -> Result<(), ConfigureError> {
+        if !self.domains.contains_key(name) {
+            return Err(ConfigureError::Unknown);
+        }
+        if name != self.domain {
+            let users = || self.users.at(name).map(|(_, user)| user);
+            if !users().all(super::User::is_temporary) {
+                return Err(ConfigureError::InUse);
+            }
+            for session in users()
+                .flat_map(|user| user.sessions.values().copied())
+                .collect::<Vec<_>>()
+            {
+                self.end_client(session, context);
+            }
+        }
+        self.domains.remove(name);
+        Ok(())
+    }
+}
