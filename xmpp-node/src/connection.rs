@@ -143,7 +143,7 @@ pub(crate) fn serve_judged<S: AsyncRead + AsyncWrite + Unpin>(
         let certified = certificate.as_ref().map(addresses).unwrap_or_default();
         let (level, capabilities) = {
             let router = context.applied.router();
-            (router.level(), router.capabilities())
+            (router.level(), router.capabilities(router.domain()))
         };
         let server = Server {
             anonymous,

@@ -250,6 +250,8 @@ impl Node {
             level: Some(self.consensus.level_status()),
             web_apps: Some(web_apps),
             budgets,
+            domains: Vec::new(),
+            jitsi: None,
         }
     }
 

@@ -9,7 +9,9 @@
 
 mod check;
 mod cluster;
+mod domains;
 mod error;
+mod jitsi;
 mod rooms;
 mod survivors;
 
@@ -20,7 +22,15 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 pub use self::check::{MAX_SECRET_BYTES, MAX_USER_BYTES, MAX_VOTERS};
 pub use self::cluster::{Budget, ClusterLimits, Contacts, LimitChange};
+pub use self::domains::{
+    Certificate, Domain, DomainPart, DomainStatus, Relay, RelayLogin, RoomService, TokenKeys,
+    Tokens,
+};
 pub use self::error::{AdminError, ErrorCode};
+pub use self::jitsi::{
+    Conference, Jitsi, JitsiAccount, JitsiDetails, JitsiDomains, JitsiFeatures, JitsiLogin,
+    JitsiProgram, JitsiStatus, Participant, Videobridge,
+};
 pub use self::rooms::{
     Affiliation, AffiliationName, Affiliations, Occupant, RoleName, Room, RoomDetails,
     RoomSettings, Rooms,
@@ -161,7 +171,7 @@ pub enum Request {
     /// Accepts a user, or gives one a new password. Answers [`Response::Done`]. The cluster keeps only salts and keys
     /// of SCRAM, never the password.
     PutUser {
-        /// Name of the user, the part of the address before `@`.
+        /// Name of the user: the whole address, or in the first domain the part before `@`.
         name: String,
         /// The password.
         password: Secret,
@@ -195,7 +205,7 @@ pub enum Request {
     ListRooms {},
     /// Shows a chat room, with those who are in it. Answers [`Response::Room`].
     ShowRoom {
-        /// Name of the room, the part of the address before `@`.
+        /// Name of the room: the whole address, or in the default service the part before `@`.
         name: String,
     },
     /// Creates a persistent chat room. Answers [`Response::Done`]. An existing room is an error.
@@ -236,6 +246,37 @@ pub enum Request {
         /// An empty list removes the addresses of a purpose.
         addresses: Contacts,
     },
+    /// Adds a domain of users, or replaces its settings. Answers [`Response::Done`], and changes nothing if they are the same.
+    PutDomain {
+        /// The domain.
+        domain: Box<Domain>,
+        /// The parts that stay as they are, whatever `domain` says.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        keep: Vec<DomainPart>,
+    },
+    /// Removes a domain, and ends the sessions there. The first domain only gets the settings of the nodes' files back. Answers [`Response::Done`].
+    RemoveDomain {
+        /// The domain.
+        name: String,
+        /// Whether its users are removed too, with all that they have. Without it, a domain with users is an error.
+        #[serde(default)]
+        users: bool,
+    },
+    /// Lists the domains of users. Answers [`Response::Domains`].
+    ListDomains {},
+    /// Adds a room service, or replaces its rules. Answers [`Response::Done`]. Existing rooms keep their settings.
+    PutRoomService(Box<RoomService>),
+    /// Ends a room service and all its rooms. Answers [`Response::Done`].
+    RemoveRoomService {
+        /// Its domain.
+        domain: String,
+    },
+    /// Makes the domains, room services and users of Jitsi Meet, or changes those that differ. Answers [`Response::Done`].
+    SetJitsi(Box<Jitsi>),
+    /// Ends all conferences, and removes what `set_jitsi` has made, except for a domain with other users. Answers [`Response::Done`], also if Jitsi is not set up.
+    RemoveJitsi {},
+    /// Shows Jitsi's conferences and videobridges. Answers [`Response::Jitsi`].
+    ShowJitsi {},
     /// Reads certificates and keys again. Answers [`Response::Done`] if all are good, or [`Response::Reloaded`] if
     /// the configuration file has changed too.
     Reload {},
@@ -292,6 +333,14 @@ names! {
     SetLimits = "set_limits",
     ShowContacts = "show_contacts",
     SetContacts = "set_contacts",
+    PutDomain = "put_domain",
+    RemoveDomain = "remove_domain",
+    ListDomains = "list_domains",
+    PutRoomService = "put_room_service",
+    RemoveRoomService = "remove_room_service",
+    SetJitsi = "set_jitsi",
+    RemoveJitsi = "remove_jitsi",
+    ShowJitsi = "show_jitsi",
     Reload = "reload",
 }
 
@@ -310,6 +359,8 @@ impl Request {
                 | Self::ShowRoom { .. }
                 | Self::ShowLimits {}
                 | Self::ShowContacts {}
+                | Self::ListDomains {}
+                | Self::ShowJitsi {}
         )
     }
 
@@ -340,6 +391,8 @@ impl Request {
             Self::ShowContacts {} | Self::SetContacts { .. } => {
                 Contacts::deserialize(answer).map(Response::Contacts)
             }
+            Self::ListDomains {} => Vec::deserialize(answer).map(Response::Domains),
+            Self::ShowJitsi {} => Box::deserialize(answer).map(Response::Jitsi),
             Self::Reload {} => Reloaded::deserialize(answer).map(Response::from),
             Self::Initialize { .. }
             | Self::Join { .. }
@@ -361,6 +414,12 @@ impl Request {
             | Self::StopRooms {}
             | Self::CreateRoom { .. }
             | Self::SetRoom { .. }
+            | Self::PutDomain { .. }
+            | Self::RemoveDomain { .. }
+            | Self::PutRoomService(_)
+            | Self::RemoveRoomService { .. }
+            | Self::SetJitsi(_)
+            | Self::RemoveJitsi {}
             | Self::DestroyRoom { .. } => {
                 Empty::deserialize(answer).map(|Empty {}| Response::Done {})
             }
@@ -404,6 +463,10 @@ pub enum Response {
     Limits(ClusterLimits),
     /// The contact addresses.
     Contacts(Contacts),
+    /// All domains of users, beginning with the first one.
+    Domains(Vec<DomainStatus>),
+    /// Jitsi Meet.
+    Jitsi(Box<JitsiDetails>),
     /// Certificates were reloaded, but changed settings were not.
     Reloaded(Reloaded),
 }
@@ -483,7 +546,7 @@ impl BridgeLimits {
 /// A user.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct User {
-    /// Name of the user.
+    /// Name of the user: the part of the address before `@`, or outside the first domain the whole address.
     pub name: String,
     /// The address: `<name>@<domain>`.
     pub jid: String,

@@ -165,6 +165,12 @@ pub struct NodeStatus {
     /// The budgets of modules, from level 5 on.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub budgets: Vec<LimitUsage>,
+    /// The domains whose settings the cluster has.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub domains: Vec<crate::admin::DomainStatus>,
+    /// Jitsi Meet, if it is set up.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub jitsi: Option<crate::admin::JitsiStatus>,
 }
 
 /// The domain that a node serves, and the addresses that it listens on; an absent address is switched off.

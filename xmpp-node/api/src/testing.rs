@@ -89,5 +89,7 @@ pub fn sample(number: u64) -> NodeStatus {
         level: None,
         web_apps: None,
         budgets: Vec::new(),
+        domains: Vec::new(),
+        jitsi: None,
     }
 }

@@ -12,6 +12,7 @@ pub(super) const fn for_code(code: ErrorCode) -> &'static str {
     match code {
         ErrorCode::UnknownBridge => "`xmpp callbridge list` shows the bridges",
         ErrorCode::UnknownUser => "`xmpp user list` shows the users",
+        ErrorCode::UnknownDomain => "`xmpp domain list` and `xmpp room list` show the domains",
         ErrorCode::UnknownRoom => "`xmpp room list` shows the rooms",
         ErrorCode::UnknownMember => "`xmpp cluster status -o wide` shows the members by name",
         ErrorCode::BridgeExists => {

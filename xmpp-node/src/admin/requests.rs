@@ -122,6 +122,16 @@ impl Node {
                     .await?
             }
             Request::DestroyRoom { name } => self.destroy_room(&name).await?,
+            Request::PutDomain { .. }
+            | Request::RemoveDomain { .. }
+            | Request::ListDomains {}
+            | Request::PutRoomService(_)
+            | Request::RemoveRoomService { .. }
+            | Request::SetJitsi(_)
+            | Request::RemoveJitsi {}
+            | Request::ShowJitsi {} => {
+                return Err(AdminError::new(ErrorCode::UnknownRequest, "not yet"));
+            }
             Request::ShowLimits {} => return self.cluster_limits().map(Response::Limits),
             Request::SetLimits(change) => {
                 return self.set_limits(change).await.map(Response::Limits);

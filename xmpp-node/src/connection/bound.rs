@@ -152,10 +152,9 @@ impl Bound {
     ) {
         let router = context.applied.router();
         // An invalid recipient has no domain yet.
-        let rooms = router.room_service().map(|service| service.domain.as_str());
-        let rooms = rooms.filter(|rooms| to == *rooms || to.is_empty());
-        if let Some(rooms) = rooms {
-            let invalid = stanza.normalise_for_rooms(rooms).err();
+        let has_rooms = |domain: &str| router.room_service_at(domain).is_some();
+        if to.is_empty() || has_rooms(to) {
+            let invalid = stanza.normalise_for_rooms(has_rooms).err();
             reject = reject.or(invalid);
         }
         let fan_out = router.fan_out(&stanza);

@@ -39,7 +39,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
             .map(|log_id| log_id.index);
         let (replies, records) = {
             let router = consensus.applied.router();
-            let records = router.users().len() + router.sessions().len();
+            let records = router.user_count() + router.sessions().len();
             (router.ledger().replies, records as u64)
         };
         let enough = enough(

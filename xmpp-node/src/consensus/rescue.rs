@@ -149,7 +149,7 @@ impl Rescued {
             self.gather_queue(router, session.name.as_str(), &session.queue);
         }
         for (name, user) in router.users().filter(|(_, user)| !user.offline.is_empty()) {
-            let address = format!("{name}@{}", router.domain());
+            let address = crate::domains::address(name, router.domain());
             self.gather_queue(router, &address, &user.offline);
         }
     }

@@ -1,6 +1,8 @@
 //! Checks of requests that need no knowledge of the cluster: bounds on what a request adds to the replicated state.
 
-use super::{BridgeLimits, KnownBridge, Request, RoomSettings, Secret};
+mod domains;
+
+use super::{BridgeLimits, DomainPart, KnownBridge, Request, RoomSettings, Secret};
 use crate::config::{Fault, cluster_id_fault, domain_fault, international_fault, name_fault};
 
 /// The longest name of a user, bytes (RFC 7622, 3.3).
@@ -51,9 +53,16 @@ impl Request {
             Self::ShareBridge { name, .. } | Self::RemoveBridge { name } => {
                 fault("name", bridge_fault(name))
             }
-            Self::PutUser { name, password, .. } => fault("name", user_fault(name))
+            Self::PutDomain { domain, keep } => {
+                domains::domain(domain, keep.contains(&DomainPart::Tokens)).err()
+            }
+            Self::RemoveDomain { name, .. } => domains::name("name", name).err(),
+            Self::PutRoomService(service) => domains::room_service(service).err(),
+            Self::RemoveRoomService { domain } => domains::name("domain", domain).err(),
+            Self::SetJitsi(jitsi) => domains::jitsi(jitsi).err(),
+            Self::PutUser { name, password, .. } => fault("name", address_fault(name))
                 .or_else(|| fault("password", secret_fault(password))),
-            Self::RemoveUser { name } => fault("name", user_fault(name)),
+            Self::RemoveUser { name } => fault("name", address_fault(name)),
             Self::ServeRooms {
                 domain,
                 creators,
@@ -70,7 +79,9 @@ impl Request {
                     .or_else(|| fault("creators", long(creators)))
                     .or_else(|| fault("owners", long(owners)))
             }
-            Self::ShowRoom { name } | Self::DestroyRoom { name } => fault("name", user_fault(name)),
+            Self::ShowRoom { name } | Self::DestroyRoom { name } => {
+                fault("name", address_fault(name))
+            }
             Self::CreateRoom {
                 name,
                 settings,
@@ -82,7 +93,7 @@ impl Request {
                 affiliations,
             } => {
                 let many = affiliations.len() > MAX_ROOM_LISTS;
-                fault("name", user_fault(name))
+                fault("name", address_fault(name))
                     .or_else(|| room_fault(settings))
                     .or_else(|| {
                         fault(
@@ -115,6 +126,9 @@ impl Request {
             | Self::ListUsers {}
             | Self::StopRooms {}
             | Self::ListRooms {}
+            | Self::ListDomains {}
+            | Self::ShowJitsi {}
+            | Self::RemoveJitsi {}
             | Self::Reload {} => None,
         }
     }
@@ -144,6 +158,16 @@ fn known_fault(bridges: &[KnownBridge]) -> Option<Fault> {
 fn user_fault(name: &str) -> Option<&'static str> {
     let good = (1..=MAX_USER_BYTES).contains(&name.len()) && !name.contains(['@', '/']);
     (!good).then_some("must have 1 to 1023 bytes, and neither '@' nor '/': it is the part of the address before '@'")
+}
+
+/// The same for the name of a user or a room, which may be followed by `@` and a domain.
+fn address_fault(name: &str) -> Option<&'static str> {
+    match name.split_once('@') {
+        Some((local, domain)) if domain_fault(&domain.to_ascii_lowercase()).is_none() => {
+            user_fault(local)
+        }
+        _ => user_fault(name),
+    }
 }
 
 /// Anybody gets the addresses in one answer, so they are few and short.

@@ -84,6 +84,8 @@ pub enum ErrorCode {
     UserExists,
     /// No chat room has this name.
     UnknownRoom,
+    /// No domain of users or of rooms has this name.
+    UnknownDomain,
     /// No member has this name or id.
     UnknownMember,
     /// No request has this name.
@@ -112,6 +114,7 @@ impl ErrorCode {
             Self::UnknownBridge
             | Self::UnknownUser
             | Self::UnknownRoom
+            | Self::UnknownDomain
             | Self::UnknownMember
             | Self::UnknownRequest => 404,
             Self::NotInitialized

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::Secret;
+use super::{RoomService, Secret};
 use crate::time::Timestamp;
 
 /// Where the chat rooms are, and all of them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rooms {
-    /// The domain of the rooms; absent if there are none.
+    /// The domain of the default service; absent if there is none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub domain: Option<String>,
     /// The addresses that may create rooms; empty if everybody may.
@@ -19,14 +19,17 @@ pub struct Rooms {
     /// The addresses that own all rooms.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub owners: Vec<String>,
-    /// The rooms, sorted by name.
+    /// All services, beginning with the default one, which the fields above describe. Older versions leave them out.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub services: Vec<RoomService>,
+    /// The rooms of all services, sorted by domain and name.
     pub rooms: Vec<Room>,
 }
 
 /// A chat room.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Room {
-    /// Its name, the part of the address before `@`.
+    /// Its name: the part of the address before `@`, or outside the default service the whole address.
     pub name: String,
     /// The address: `<name>@<domain>`.
     pub jid: String,

@@ -94,6 +94,29 @@ fn the_tag_of_every_request_is_its_name() {
         Request::SetContacts {
             addresses: [(name(), vec![name()])].into(),
         },
+        Request::PutDomain {
+            domain: Box::new(Domain {
+                name: "other.test".into(),
+                passwords: true,
+                ..Domain::default()
+            }),
+            keep: vec![DomainPart::Tokens],
+        },
+        Request::RemoveDomain {
+            name: "other.test".into(),
+            users: true,
+        },
+        Request::ListDomains {},
+        Request::PutRoomService(Box::new(RoomService {
+            domain: "rooms.test".into(),
+            ..RoomService::default()
+        })),
+        Request::RemoveRoomService {
+            domain: "rooms.test".into(),
+        },
+        Request::SetJitsi(Box::default()),
+        Request::RemoveJitsi {},
+        Request::ShowJitsi {},
         Request::Reload {},
     ];
     assert_eq!(all.each_ref().map(Request::name), Request::NAMES);

@@ -97,6 +97,8 @@ pub enum ClientRefusalCause {
     Limit,
     /// Too many log-ins from its address had failed.
     TooManyFailures,
+    /// One of Jitsi's programs gave a wrong password.
+    JitsiPassword,
     /// A cause that only a newer release knows.
     #[serde(other)]
     Other,
@@ -118,6 +120,7 @@ impl ClientRefusalCause {
             Self::Upgrade => "upgrade",
             Self::Limit => "limit",
             Self::TooManyFailures => "too_many_failures",
+            Self::JitsiPassword => "jitsi_password",
             Self::Other => "other",
         }
     }

@@ -53,6 +53,9 @@ fn finding(refusal: &ClientRefusal) -> Finding {
         Cause::Limit => {
             "raise that limit on all nodes; if the address is that of a proxy, add it to clients.trusted_proxies"
         }
+        Cause::JitsiPassword => {
+            "give the program and the cluster the same password: `xmpp jitsi setup` takes it from Jitsi's .env, and spec.jitsi from a Secret"
+        }
         Cause::TooManyFailures => {
             "find the client at that address that has a wrong password; if the address is that of a proxy, add it to clients.trusted_proxies"
         }

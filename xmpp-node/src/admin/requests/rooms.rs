@@ -82,6 +82,7 @@ impl Node {
             domain: Some(service.domain.clone()),
             creators: service.creators.clone(),
             owners: service.owners.clone(),
+            services: Vec::new(),
             rooms: rooms
                 .map(|(name, room)| shown(&router, name, room))
                 .collect(),

@@ -1,0 +1,296 @@
+//! Checks of domains, room services and the settings of Jitsi.
+
+use super::{MAX_ROOM_LISTS, room_fault, secret_fault, user_fault};
+use crate::admin::{
+    Domain, Jitsi, JitsiLogin, JitsiProgram, Relay, RelayLogin, RoomService, TokenKeys, Tokens,
+};
+use crate::config::{Fault, RelayKind, domain_fault, international_fault};
+
+/// The fields of the owners' form, without `muc#roomconfig_`.
+const ROOM_FIELDS: [&str; 15] = [
+    "roomname",
+    "roomdesc",
+    "persistentroom",
+    "publicroom",
+    "membersonly",
+    "moderatedroom",
+    "changesubject",
+    "allowinvites",
+    "enablelogging",
+    "passwordprotectedroom",
+    "roomsecret",
+    "maxusers",
+    "whois",
+    "allowpm",
+    "presencebroadcast",
+];
+const ALGORITHMS: [&str; 12] = [
+    "HS256", "HS384", "HS512", "RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256",
+    "ES384", "EdDSA",
+];
+/// The first labels of the services that Jitsi's clients expect below its domain.
+const JITSI_SERVICES: [&str; 9] = [
+    "focus",
+    "lobby",
+    "breakout",
+    "metadata",
+    "avmoderation",
+    "endconference",
+    "polls",
+    "speakerstats",
+    "filesharing",
+];
+
+fn require(is_good: bool, field: &str, rule: impl Into<String>) -> Result<(), Fault> {
+    if is_good {
+        Ok(())
+    } else {
+        Err(Fault::new(field, rule))
+    }
+}
+
+fn without(field: &str, rule: Option<&str>) -> Result<(), Fault> {
+    require(rule.is_none(), field, rule.unwrap_or_default())
+}
+
+pub(super) fn name(field: &str, name: &str) -> Result<(), Fault> {
+    without(
+        field,
+        international_fault(name).or_else(|| domain_fault(name)),
+    )
+}
+
+/// `keeps_tokens` says that the domain may have tokens which the request does not show.
+pub(super) fn domain(domain: &Domain, keeps_tokens: bool) -> Result<(), Fault> {
+    name("name", &domain.name)?;
+    let has_login = domain.passwords || domain.anonymous || domain.tokens.is_some() || keeps_tokens;
+    require(
+        has_login,
+        "passwords",
+        "nobody could log in: allow passwords, anonymous users or tokens",
+    )?;
+    require(
+        domain.resources.is_none_or(|it| (1..=1000).contains(&it)),
+        "resources",
+        "must be 1 to 1000",
+    )?;
+    domain
+        .tokens
+        .iter()
+        .try_for_each(|it| tokens("tokens", it))?;
+    relays(&domain.relays)
+}
+
+fn tokens(field: &str, tokens: &Tokens) -> Result<(), Fault> {
+    if let TokenKeys::JwksUrl(url) | TokenKeys::KeyServer(url) = &tokens.keys {
+        let rest = url
+            .strip_prefix("https://")
+            .or_else(|| url.strip_prefix("http://"))
+            .unwrap_or_default();
+        let host = rest.split('/').next().unwrap_or_default();
+        let is_url = !host.is_empty()
+            && !host.contains('@')
+            && url.len() <= 2048
+            && url.bytes().all(|it| it.is_ascii_graphic());
+        require(
+            is_url,
+            &format!("{field}.keys"),
+            "must be a URL with https or http, and without a password",
+        )?;
+    }
+    let is_known = tokens
+        .algorithm
+        .as_deref()
+        .is_none_or(|it| ALGORITHMS.contains(&it));
+    require(
+        is_known,
+        &format!("{field}.algorithm"),
+        format!("must be one of {}", ALGORITHMS.join(", ")),
+    )?;
+    [
+        ("issuers", &tokens.issuers),
+        ("audiences", &tokens.audiences),
+    ]
+    .into_iter()
+    .try_for_each(|(list, values)| {
+        require(
+            values.len() <= MAX_ROOM_LISTS && values.iter().all(|it| !it.is_empty()),
+            &format!("{field}.{list}"),
+            "must be at most 100 values, none of them empty",
+        )
+    })
+}
+
+fn relays(relays: &[Relay]) -> Result<(), Fault> {
+    require(relays.len() <= 16, "relays", "must not be more than 16")?;
+    relays.iter().enumerate().try_for_each(|(at, relay)| {
+        let field = |name: &str| format!("relays[{at}].{name}");
+        let is_host =
+            relay.host.parse::<std::net::IpAddr>().is_ok() || domain_fault(&relay.host).is_none();
+        require(
+            is_host,
+            &field("host"),
+            "must be a DNS name in lower case, or an IP address",
+        )?;
+        require(relay.port != 0, &field("port"), "must be 1 to 65535")?;
+        require(
+            relay.kind != RelayKind::Stun || relay.login.is_none(),
+            &field("login"),
+            "is for turn and turns: STUN servers ask for no password",
+        )?;
+        match &relay.login {
+            None => Ok(()),
+            Some(RelayLogin::Secret {
+                secret,
+                ttl_seconds,
+            }) => {
+                without(&field("login.secret"), secret_fault(secret))?;
+                require(
+                    (60..=2_592_000).contains(ttl_seconds),
+                    &field("login.ttl_seconds"),
+                    "must be 60 to 2592000",
+                )
+            }
+            Some(RelayLogin::Password { username, password }) => {
+                // Both go into XML.
+                let is_text = |it: &str| {
+                    (1..=512).contains(&it.len())
+                        && !it.contains(|one: char| {
+                            one.is_control() || matches!(one, '\u{fffe}' | '\u{ffff}')
+                        })
+                };
+                require(
+                    is_text(username) && is_text(password.expose()),
+                    &field("login"),
+                    "name and password must have 1 to 512 bytes, and no control characters",
+                )
+            }
+        }
+    })
+}
+
+pub(super) fn room_service(service: &RoomService) -> Result<(), Fault> {
+    name("domain", &service.domain)?;
+    for (field, list) in [
+        ("creators", &service.creators),
+        ("owners", &service.owners),
+        ("senders", &service.senders),
+        ("fixed", &service.fixed),
+    ] {
+        require(
+            list.len() <= MAX_ROOM_LISTS,
+            field,
+            "must not be more than 100",
+        )?;
+    }
+    let is_known = service
+        .fixed
+        .iter()
+        .all(|it| ROOM_FIELDS.contains(&it.as_str()));
+    require(
+        is_known,
+        "fixed",
+        format!("must be among {}", ROOM_FIELDS.join(", ")),
+    )?;
+    require(
+        service.defaults.password.is_none(),
+        "defaults.password",
+        "cannot be a default",
+    )?;
+    if let Some(fault) = room_fault(&service.defaults) {
+        return Err(Fault::new(
+            fault.key.replace("settings", "defaults"),
+            fault.reason,
+        ));
+    }
+    let is_wildcard =
+        |it: &String| it.contains(".*.") && domain_fault(&it.replacen('*', "x", 1)).is_none();
+    require(
+        service.wildcard.as_ref().is_none_or(is_wildcard),
+        "wildcard",
+        "must be a domain with * for one inner label, such as conference.*.example.test",
+    )
+}
+
+pub(super) fn jitsi(jitsi: &Jitsi) -> Result<(), Fault> {
+    let all = jitsi.domains();
+    name("domain", &format!("endconference.{}", jitsi.domain))?;
+    let mut taken: Vec<String> = JITSI_SERVICES
+        .iter()
+        .map(|label| format!("{label}.{}", jitsi.domain))
+        .collect();
+    let named = [
+        ("domain", &jitsi.domain),
+        ("auth_domain", &all.auth),
+        ("guest_domain", &all.guest),
+        ("hidden_domain", &all.hidden),
+        ("muc_domain", &all.muc),
+        ("internal_muc_domain", &all.internal_muc),
+    ];
+    for (field, domain) in named {
+        name(field, domain)?;
+        require(
+            !taken.contains(domain),
+            field,
+            format!(
+                "{domain} has another purpose in Jitsi already: each needs a domain of its own"
+            ),
+        )?;
+        taken.push(domain.clone());
+    }
+    for (at, account) in jitsi.accounts.iter().enumerate() {
+        let field = |name: &str| format!("accounts[{at}].{name}");
+        let address = |it: &super::super::JitsiAccount| {
+            (
+                it.program.is_hidden(),
+                it.user
+                    .as_deref()
+                    .unwrap_or_else(|| it.program.user())
+                    .to_lowercase(),
+            )
+        };
+        let is_new = jitsi.accounts[..at]
+            .iter()
+            .all(|other| other.program != account.program && address(other) != address(account));
+        require(
+            is_new,
+            &field("program"),
+            "each program has one account, and each account one program",
+        )?;
+        without(&field("user"), account.user.as_deref().and_then(user_fault))?;
+        without(&field("password"), secret_fault(&account.password))?;
+    }
+    let has = |program| jitsi.accounts.iter().any(|it| it.program == program);
+    require(
+        has(JitsiProgram::Jicofo) && has(JitsiProgram::Jvb),
+        "accounts",
+        "must have those of jicofo and jvb",
+    )?;
+    require(
+        jitsi.admins.len() <= 90,
+        "admins",
+        "must not be more than 90",
+    )?;
+    let features = &jitsi.features;
+    require(
+        features
+            .max_participants
+            .is_none_or(|it| (1..=1000).contains(&it)),
+        "features.max_participants",
+        "must be 1 to 1000",
+    )?;
+    require(
+        features.lobby || !features.wait_for_host,
+        "features.wait_for_host",
+        "needs the lobby, in which guests wait",
+    )?;
+    require(
+        jitsi.login != JitsiLogin::Anonymous || !features.wait_for_host,
+        "features.wait_for_host",
+        "needs passwords or tokens, or no host could ever come",
+    )?;
+    if let JitsiLogin::Tokens { tokens: rules, .. } = &jitsi.login {
+        tokens("login.tokens", rules)?;
+    }
+    relays(&jitsi.relays)
+}

@@ -1,0 +1,183 @@
+//! Domains of users and room services, which are added and removed while the cluster runs.
+
+use serde::{Deserialize, Serialize};
+
+use super::{RoomSettings, Secret};
+use crate::config::{RelayKind, Transport};
+use crate::time::Timestamp;
+
+/// A domain of users. Settings for the first domain replace `clients.anonymous` and `[clients.token]` of the nodes' files.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Domain {
+    /// Its name, such as `other.example.test`.
+    pub name: String,
+    /// Whether its users may log in with their passwords or certificates.
+    pub passwords: bool,
+    /// Whether anybody may log in without password and token.
+    pub anonymous: bool,
+    /// The tokens by which clients may log in.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub tokens: Option<Tokens>,
+    /// The certificate that its clients are shown; by default that of the node.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub certificate: Option<Certificate>,
+    /// The relays that it names (XEP-0215), at most 16; by default those of the node.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub relays: Vec<Relay>,
+    /// Resources that one of its users may have at once, 1 to 1000; by default `clients.resources`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub resources: Option<u32>,
+}
+
+/// A part of a [`Domain`] that has secrets, which no answer shows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum DomainPart {
+    /// [`Domain::tokens`].
+    Tokens,
+    /// [`Domain::certificate`].
+    Certificate,
+    /// [`Domain::relays`].
+    Relays,
+}
+
+/// The JSON Web Tokens that a domain accepts.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Tokens {
+    /// Where the keys come from.
+    pub keys: TokenKeys,
+    /// The only algorithm that is accepted, such as `RS256`; by default all that fit the key.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub algorithm: Option<String>,
+    /// The accepted values of `iss`. If there is none, or `*`, all are.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub issuers: Vec<String>,
+    /// The accepted values of `aud`. If there is none, or `*`, all are.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub audiences: Vec<String>,
+    /// Whether a token without the claim `room` is valid, for all rooms.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub room_optional: bool,
+}
+
+/// The keys that tokens are signed with.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum TokenKeys {
+    /// A secret for HS256, HS384 and HS512, or a public key or certificate in PEM.
+    Key(Secret),
+    /// A set of keys (JWKS, RFC 7517), as JSON text.
+    Jwks(Secret),
+    /// The URL of such a set.
+    JwksUrl(String),
+    /// The URL of a key server, which has each public key at `<URL>/<SHA-256 of its kid, hexadecimal>.pem`.
+    KeyServer(String),
+}
+
+/// A certificate with its key.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Certificate {
+    /// The certificate in PEM, followed by intermediates if there are any.
+    pub chain: String,
+    /// Its private key in PEM.
+    pub key: Secret,
+}
+
+/// A server for STUN or TURN. The fields mean what the keys of `[[relay]]` mean.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Relay {
+    /// `stun`, `turn` or `turns`.
+    #[serde(rename = "type")]
+    pub kind: RelayKind,
+    /// Its DNS name or IP address.
+    pub host: String,
+    /// Its port.
+    pub port: u16,
+    /// `udp` or `tcp`.
+    pub transport: Transport,
+    /// How clients log in there.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub login: Option<RelayLogin>,
+}
+
+/// How clients log in at a TURN server.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+pub enum RelayLogin {
+    /// Each gets a password that is made of a secret, which the TURN server has too.
+    Secret {
+        /// The secret.
+        secret: Secret,
+        /// How long a password is valid: 60 to 2592000 seconds.
+        ttl_seconds: u32,
+    },
+    /// All get the same name and password.
+    Password {
+        /// The name.
+        username: String,
+        /// The password.
+        password: Secret,
+    },
+}
+
+/// A domain of users without its secrets.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct DomainStatus {
+    /// Its name.
+    pub name: String,
+    /// Whether it is the first domain, `xmpp.domain`.
+    pub first: bool,
+    /// Whether the cluster has its settings. If not, it is the first domain, and these are of the answering node's file.
+    pub replicated: bool,
+    /// See [`Domain::passwords`].
+    pub passwords: bool,
+    /// See [`Domain::anonymous`].
+    pub anonymous: bool,
+    /// Where the keys of its tokens come from, for people; absent if it accepts none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub tokens: Option<String>,
+    /// Why the answering node could not get these keys from their URL, the last time that it tried.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub keys_fault: Option<String>,
+    /// When its own certificate expires; absent if it has none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub certificate_expires: Option<Timestamp>,
+    /// The number of its own relays.
+    pub relays: u32,
+    /// See [`Domain::resources`].
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub resources: Option<u32>,
+}
+
+/// A domain of chat rooms, and the rules for all rooms there.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct RoomService {
+    /// The domain of the rooms.
+    pub domain: String,
+    /// The addresses, and the domains of users, that may create rooms, at most 100; by default everybody may.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub creators: Vec<String>,
+    /// The addresses that own all rooms, at most 100.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub owners: Vec<String>,
+    /// The addresses and domains that may use the service beside these owners, at most 100; by default everybody may.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub senders: Vec<String>,
+    /// The settings of a new room that differ from the usual ones. They have no password.
+    pub defaults: RoomSettings,
+    /// The fields of the owners' form that owners cannot change, each without `muc#roomconfig_`, such as `persistentroom`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub fixed: Vec<String>,
+    /// Whether a new room is open before its owner has configured it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub unlocked: bool,
+    /// The domains of tenants, with `*` for one label that is not the first: `conference.*.example.test`. Each tenant has rooms of its own.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub wildcard: Option<String>,
+}
