@@ -39,22 +39,22 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadHalf, WriteHalf, split}
 use tokio::time::{Instant, sleep_until, timeout};
 use xmpp_core::error::{StreamCondition, StreamError};
 use xmpp_core::framer::{Frame, Framer};
-use xmpp_core::router::{AnonymousClaims, Refusal};
+use xmpp_core::router::{AnonymousClaims, Refusal, TokenClaims};
 use xmpp_core::scram::Channel;
 use xmpp_core::stream::client::ClientStream;
 use xmpp_core::stream::component::ComponentStream;
-use xmpp_core::stream::{Action, Anonymous, Input, Server, handled_too_high};
+use xmpp_core::stream::{Action, Input, Server, handled_too_high};
 use xmpp_node_api::status::{ClientRefusalCause, RefusalReason};
 
 use crate::admission::{Source, Unauthenticated};
+use crate::domains::Served;
 use crate::events::Event;
-use crate::jwt::Grant;
 use crate::metrics::StreamEnd;
 use crate::sealing;
 use crate::tls::{addresses, validity};
 use crate::trace::{self, Step};
 use crate::workers::Requester;
-pub(crate) use authentication::anonymous::judge_on_worker;
+
 use authentication::{Pending, Question, anonymous};
 pub use context::{Resources, StreamContext, StreamLimits, Welcome};
 use delivery::FILL_BYTES;
@@ -117,46 +117,18 @@ pub fn serve_client<S: AsyncRead + AsyncWrite + Unpin>(
     authenticate_by: Instant,
 ) -> impl Future<Output = ()> {
     let Identification { certificate, token } = identification;
-    let judged = anonymous::judge(&context, token.as_deref());
-    serve_judged(
-        socket,
-        channel,
-        certificate,
-        judged,
-        context,
-        unauthenticated,
-        authenticate_by,
-    )
-}
-
-/// Serves a client whose token was already checked, like [`serve_client`].
-pub(crate) fn serve_judged<S: AsyncRead + AsyncWrite + Unpin>(
-    socket: S,
-    channel: Channel,
-    certificate: Option<CertificateDer<'static>>,
-    (anonymous, grant): (Anonymous, Grant),
-    context: Arc<StreamContext>,
-    unauthenticated: Unauthenticated,
-    authenticate_by: Instant,
-) -> impl Future<Output = ()> {
     let connection = sealing::random().ok().map(|entropy| {
         let certified = certificate.as_ref().map(addresses).unwrap_or_default();
-        let (level, capabilities) = {
-            let router = context.applied.router();
-            (router.level(), router.capabilities(router.domain()))
-        };
         let server = Server {
-            anonymous,
             idle_seconds: context.client_timing.idle.as_secs(),
-            level,
-            capabilities,
+            level: context.applied.router().level(),
             ..context.server.clone()
         };
         let machine = ClientStream::new(server, entropy, channel, &certified);
         let machine = Machine::Client(Box::new(machine));
         let mut connection = Connection::new(context, machine, &unauthenticated, authenticate_by);
         connection.expires = certificate.as_ref().map(expiry);
-        connection.grant = grant;
+        connection.token = token.filter(|it| !it.is_empty());
         Box::new(connection)
     });
     serve(split(socket), connection, unauthenticated)
@@ -310,8 +282,12 @@ struct Connection {
     closed_by_peer: bool,
     /// The bridge that has this stream, once the log says so.
     registered: Option<Box<str>>,
-    /// What a client without a password may do.
-    grant: Grant,
+    /// The domain of a client's stream.
+    host: Arc<Served>,
+    /// The token that a client has brought, until it has authenticated.
+    token: Option<String>,
+    /// What that token says, until the session is bound.
+    claims: Option<Box<TokenClaims>>,
 }
 
 impl Connection {
@@ -334,7 +310,9 @@ impl Connection {
             finished: false,
             closed_by_peer: false,
             registered: None,
-            grant: Grant::default(),
+            host: context.domains.first(),
+            token: None,
+            claims: None,
             context,
             source: unauthenticated.source(),
             requester: unauthenticated.requester().clone(),
@@ -392,6 +370,11 @@ impl Connection {
             .observe(&self.context, self.start, &mut self.out)
         {
             self.note(&input);
+            if matches!(input, Input::Bound { .. })
+                && let Some(claims) = self.claims.take()
+            {
+                self.session.authorize(&self.context, claims);
+            }
             self.input(input);
         }
     }
@@ -432,6 +415,9 @@ impl Connection {
             Input::Frame(Frame::Open(header)) => Some(header.to.clone()),
             _ => None,
         };
+        if let Some(asked) = header.as_ref().filter(|_| !self.has_header()) {
+            self.choose_host(asked.as_deref());
+        }
         self.machine.handle(input, &mut actions);
         if let Some(asked) =
             header.filter(|_| self.machine.error() == Some(StreamCondition::HostUnknown))
@@ -475,6 +461,7 @@ impl Connection {
                 self.session.push(&self.context, stanza, &to, reject);
             }
             Action::Lookup { user } => self.ask(Question::User(user)),
+            Action::CheckToken => self.check_token(),
             Action::Admitted => self.has_authenticated(),
             Action::CheckPassword { user, password } => {
                 self.ask(Question::Password { user, password })
@@ -489,15 +476,21 @@ impl Connection {
                 user,
                 generation,
                 resource,
-            } => match ServedSession::bind_resource(&self.context, &user, generation, &resource) {
+            } => match ServedSession::bind_resource(
+                &self.context,
+                &user,
+                generation,
+                &resource,
+                self.host.settings.resources,
+            ) {
                 Ok(session) => self.session = session,
                 Err(_) => self.close(StreamError::new(StreamCondition::InternalServerError)),
             },
             Action::BindTemporary { user } => {
                 let claims = AnonymousClaims {
                     origin: anonymous::origin(&self.context, self.source),
-                    room: self.grant.room.as_deref(),
-                    identity: &self.grant.identity,
+                    room: self.claims.as_ref().and_then(|it| it.room.as_deref()),
+                    identity: self.claims.as_ref().map_or("", |it| &it.identity),
                 };
                 match ServedSession::bind_temporary(&self.context, &user, claims) {
                     Ok(session) => self.session = session,

@@ -1,4 +1,182 @@
-//! Domains.
+//! The domains of users as this node serves them: their ways to log in, their certificates and their relays.
+//!
+//! The replicated state has the settings of a domain as sealed JSON. A node opens them when a client first needs them, and again
+//! after each change. The first domain has the settings of the node's file, unless the state has some.
+
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use arc_swap::ArcSwapOption;
+use secrecy::ExposeSecret as _;
+use xmpp_core::jid::Jid;
+use xmpp_core::router::{self, Router};
+use xmpp_core::stream::Anonymous;
+use xmpp_node_api::admin::{Domain, DomainStatus};
+use xmpp_node_api::config::Fault;
+use xmpp_node_api::time::Timestamp;
+use zeroize::Zeroizing;
+
+use crate::extdisco::Relays;
+use crate::jwt::Tokens;
+use crate::sealing::{SealingError, SealingKey};
+use crate::settings::Settings;
+use crate::tls::Shown;
+
+/// All domains.
+#[derive(Debug)]
+pub struct Domains {
+    first: Arc<Served>,
+    sealing: Arc<ArcSwapOption<SealingKey>>,
+    /// What was opened, with the sealed settings from which it came.
+    opened: Mutex<HashMap<String, (router::Domain, Arc<Served>)>>,
+}
+
+/// One domain.
+#[derive(Debug, Default)]
+pub(crate) struct Served {
+    pub(crate) settings: Domain,
+    /// Whether the settings are those of the replicated state.
+    pub(crate) is_replicated: bool,
+    pub(crate) tokens: Option<Arc<Tokens>>,
+    /// Its own certificate, and when that expires.
+    pub(crate) certificate: Option<(Arc<Shown>, Timestamp)>,
+    /// Its own relays.
+    pub(crate) relays: Option<Relays>,
+}
+
+impl Domains {
+    pub(crate) fn new(settings: &Settings, sealing: Arc<ArcSwapOption<SealingKey>>) -> Self {
+        let tokens = settings
+            .tokens
+            .clone()
+            .filter(|_| settings.clients.anonymous);
+        let first = Served {
+            settings: Domain {
+                name: settings.domain.clone(),
+                passwords: true,
+                anonymous: settings.clients.anonymous && tokens.is_none(),
+                ..Domain::default()
+            },
+            tokens,
+            ..Served::default()
+        };
+        Self {
+            first: Arc::new(first),
+            sealing,
+            opened: Mutex::default(),
+        }
+    }
+
+    /// The first domain as the node's file has it.
+    pub(crate) fn first(&self) -> Arc<Served> {
+        Arc::clone(&self.first)
+    }
+
+    /// The domain of this name, if users can be there.
+    pub(crate) fn get(&self, router: &Router, name: &str) -> Option<Arc<Served>> {
+        let Some(sealed) = router.domains().get(name) else {
+            return (name == self.first.settings.name).then(|| self.first());
+        };
+        let mut opened = self.opened.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((_, served)) = opened.get(name).filter(|(known, _)| known == sealed) {
+            return Some(Arc::clone(served));
+        }
+        let served = self
+            .open(name, sealed)
+            .inspect_err(|fault| tracing::warn!(domain = name, %fault, "cannot serve a domain"));
+        let served = Arc::new(served.ok()?);
+        opened.retain(|name, _| router.domains().contains_key(name));
+        opened.insert(name.to_owned(), (sealed.clone(), Arc::clone(&served)));
+        Some(served)
+    }
+
+    /// The same for a name as a peer has written it.
+    pub(crate) fn asked_for(&self, router: &Router, name: Option<&str>) -> Option<Arc<Served>> {
+        self.get(router, Jid::parse(name?).ok()?.as_str())
+    }
+
+    fn open(&self, name: &str, settings: &router::Domain) -> Result<Served, Fault> {
+        let key = self.sealing.load();
+        let opened = key
+            .as_ref()
+            .and_then(|key| key.open(&label(name), &settings.sealed).ok());
+        let settings = opened.and_then(|it| serde_json::from_slice(it.expose_secret()).ok());
+        Served::new(
+            settings.ok_or_else(|| {
+                Fault::new("settings", "do not open with this node's sealing key")
+            })?,
+        )
+    }
+}
+
+impl Served {
+    /// Reads the keys and the certificate in the settings.
+    pub(crate) fn new(settings: Domain) -> Result<Self, Fault> {
+        let certificate = settings
+            .certificate
+            .as_ref()
+            .map(|it| Shown::of_domain(&settings.name, it));
+        Ok(Self {
+            is_replicated: true,
+            tokens: settings
+                .tokens
+                .as_ref()
+                .map(Tokens::new)
+                .transpose()?
+                .map(Arc::new),
+            certificate: certificate
+                .transpose()?
+                .map(|(shown, expires)| (Arc::new(shown), expires)),
+            relays: (!settings.relays.is_empty()).then(|| Relays::of_domain(&settings.relays)),
+            settings,
+        })
+    }
+
+    /// The settings for the replicated state.
+    pub(crate) fn seal(&self, key: &SealingKey) -> Result<router::Domain, SealingError> {
+        let text = Zeroizing::new(serde_json::to_vec(&self.settings).unwrap_or_default());
+        Ok(router::Domain {
+            sealed: key.seal(&label(&self.settings.name), &text)?,
+        })
+    }
+
+    /// Whether a client may log in without a secret. Where tokens are optional, one that is shown must still be valid.
+    pub(crate) fn anonymous(&self, has_token: bool) -> Anonymous {
+        match (self.settings.anonymous, &self.tokens) {
+            (false, None) => Anonymous::Off,
+            (optional, Some(_)) if has_token || !optional => Anonymous::WithToken,
+            _ => Anonymous::Admitted,
+        }
+    }
+
+    pub(crate) fn status(&self, router: &Router) -> DomainStatus {
+        let Domain {
+            name,
+            passwords,
+            anonymous,
+            relays,
+            resources,
+            ..
+        } = &self.settings;
+        DomainStatus {
+            name: name.clone(),
+            first: name == router.domain(),
+            replicated: self.is_replicated,
+            passwords: *passwords,
+            anonymous: *anonymous,
+            tokens: self.tokens.as_ref().map(|it| it.origin()),
+            keys_fault: self.tokens.as_ref().and_then(|it| it.fault()),
+            certificate_expires: self.certificate.as_ref().map(|(_, expires)| *expires),
+            relays: relays.len() as u32,
+            resources: *resources,
+        }
+    }
+}
+
+/// What is authenticated with the sealed settings. No bridge and no user has such a name.
+fn label(domain: &str) -> String {
+    format!("settings of {domain}")
+}
 
 /// The bare JID of a user, given its name and the first domain.
 pub(crate) fn address(name: &str, first: &str) -> String {

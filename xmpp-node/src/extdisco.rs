@@ -11,6 +11,7 @@ use base64::prelude::BASE64_STANDARD;
 use ring::hmac;
 use xmpp_core::stanza::{RelayLogin, RelayOffer};
 use xmpp_files::text;
+use xmpp_node_api::admin;
 use xmpp_node_api::config::{self, Fault};
 use xmpp_node_api::status::RelayStatus;
 
@@ -23,7 +24,15 @@ pub struct Relays(Vec<Relay>);
 #[derive(Debug)]
 struct Relay {
     config: config::Relay,
-    secret: Option<KeyFile<hmac::Key>>,
+    login: Option<Login>,
+}
+
+/// Of what the credentials of clients are made.
+#[derive(Debug)]
+enum Login {
+    File(KeyFile<hmac::Key>),
+    Secret(hmac::Key),
+    Fixed(RelayLogin),
 }
 
 impl Relays {
@@ -36,7 +45,10 @@ impl Relays {
         for config in relays {
             let path = config.secret.as_ref().map(|path| base.join(path));
             match path.map(|path| KeyFile::open(path, secret)).transpose() {
-                Ok(secret) => good.push(Relay { config, secret }),
+                Ok(secret) => good.push(Relay {
+                    config,
+                    login: secret.map(Login::File),
+                }),
                 Err(reason) => faults.push(Fault::new("relay.secret", reason)),
             }
         }
@@ -44,6 +56,40 @@ impl Relays {
             true => Ok(Self(good)),
             false => Err(faults),
         }
+    }
+
+    /// The relays in the settings of a domain.
+    pub(crate) fn of_domain(relays: &[admin::Relay]) -> Self {
+        let relay = |it: &admin::Relay| {
+            let (login, seconds) = match &it.login {
+                None => (None, 0),
+                Some(admin::RelayLogin::Secret {
+                    secret,
+                    ttl_seconds,
+                }) => (
+                    Some(Login::Secret(key(secret.expose().as_bytes()))),
+                    *ttl_seconds,
+                ),
+                Some(admin::RelayLogin::Password { username, password }) => (
+                    Some(Login::Fixed(RelayLogin {
+                        username: username.clone(),
+                        password: password.expose().to_owned(),
+                        expires: None,
+                    })),
+                    0,
+                ),
+            };
+            let config = config::Relay {
+                kind: it.kind,
+                host: it.host.clone(),
+                port: Some(it.port),
+                transport: Some(it.transport),
+                secret: None,
+                ttl: Duration::from_secs(seconds.into()),
+            };
+            Relay { config, login }
+        };
+        Self(relays.iter().map(relay).collect())
     }
 
     /// The relays without their secrets.
@@ -54,7 +100,7 @@ impl Relays {
             host: relay.config.host.clone(),
             port: relay.config.port(),
             transport: relay.config.transport().as_str().to_owned(),
-            password: relay.secret.is_some(),
+            password: relay.login.is_some(),
         };
         self.0.iter().map(status).collect()
     }
@@ -67,10 +113,11 @@ impl Relays {
             host: relay.config.host.clone(),
             port: relay.config.port(),
             transport: relay.config.transport().as_str(),
-            login: relay
-                .secret
-                .as_ref()
-                .map(|secret| login(&secret.current(), user, now + relay.config.ttl)),
+            login: relay.login.as_ref().map(|it| match it {
+                Login::File(file) => login(&file.current(), user, now + relay.config.ttl),
+                Login::Secret(secret) => login(secret, user, now + relay.config.ttl),
+                Login::Fixed(login) => login.clone(),
+            }),
         };
         self.0.iter().map(offer).collect()
     }
@@ -81,8 +128,12 @@ fn secret(content: &[u8]) -> Result<hmac::Key, String> {
     let secret = text::value(content).map_err(|fault| fault.to_string())?;
     match secret.as_bytes().trim_ascii_end() {
         [] => Err("is empty".to_owned()),
-        secret => Ok(hmac::Key::new(hmac::HMAC_SHA1_FOR_LEGACY_USE_ONLY, secret)),
+        secret => Ok(key(secret)),
     }
+}
+
+fn key(secret: &[u8]) -> hmac::Key {
+    hmac::Key::new(hmac::HMAC_SHA1_FOR_LEGACY_USE_ONLY, secret)
 }
 
 /// Credentials that expire at `ends`.
@@ -97,7 +148,7 @@ fn login(secret: &hmac::Key, user: &str, ends: SystemTime) -> RelayLogin {
     RelayLogin {
         username,
         password,
-        expires: expires.to_string(),
+        expires: Some(expires.to_string()),
     }
 }
 
@@ -113,7 +164,7 @@ mod tests {
         let login = login(&secret, "ann", ends);
         assert_eq!(login.username, "1433895918:ann");
         assert_eq!(login.password, "zAlhH20kpuDJR8ZKdq5vyQV+Ung=");
-        assert_eq!(login.expires, "2015-06-10T00:25:18Z");
+        assert_eq!(login.expires.expect("it ends"), "2015-06-10T00:25:18Z");
         assert_eq!(
             super::login(&secret, "d\\27a", ends).username,
             "1433895918:d%27a"

@@ -3,17 +3,20 @@
 //! | Claim | |
 //! |---|---|
 //! | `exp`, `nbf` | the time in which the token is valid, with [`LEEWAY`] for clocks that differ |
-//! | `aud`, `iss` | must be as the configuration says, if it says anything |
+//! | `aud`, `iss` | must be among those that the settings list, if they list any |
 //! | `room` | the only room that the client may join, also as Jitsi Meet spells it, or `*` |
 //! | `context.user`, `context.group` | who the client is, as others in the room see it; ignored if it is no object |
-//!
-//! `sub`, which names a tenant at Jitsi, is ignored: a cluster has one domain for rooms.
+//! | `user_id` | the id of that user, if there is no `context` |
+//! | `sub`, `context.features`, `context.user.moderator`, `context.user.affiliation` | are handed to the modules of the router |
 //!
 //! Bounds: a token has at most [`MAX_BYTES`], and what it says of the user takes [`IDENTITY_BYTES`] at most.
 
 mod keys;
+mod remote;
 
+use std::collections::BTreeMap;
 use std::path::Path;
+use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use base64::Engine as _;
@@ -22,10 +25,13 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::{Map, Value};
 use xmpp_core::jid::{Jid, url_localpart};
+use xmpp_core::router::TokenClaims;
 use xmpp_core::xml::{Element, element};
+use xmpp_node_api::admin::{self, TokenKeys};
 use xmpp_node_api::config::{self, Fault};
 
 use self::keys::Keys;
+use self::remote::Remote;
 use crate::key_file::{KeyFile, Parse};
 
 /// The longest token, bytes.
@@ -35,14 +41,8 @@ const IDENTITY_BYTES: usize = 4 << 10;
 /// How much the clocks of two hosts may differ.
 const LEEWAY: Duration = Duration::from_secs(30);
 
-/// What a token allows.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Grant {
-    /// The only room; `None` for all.
-    pub room: Option<String>,
-    /// An element `identity`, or nothing.
-    pub identity: String,
-}
+/// The most features that are read, and the most bytes of the name of one.
+const FEATURES: usize = 64;
 
 /// Why a token is refused. The client is told.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -58,6 +58,9 @@ pub enum TokenError {
         "the token is signed by an unknown key, or changed, or its algorithm {0} is not that of the key"
     )]
     Signature(String),
+    /// Its key is not at hand.
+    #[error("the key of the token is unknown to its server (kid), or that does not answer")]
+    NoKey,
     /// Its time is over.
     #[error("the token has expired (exp)")]
     Expired,
@@ -83,9 +86,25 @@ pub enum TokenError {
 /// The keys and the rules for tokens.
 #[derive(Debug)]
 pub struct Tokens {
-    keys: KeyFile<Keys>,
-    audience: Option<String>,
-    issuer: Option<String>,
+    keys: Source,
+    algorithm: Option<String>,
+    /// If there is none, all are accepted.
+    audiences: Vec<String>,
+    issuers: Vec<String>,
+    room_optional: bool,
+}
+
+/// Where the keys come from.
+enum Source {
+    File(KeyFile<Keys>),
+    Fixed(Arc<Keys>),
+    Remote(Remote),
+}
+
+impl std::fmt::Debug for Source {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("keys")
+    }
 }
 
 type Claims = Map<String, Value>;
@@ -113,26 +132,100 @@ impl Tokens {
         };
         let keys = KeyFile::open(base.join(path), parse);
         Ok(Self {
-            keys: keys.map_err(|reason| Fault::new(name, reason))?,
-            audience: config.audience.clone(),
-            issuer: config.issuer.clone(),
+            keys: Source::File(keys.map_err(|reason| Fault::new(name, reason))?),
+            algorithm: None,
+            audiences: config.audience.iter().cloned().collect(),
+            issuers: config.issuer.iter().cloned().collect(),
+            room_optional: false,
         })
+    }
+
+    /// The rules of a domain.
+    pub(crate) fn new(rules: &admin::Tokens) -> Result<Self, Fault> {
+        let fixed = |keys: Result<Keys, String>| {
+            keys.map(|it| Source::Fixed(Arc::new(it)))
+                .map_err(|reason| Fault::new("tokens.keys", reason))
+        };
+        let listed = |values: &Vec<String>| {
+            if values.iter().any(|it| it == "*") {
+                Vec::new()
+            } else {
+                values.clone()
+            }
+        };
+        Ok(Self {
+            keys: match &rules.keys {
+                TokenKeys::Key(key) => fixed(keys::single(key.expose().as_bytes()))?,
+                TokenKeys::Jwks(set) => fixed(keys::set(set.expose().as_bytes()))?,
+                TokenKeys::JwksUrl(url) => Source::Remote(Remote::new(url, false)),
+                TokenKeys::KeyServer(url) => Source::Remote(Remote::new(url, true)),
+            },
+            algorithm: rules.algorithm.clone(),
+            audiences: listed(&rules.audiences),
+            issuers: listed(&rules.issuers),
+            room_optional: rules.room_optional,
+        })
+    }
+
+    /// Where the keys come from, for people.
+    pub(crate) fn origin(&self) -> String {
+        match &self.keys {
+            Source::File(_) => "the file in [clients.token]".to_owned(),
+            Source::Fixed(_) => "stored in the cluster".to_owned(),
+            Source::Remote(remote) => {
+                let kind = if remote.is_key_server {
+                    "key server"
+                } else {
+                    "JWKS"
+                };
+                format!(
+                    "{kind} {}",
+                    remote.url.split('?').next().unwrap_or_default()
+                )
+            }
+        }
+    }
+
+    /// Why keys could not be fetched, the last time.
+    pub(crate) fn fault(&self) -> Option<String> {
+        match &self.keys {
+            Source::Remote(remote) => remote.fault(),
+            Source::File(_) | Source::Fixed(_) => None,
+        }
+    }
+
+    /// Fetches the keys that [`Self::check`] needs for a token, if they come from a URL.
+    pub(crate) async fn fetch_keys(&self, token: Option<&str>) {
+        if let (Source::Remote(remote), Some(Ok(token))) = (&self.keys, token.map(Signed::parse)) {
+            remote.refresh(token.kid.as_deref()).await;
+        }
     }
 
     /// The keys of the file that cannot be used, each with the reason.
     #[must_use]
     pub fn skipped(&self) -> Vec<String> {
-        self.keys.current().skipped.clone()
+        match &self.keys {
+            Source::File(file) => file.current().skipped.clone(),
+            Source::Fixed(_) | Source::Remote(_) => Vec::new(),
+        }
     }
 
-    /// Verifies a token, and returns what it grants.
+    /// Verifies a token, and returns its claims without a domain.
     ///
     /// # Errors
     /// Why the token is rejected.
-    pub fn check(&self, token: Option<&str>, now: SystemTime) -> Result<Grant, TokenError> {
+    pub fn check(&self, token: Option<&str>, now: SystemTime) -> Result<TokenClaims, TokenError> {
         let token = token.filter(|token| !token.is_empty());
         let token = token.ok_or(TokenError::Missing)?;
-        let claims = verified(&self.keys.current(), token)?;
+        let token = Signed::parse(token)?;
+        let keys = match &self.keys {
+            Source::File(file) => file.current(),
+            Source::Fixed(keys) => Arc::clone(keys),
+            Source::Remote(remote) => remote
+                .cached(token.kid.as_deref())
+                .ok_or(TokenError::NoKey)?,
+        };
+        let claims = token.verified(&keys, self.algorithm.as_deref())?;
         let now = now.duration_since(SystemTime::UNIX_EPOCH);
         let now = now.unwrap_or_default().as_secs_f64();
         let leeway = LEEWAY.as_secs_f64();
@@ -150,23 +243,42 @@ impl Tokens {
             return Err(TokenError::Early);
         }
         let claim = |name: &str| claims.get(name).unwrap_or(&Value::Null);
-        if !self
-            .issuer
-            .as_ref()
-            .is_none_or(|wanted| claim("iss") == wanted)
-        {
+        if !self.issuers.is_empty() && !self.issuers.iter().any(|wanted| claim("iss") == wanted) {
             return Err(TokenError::Issuer);
         }
         let named = |wanted: &String| match claim("aud") {
             Value::Array(all) => all.iter().any(|one| one == wanted),
             one => one == wanted,
         };
-        if !self.audience.as_ref().is_none_or(named) {
+        if !self.audiences.is_empty() && !self.audiences.iter().any(named) {
             return Err(TokenError::Audience);
         }
-        Ok(Grant {
-            room: room(claim("room"))?,
-            identity: identity(claim("context"))?,
+        let by_id = serde_json::json!({ "user": { "id": claim("user_id") } });
+        let context = if claim("context").is_null() && !claim("user_id").is_null() {
+            &by_id
+        } else {
+            claim("context")
+        };
+        let user = &context["user"];
+        Ok(TokenClaims {
+            domain: String::new(),
+            room: if self.room_optional && claim("room").is_null() {
+                None
+            } else {
+                room(claim("room"))?
+            },
+            identity: identity(context)?,
+            subject: claim("sub")
+                .as_str()
+                .filter(|it| it.len() <= 253)
+                .unwrap_or_default()
+                .to_lowercase(),
+            moderator: is_true(&user["moderator"])
+                || matches!(
+                    user["affiliation"].as_str(),
+                    Some("owner" | "moderator" | "teacher")
+                ),
+            features: features(&context["features"]),
         })
     }
 }
@@ -189,34 +301,78 @@ fn room(claim: &Value) -> Result<Option<String>, TokenError> {
     Ok(Some(name))
 }
 
-/// Checks the signature of a token, and reads its claims (RFC 7515, 5.2).
-fn verified(keys: &Keys, token: &str) -> Result<Claims, TokenError> {
-    let malformed = TokenError::Malformed;
-    if token.len() > MAX_BYTES {
-        return Err(malformed("it is longer than 8 KiB"));
+fn is_true(value: &Value) -> bool {
+    value == true || value == "true"
+}
+
+fn features(claim: &Value) -> Option<BTreeMap<String, bool>> {
+    let named = claim
+        .as_object()?
+        .iter()
+        .filter(|(name, _)| name.len() <= FEATURES);
+    Some(
+        named
+            .take(FEATURES)
+            .map(|(name, value)| (clean(name), is_true(value)))
+            .collect(),
+    )
+}
+
+/// A token whose signature is not checked yet (RFC 7515, 5.2).
+struct Signed<'a> {
+    algorithm: String,
+    kid: Option<String>,
+    /// The header and the claims, as they were signed.
+    message: &'a str,
+    claims: &'a str,
+    signature: Vec<u8>,
+}
+
+impl<'a> Signed<'a> {
+    fn parse(token: &'a str) -> Result<Self, TokenError> {
+        let malformed = TokenError::Malformed;
+        if token.len() > MAX_BYTES {
+            return Err(malformed("it is longer than 8 KiB"));
+        }
+        let parts: Vec<&str> = token.split('.').collect();
+        let [header, claims, signature] = parts[..] else {
+            return Err(malformed("it has not three parts"));
+        };
+        let found: Header = serde_json::from_slice(&decode(header)?)
+            .map_err(|_| malformed("its header has no algorithm"))?;
+        if found.crit.is_some() {
+            return Err(malformed("its header has an unknown extension (crit)"));
+        }
+        Ok(Self {
+            algorithm: found.alg,
+            kid: keys::id(&found.kid),
+            message: &token[..header.len() + 1 + claims.len()],
+            claims,
+            signature: decode(signature)?,
+        })
     }
-    let parts: Vec<&str> = token.split('.').collect();
-    let [header, claims, signature] = parts[..] else {
-        return Err(malformed("it has not three parts"));
-    };
-    let decode = |part: &str| {
-        let decoded = BASE64_URL_SAFE_NO_PAD.decode(part);
-        decoded.map_err(|_| malformed("a part is not Base64"))
-    };
-    let found: Header = serde_json::from_slice(&decode(header)?)
-        .map_err(|_| malformed("its header has no algorithm"))?;
-    if found.crit.is_some() {
-        return Err(malformed("its header has an unknown extension (crit)"));
+
+    /// Checks the signature, which may have to be by `only` one algorithm, and reads the claims.
+    fn verified(&self, keys: &Keys, only: Option<&str>) -> Result<Claims, TokenError> {
+        let is_allowed =
+            only.is_none_or(|it| keys::canonical(it) == keys::canonical(&self.algorithm));
+        let mut keys = keys
+            .usable
+            .iter()
+            .filter(|key| is_allowed && key.has_id(self.kid.as_deref()));
+        if !keys.any(|key| key.signed(&self.algorithm, self.message.as_bytes(), &self.signature)) {
+            let alg = self.algorithm.chars().filter(char::is_ascii_alphanumeric);
+            return Err(TokenError::Signature(alg.take(8).collect()));
+        }
+        serde_json::from_slice(&decode(self.claims)?)
+            .map_err(|_| TokenError::Malformed("its claims are no JSON object"))
     }
-    let signature = decode(signature)?;
-    let signed = &token[..header.len() + 1 + claims.len()];
-    let id = keys::id(&found.kid);
-    let mut keys = keys.usable.iter().filter(|key| key.has_id(id.as_deref()));
-    if !keys.any(|key| key.signed(&found.alg, signed.as_bytes(), &signature)) {
-        let alg = found.alg.chars().filter(char::is_ascii_alphanumeric);
-        return Err(TokenError::Signature(alg.take(8).collect()));
-    }
-    serde_json::from_slice(&decode(claims)?).map_err(|_| malformed("its claims are no JSON object"))
+}
+
+fn decode(part: &str) -> Result<Vec<u8>, TokenError> {
+    BASE64_URL_SAFE_NO_PAD
+        .decode(part)
+        .map_err(|_| TokenError::Malformed("a part is not Base64"))
 }
 
 /// Who a client is, in the form in which Jitsi's clients read it.

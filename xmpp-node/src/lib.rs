@@ -51,7 +51,7 @@ pub mod peer;
 pub mod admin;
 mod web;
 
-mod domains;
+pub mod domains;
 pub mod events;
 pub mod log_file;
 pub mod log_filter;

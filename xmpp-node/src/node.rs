@@ -43,6 +43,7 @@ use crate::applied_state::AppliedState;
 use crate::connection::{StreamContext, Welcome};
 use crate::consensus::{Consensus, Lasting, Parts};
 use crate::detach_times::DetachTimes;
+use crate::domains::Domains;
 use crate::events::Event;
 use crate::identity::Identity;
 use crate::leader_contact::LeaderContact;
@@ -201,6 +202,7 @@ impl Node {
         .await?;
         let limits = stream_limits(&settings);
         let streams = Arc::new(StreamContext {
+            domains: Domains::new(&settings, Arc::clone(&sealing)),
             applied,
             proposals,
             contact,
@@ -212,10 +214,7 @@ impl Node {
                 max_unauthenticated_bytes: limits.before_authentication().max_stanza_bytes,
                 idle_seconds: settings.timing.idle_timeout.as_secs(),
                 plain: settings.clients.plain,
-                anonymous: match settings.clients.anonymous {
-                    true => Anonymous::Admitted,
-                    false => Anonymous::Off,
-                },
+                anonymous: Anonymous::Off,
                 level: Level::default(),
                 capabilities: String::new(),
             },
@@ -226,7 +225,7 @@ impl Node {
             detach_times: DetachTimes::new(&settings.clients, &settings.timing),
             certified_bridges: settings.certified_bridges,
             origins: settings.clients.websocket_origins.clone(),
-            tokens: settings.tokens.clone(),
+
             relays: Arc::clone(&settings.relays),
             fan_out: Arc::new(Semaphore::new(FAN_OUT)),
             welcome: watch::Sender::new(Welcome::Open),

@@ -8,7 +8,7 @@
 //! | peer 7222 | `peer.certificate` | one of the internal CA with the role `node/<name>`, or one of `peer.trust` | 1.3 |
 //! | admin 8443 | `peer.certificate` | one of the internal CA with any role | 1.3 |
 //!
-//! Bridges and clients see only the files of `[component]`. The other two ports accept only certificates of the
+//! Bridges and clients see only the files of `[component]`, or the certificate of the domain that a client asks for. The other two ports accept only certificates of the
 //! internal CA, by the role in them ([`PeerIdentity`]). The role identifies a node, wherever it is reached: pods change
 //! their addresses, and a name in DNS proves nothing to a private CA. Instead of a CA, nodes may trust each other's
 //! certificates one by one, see `pins`.
@@ -383,6 +383,13 @@ impl Shown {
     fn new(key: Arc<CertifiedKey>) -> Self {
         let end_point = key.cert.first().and_then(|leaf| end_point::hash(leaf));
         Self { key, end_point }
+    }
+
+    /// The configuration of a port, with this certificate in place of the node's.
+    pub(crate) fn instead(&self, port: &ServerConfig) -> Arc<ServerConfig> {
+        let mut config = port.clone();
+        config.cert_resolver = Arc::new(SingleCertAndKey::from(Arc::clone(&self.key)));
+        Arc::new(config)
     }
 }
 

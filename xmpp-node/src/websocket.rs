@@ -46,7 +46,7 @@ use xmpp_core::scram::Channel;
 use xmpp_core::stream::websocket::{from_stream, to_stream};
 
 use crate::admission::{ConnectionPermit, Unauthenticated};
-use crate::connection;
+use crate::connection::{self, Identification};
 use crate::listener::Shared;
 use crate::proxies::Proxies;
 use gauge::{Gauge, Most, TooLong};
@@ -110,14 +110,10 @@ where
         return;
     };
     let (_place, unauthenticated) = admitted.unwrap_or(browser.admitted);
-    let judged = async {
-        unauthenticated.placed().await;
-        connection::judge_on_worker(&context, token, unauthenticated.requester()).await
-    };
-    let judged = tokio::select! {
-        judged = judged => judged,
+    tokio::select! {
+        () = unauthenticated.placed() => {}
         () = unauthenticated.displaced() => return context.displace(unauthenticated.source()),
-    };
+    }
     // A proxy may have opened the connection long before a browser needed it.
     let authenticate_by = Instant::now() + shared.handshake;
     let most = context.limits.framer.max_stanza_bytes + SLACK;
@@ -133,11 +129,13 @@ where
     let (near, far) = duplex(ROOM);
     // A proxy may end TLS, so the channel says nothing about the client.
     let channel = Channel::default();
-    let stream = connection::serve_judged(
+    let stream = connection::serve_client(
         near,
         channel,
-        None,
-        judged,
+        Identification {
+            certificate: None,
+            token,
+        },
         context,
         unauthenticated,
         authenticate_by,

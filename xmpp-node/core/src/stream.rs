@@ -40,6 +40,8 @@ pub enum Input {
     Credentials(Box<FoundUser>),
     /// A password was compared: it matched the credentials of this generation, or it was wrong.
     PasswordChecked(Option<u32>),
+    /// The token of a client was checked.
+    TokenChecked(Result<(), TokenRefusal>),
     /// This stream serves the session now.
     Bound {
         /// The session.
@@ -94,22 +96,24 @@ pub enum Action {
     },
     /// Look a user up, then pass [`Input::Credentials`].
     Lookup {
-        /// The name of the user, normalised.
+        /// The name of the user, normalised; outside the first domain its bare JID.
         user: String,
     },
     /// Compare a password with the credentials of a user, then pass [`Input::PasswordChecked`]. The
     /// comparison costs a PBKDF2.
     CheckPassword {
-        /// The name of the user, normalised.
+        /// The name of the user, normalised; outside the first domain its bare JID.
         user: String,
         /// The password as the client sent it.
         password: Password,
     },
+    /// Check the token that the client has brought, then pass [`Input::TokenChecked`].
+    CheckToken,
     /// A client goes on without having proved anything (ANONYMOUS, RFC 4505).
     Admitted,
     /// An attempt of a client to authenticate ended.
     AuthenticationEnded {
-        /// The name of the user, normalised.
+        /// The name of the user, normalised; outside the first domain its bare JID.
         user: String,
         /// The name of the SASL mechanism.
         mechanism: &'static str,
@@ -191,14 +195,37 @@ pub enum Anonymous {
     Off,
     /// It may.
     Admitted,
-    /// It may not, for this reason.
-    Refused(String),
+    /// It may, if its token is accepted.
+    WithToken,
+}
+
+/// Why the token of a client is refused.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TokenRefusal {
+    /// The reason, for people.
+    pub text: String,
+    /// Whether the failure has the only form in which Jitsi's clients show the reason: the condition `not-allowed`, which others take
+    /// for `not-authorized` (RFC 6120, 6.5), and a text without a language.
+    pub for_jitsi: bool,
+}
+
+/// The domain that the stream of a client is for, if its settings are not those of [`Server`].
+#[derive(Debug, Clone)]
+pub struct Host {
+    /// The domain.
+    pub domain: String,
+    /// Whether users may log in there.
+    pub passwords: bool,
+    /// Whether clients may log in there without a secret.
+    pub anonymous: Anonymous,
+    /// Its value of [`Server::capabilities`].
+    pub capabilities: String,
 }
 
 /// The settings of the server that streams need.
 #[derive(Debug, Clone)]
 pub struct Server {
-    /// The XMPP domain.
+    /// The first XMPP domain.
     pub domain: String,
     /// The value of `max` in `<enabled/>` for components: how long a session waits to be resumed, in
     /// seconds.

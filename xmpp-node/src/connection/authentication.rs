@@ -22,16 +22,18 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use tokio::time::{Instant, timeout};
 use xmpp_core::error::{StreamCondition, StreamError};
+use xmpp_core::router::TokenClaims;
 use xmpp_core::scram::Password;
-use xmpp_core::stream::Input;
+use xmpp_core::stream::{Host, Input, TokenRefusal};
 use xmpp_node_api::status::ClientRefusalCause;
 
-use super::Connection;
+use super::{Connection, Machine};
+use crate::jwt::TokenError;
 use handshake::{Handshake, Proof};
 
 /// Longer than an election, and shorter than peers wait for an answer.
 const PATIENCE: Duration = Duration::from_secs(2);
-/// How long a password may wait for a worker. The queue is bounded, so it takes much less.
+/// How long a password or a token may wait for a worker. The queue is bounded, so it takes much less.
 const QUEUED: Duration = Duration::from_secs(600);
 
 /// A question that a state must answer which is as new as the question.
@@ -67,6 +69,13 @@ pub(super) enum Done {
         /// What was left of the client's time to authenticate when the wait began.
         left: Duration,
     },
+    /// The token was checked.
+    Token {
+        /// What it says, if it is valid.
+        claims: Result<Box<TokenClaims>, TokenError>,
+        /// See [`Self::Compared`].
+        left: Duration,
+    },
 }
 
 /// The wait of a stream before it can answer its peer, if there is one.
@@ -94,6 +103,26 @@ impl Pending {
 }
 
 impl Connection {
+    /// Tells the stream of a client which domain it is for, and how one logs in there. The stream itself refuses an unknown one.
+    pub(super) fn choose_host(&mut self, asked: Option<&str>) {
+        let (Machine::Client(stream), router) = (&mut self.machine, self.context.applied.router())
+        else {
+            return;
+        };
+        self.host = self
+            .context
+            .domains
+            .asked_for(&router, asked)
+            .unwrap_or_else(|| self.context.domains.first());
+        let domain = self.host.settings.name.clone();
+        stream.set_host(Host {
+            passwords: self.host.settings.passwords,
+            anonymous: self.host.anonymous(self.token.is_some()),
+            capabilities: router.capabilities(&domain),
+            domain,
+        });
+    }
+
     /// Answers a question once the state is as new as the question.
     pub(super) fn ask(&mut self, question: Question) {
         let contact = Arc::clone(&self.context.contact);
@@ -134,6 +163,18 @@ impl Connection {
                 self.negotiate_by = Instant::now() + left;
                 self.input(Input::PasswordChecked(generation));
             }
+            Done::Token { claims, left } => {
+                self.negotiate_by = Instant::now() + left;
+                let checked = claims.map(|mut claims| {
+                    claims.domain.clone_from(&self.host.settings.name);
+                    self.claims = Some(claims);
+                });
+                let for_jitsi = self.host.is_replicated;
+                self.input(Input::TokenChecked(checked.map_err(|error| TokenRefusal {
+                    text: error.to_string(),
+                    for_jitsi,
+                })));
+            }
         }
     }
 
@@ -173,7 +214,7 @@ impl Connection {
 
     /// The peer may go on: it has proved who it is, or need not.
     pub(super) fn has_authenticated(&mut self) {
-        self.authenticated = true;
+        (self.authenticated, self.token) = (true, None);
         self.context.refusals.logged_in();
         let most = self.context.limits.framer.max_stanza_bytes;
         self.framer.allow_stanzas_of(most);

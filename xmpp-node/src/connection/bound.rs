@@ -157,6 +157,15 @@ impl Bound {
             let invalid = stanza.normalise_for_rooms(has_rooms).err();
             reject = reject.or(invalid);
         }
+        let mut host = None;
+        if !router.domains().is_empty() {
+            stanza.remove_stanza_ids(|domain| router.is_local(domain));
+            host = stanza
+                .to
+                .as_ref()
+                .filter(|it| it.local().is_none())
+                .and_then(|it| context.domains.get(&router, it.as_str()));
+        }
         let fan_out = router.fan_out(&stanza);
         if let Some(room) = router.audience(&stanza) {
             let backlog = |room: &str| router.backlog(room, self.session);
@@ -174,8 +183,14 @@ impl Bound {
         match reject {
             Some(condition) => context.metrics.rejected(condition),
             None => {
-                let offers = |user: &str| context.relays.offers(user, SystemTime::now());
-                stanza.fill_in_relays(&context.server.domain, offers);
+                let relays = host
+                    .as_ref()
+                    .and_then(|it| it.relays.as_ref())
+                    .unwrap_or_else(|| &context.relays);
+                let domain = host
+                    .as_ref()
+                    .map_or(&context.server.domain, |it| &it.settings.name);
+                stanza.fill_in_relays(domain, |user| relays.offers(user, SystemTime::now()));
             }
         }
         if let Some(turn) = Turn::ask(&context.fan_out, fan_out) {
@@ -320,7 +335,7 @@ impl Bound {
                 return;
             }
         }
-        let (server, peer) = (&context.server.domain, &self.address);
+        let (server, peer) = (own_domain(&self.name, context), &self.address);
         self.confirmation
             .remind(out.end(), server, peer, &mut out.bytes);
         let before = out.len();
@@ -340,7 +355,7 @@ impl Bound {
         let before = out.len();
         self.confirmation.probe(
             start.elapsed(),
-            &context.server.domain,
+            own_domain(&self.name, context),
             &self.address,
             &mut out.bytes,
         );
@@ -362,6 +377,15 @@ impl Bound {
     }
 }
 
+/// The domain from which the server writes to the stream that has this name.
+fn own_domain<'a>(name: &'a Jid, context: &'a StreamContext) -> &'a str {
+    if name.local().is_some() {
+        name.domain()
+    } else {
+        &context.server.domain
+    }
+}
+
 /// Why a stream has lost its session. `name` is a bridge's domain, or a user's bare address.
 pub(super) fn why_ended(
     router: &Router,
@@ -371,7 +395,7 @@ pub(super) fn why_ended(
 ) -> StreamCondition {
     match name.split_once('@') {
         None if router.bridge(name).is_none() => return StreamCondition::HostGone,
-        Some((user, _)) if router.user(user).is_none() => return StreamCondition::NotAuthorized,
+        Some(_) if router.user(name).is_none() => return StreamCondition::NotAuthorized,
         None | Some(_) => {}
     }
     match router.session(session) {
@@ -390,6 +414,7 @@ pub(super) fn why_ended(
 }
 
 fn is_taken(router: &Router, name: &str, resource: &str) -> bool {
-    let user = name.split_once('@').and_then(|(user, _)| router.user(user));
-    user.is_some_and(|user| user.sessions.contains_key(resource))
+    router
+        .user(name)
+        .is_some_and(|user| user.sessions.contains_key(resource))
 }

@@ -15,8 +15,8 @@ use super::rate_limit::Rates;
 use crate::admission::Source;
 use crate::applied_state::AppliedState;
 use crate::detach_times::DetachTimes;
+use crate::domains::Domains;
 use crate::extdisco::Relays;
-use crate::jwt::Tokens;
 use crate::leader_contact::LeaderContact;
 use crate::metrics::Metrics;
 use crate::proposals::Proposals;
@@ -117,9 +117,9 @@ pub struct StreamContext {
     pub certified_bridges: bool,
     /// The origins of web pages that may connect; if there is none, all may.
     pub origins: Vec<String>,
-    /// The rules for tokens of clients without a password, if they need one.
-    pub tokens: Option<Arc<Tokens>>,
-    /// The relays that clients are told of.
+    /// The domains of users.
+    pub domains: Domains,
+    /// The relays that clients are told of, unless their domain has its own.
     pub relays: Arc<Relays>,
     /// What is left of [`FAN_OUT`](crate::proposals::FAN_OUT).
     pub fan_out: Arc<Semaphore>,
@@ -171,6 +171,18 @@ impl StreamContext {
             "it asks for the domain {asked:?}, and xmpp.domain is {}",
             self.server.domain
         );
+        let further = self
+            .applied
+            .router()
+            .domains()
+            .keys()
+            .filter(|it| **it != self.server.domain)
+            .count();
+        let detail = if further == 0 {
+            detail
+        } else {
+            format!("{detail}; `xmpp domain list` shows {further} more")
+        };
         self.refuse(ClientRefusalCause::UnknownDomain, from, &detail);
     }
 

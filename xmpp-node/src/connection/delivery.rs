@@ -46,7 +46,11 @@ pub(super) fn fill(
 }
 
 fn insert(router: &Router, session: &Session, item: &Item, carried: bool, text: &mut String) {
-    let domain = router.domain();
+    let domain = if session.is_client() {
+        session.name.domain()
+    } else {
+        router.domain()
+    };
     // For its clients, a user is the entity that gives the ids.
     let by = match session.is_client() && router.level() >= Level::DEVICES {
         true => session.name.bare_str(),

@@ -9,7 +9,7 @@ use tokio::time::Instant;
 use tracing::{debug, info};
 use xmpp_core::error::{StanzaCondition, StreamCondition, StreamError};
 use xmpp_core::router::{
-    AnonymousClaims, Command, Level, Refusal, Router, SessionId, StanzaPacker, User,
+    AnonymousClaims, Command, Level, Refusal, Router, SessionId, StanzaPacker, TokenClaims, User,
 };
 use xmpp_core::stanza::Stanza;
 use xmpp_core::stream::Input;
@@ -75,12 +75,13 @@ impl ServedSession {
         Ok(Self::Asked(asked))
     }
 
-    /// Proposes a new session for a client.
+    /// Proposes a new session for a client. `most` is the limit of its domain for a user's resources.
     pub(super) fn bind_resource(
         context: &StreamContext,
         user: &str,
         generation: u32,
         resource: &str,
+        most: Option<u32>,
     ) -> Result<Self, SealingError> {
         Self::bind_client(context, user, |session| Command::BindResource {
             session,
@@ -88,7 +89,7 @@ impl ServedSession {
             generation,
             resource,
             on_conflict: context.resources.on_conflict,
-            most: context.resources.most,
+            most: most.unwrap_or(context.resources.most),
         })
     }
 
@@ -112,7 +113,10 @@ impl ServedSession {
         user: &str,
         bind: impl FnOnce(SessionId) -> Command<'a>,
     ) -> Result<Self, SealingError> {
-        let (session, name) = (new_id()?, format!("{user}@{}", context.server.domain));
+        let (session, name) = (
+            new_id()?,
+            crate::domains::address(user, &context.server.domain),
+        );
         let asked = Self::ask(context, session, name, false, &bind(session));
         Ok(Self::Asked(asked))
     }
@@ -148,6 +152,19 @@ impl ServedSession {
             bound.detach_seconds = Some(seconds);
         }
         bound.enable(&context.proposals);
+    }
+
+    /// Proposes the claims of the token with which this stream has bound or resumed its session.
+    pub(super) fn authorize(&self, context: &StreamContext, claims: Box<TokenClaims>) {
+        if let Self::Bound(bound) = self
+            && context.applied.router().level() >= Level::V0_3
+        {
+            context.proposals.propose(&Command::Authorize {
+                session: bound.session,
+                stream: bound.stream,
+                claims,
+            });
+        }
     }
 
     /// The client says whether somebody looks at it (XEP-0352).
@@ -235,7 +252,7 @@ impl ServedSession {
                 let (accepted, base) = (session.accepted, session.counter_base);
                 let name = session.name.clone();
                 let rates = rates(context, session);
-                let user = name.local().and_then(|user| router.user(user));
+                let user = name.entity().and_then(|user| router.user(user.as_str()));
                 let temporary = user.is_some_and(User::is_temporary);
                 let mode = if asked.managed {
                     Mode::Managed

@@ -12,18 +12,22 @@ use xmpp_node_api::status::ClientRefusalCause;
 use super::{StreamContext, Welcome, stream_id};
 use crate::admission::Source;
 
-/// Negotiates TLS, and returns whether the TLS handshake comes next. The caller limits the time.
-pub async fn starttls(socket: &mut TcpStream, context: &StreamContext, source: Source) -> bool {
-    negotiate(socket, context, source).await.unwrap_or(false)
+/// Negotiates TLS, and returns the domain of the stream if the TLS handshake comes next. The caller limits the time.
+pub async fn starttls(
+    socket: &mut TcpStream,
+    context: &StreamContext,
+    source: Source,
+) -> Option<String> {
+    negotiate(socket, context, source).await.ok()?
 }
 
 async fn negotiate(
     socket: &mut TcpStream,
     context: &StreamContext,
     source: Source,
-) -> std::io::Result<bool> {
+) -> std::io::Result<Option<String>> {
     let Ok(id) = stream_id() else {
-        return Ok(false);
+        return Ok(None);
     };
     let mut machine = StartTls::new(context.server.domain.clone(), id);
     let mut framer = Framer::new(context.limits.before_authentication());
@@ -33,6 +37,13 @@ async fn negotiate(
             match framer.next_frame() {
                 Ok(None) => break,
                 Ok(Some(frame)) => {
+                    if let Frame::Open(header) = &frame
+                        && let Some(served) = context
+                            .domains
+                            .asked_for(&context.applied.router(), header.to.as_deref())
+                    {
+                        machine.set_domain(served.settings.name.clone());
+                    }
                     step = machine.handle(&frame, &mut out);
                     if let Frame::Open(header) = &frame
                         && machine.error() == Some(StreamCondition::HostUnknown)
@@ -56,7 +67,7 @@ async fn negotiate(
         // Input behind <starttls/> came in plain text, and must not be taken as protected (RFC 6120, 5.4.3.3).
         // The end of a line is harmless, and some clients send one.
         if step == Step::Proceed && !framer.buffer().trim_ascii().is_empty() {
-            return Ok(false);
+            return Ok(None);
         }
         if step == Step::Continue && *context.welcome.borrow() == Welcome::Shut && !out.is_empty() {
             machine.close(&StreamError::new(StreamCondition::SystemShutdown), &mut out);
@@ -64,15 +75,15 @@ async fn negotiate(
         }
         socket.write_all(out.as_bytes()).await?;
         match step {
-            Step::Proceed => return Ok(true),
+            Step::Proceed => return Ok(Some(machine.domain().to_owned())),
             Step::Close => {
                 socket.shutdown().await?;
-                return Ok(false);
+                return Ok(None);
             }
             Step::Continue => {}
         }
         if socket.read_buf(framer.buffer()).await? == 0 {
-            return Ok(false);
+            return Ok(None);
         }
     }
 }

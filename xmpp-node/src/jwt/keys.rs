@@ -39,6 +39,19 @@ enum Material {
     Ed25519(Vec<u8>),
 }
 
+impl Keys {
+    /// Leaves secrets out. Whoever can read a URL could sign tokens with what it answers.
+    pub(super) fn without_secrets(mut self) -> Result<Self, String> {
+        self.usable
+            .retain(|key| !matches!(key.material, Material::Secret(_)));
+        if self.usable.is_empty() {
+            Err("has no public key".to_owned())
+        } else {
+            Ok(self)
+        }
+    }
+}
+
 impl Key {
     /// Whether a token that names the key `id` may be signed with this one.
     pub(super) fn has_id(&self, id: Option<&str>) -> bool {
@@ -86,7 +99,7 @@ impl Key {
 }
 
 /// RFC 9864 gives `EdDSA` a new name.
-fn canonical(algorithm: &str) -> &str {
+pub(super) fn canonical(algorithm: &str) -> &str {
     match algorithm {
         "EdDSA" => "Ed25519",
         other => other,
@@ -249,7 +262,7 @@ pub(super) fn set(content: &[u8]) -> Result<Keys, String> {
         return Err(skipped.join("; "));
     }
     for reason in &skipped {
-        tracing::warn!("clients.token.jwks: {reason}");
+        tracing::warn!("in a set of keys for tokens (jwks), {reason}");
     }
     Ok(Keys { usable, skipped })
 }

@@ -32,7 +32,7 @@ fn tokens(content: &[u8], rules: &str) -> Result<Tokens, Fault> {
     Tokens::load(&config, dir.path())
 }
 
-fn checked(rules: &str, token: &str) -> Result<Grant, TokenError> {
+fn checked(rules: &str, token: &str) -> Result<TokenClaims, TokenError> {
     let tokens = tokens(&[SECRET, b"\n"].concat(), &format!("key = 'keys'\n{rules}"));
     let now = SystemTime::UNIX_EPOCH + Duration::from_secs(NOW);
     tokens.expect("a secret").check(Some(token), now)
@@ -51,7 +51,7 @@ fn a_token_names_a_room_and_a_user() {
         "<identity><user><id>7</id><name>Ann &amp; Bob</name></user><group>g</group></identity>"
     );
     let all = checked("", &token(&json!({"room": "*"})));
-    assert_eq!(all, Ok(Grant::default()));
+    assert_eq!(all, Ok(TokenClaims::default()));
 }
 
 #[test]
@@ -59,7 +59,7 @@ fn each_refusal_has_its_cause() {
     let rules = "audience = 'jitsi'\nissuer = 'us'";
     let good =
         json!({"room": "*", "aud": ["x", "jitsi"], "iss": "us", "nbf": NOW + 20, "exp": NOW - 20});
-    assert_eq!(checked(rules, &token(&good)), Ok(Grant::default()));
+    assert_eq!(checked(rules, &token(&good)), Ok(TokenClaims::default()));
     for (name, value, expected) in [
         ("exp", json!(NOW - 60), TokenError::Expired),
         ("nbf", json!(NOW + 60), TokenError::Early),
@@ -304,7 +304,7 @@ fn rfc_9864_both_names_of_ed25519_are_taken() {
         let token = format!("{text}.{}", encode(pair.sign(text.as_bytes()).as_ref()));
         assert_eq!(
             set.check(Some(&token), SystemTime::now()),
-            Ok(Grant::default())
+            Ok(TokenClaims::default())
         );
     }
 }

@@ -5,11 +5,12 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use rustls::pki_types::CertificateDer;
+use rustls::server::Acceptor;
 use rustls::{ProtocolVersion, ServerConnection};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, Interest};
 use tokio::net::TcpStream;
-use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
+use tokio_rustls::{LazyConfigAcceptor, TlsAcceptor};
 use tracing::debug;
 use xmpp_core::scram::Channel;
 use xmpp_node_api::status::ClientRefusalCause;
@@ -17,6 +18,7 @@ use xmpp_node_api::status::ClientRefusalCause;
 use super::{Listening, Port, Shared, protocols};
 use crate::admission::{ConnectionPermit, Source, Unauthenticated};
 use crate::connection::{self, Identification, StreamContext, Welcome};
+use crate::tls::Shown;
 use crate::websocket::{self, Browser};
 
 /// A connection that was admitted.
@@ -32,7 +34,8 @@ pub(super) struct Accepted {
 /// A socket that is ready for its stream.
 enum Secured {
     Plain(TcpStream),
-    Tls(Box<TlsStream<TcpStream>>),
+    /// With the certificate of a domain, if that was shown in place of the node's.
+    Tls(Box<TlsStream<TcpStream>>, Option<Arc<Shown>>),
 }
 
 /// Does the TLS handshake. The stream after it is a task of its own, so that it does not keep the memory that a
@@ -70,10 +73,18 @@ pub(super) async fn secure(listening: Arc<Listening>, newcomer: Accepted, mut so
         let Some(acceptor) = acceptor else {
             return Some(Secured::Plain(socket));
         };
-        let starttls = matches!(port, Port::StartTls(_)).then_some(&*context);
+
         // In a box, since thousands of clients may wait for a permit.
-        match Box::pin(negotiate(socket, acceptor, starttls, &unauthenticated)).await? {
-            Ok(stream) => Some(Secured::Tls(stream)),
+        match Box::pin(negotiate(
+            socket,
+            acceptor,
+            port,
+            &context,
+            &unauthenticated,
+        ))
+        .await?
+        {
+            Ok(secured) => Some(secured),
             // Other errors are those of the socket, as after a health check.
             Err(error) if fits && error.kind() == io::ErrorKind::InvalidData => {
                 let detail = format!("the TLS handshake at {} has failed: {error}", port.key());
@@ -95,7 +106,7 @@ pub(super) async fn secure(listening: Arc<Listening>, newcomer: Accepted, mut so
     if matches!(port, Port::WebSocket(_) | Port::Http) {
         let browser = Browser {
             address,
-            is_protected: matches!(secured, Secured::Tls(_)) || proxies.trusts(peer),
+            is_protected: matches!(secured, Secured::Tls(..)) || proxies.trusts(peer),
             proxies: Arc::clone(proxies),
             admitted: (permit, unauthenticated),
         };
@@ -103,12 +114,14 @@ pub(super) async fn secure(listening: Arc<Listening>, newcomer: Accepted, mut so
             Secured::Plain(socket) => {
                 tasks.spawn(websocket::serve(socket, browser, shared.clone()))
             }
-            Secured::Tls(stream) => tasks.spawn(websocket::serve(stream, browser, shared.clone())),
+            Secured::Tls(stream, _) => {
+                tasks.spawn(websocket::serve(stream, browser, shared.clone()))
+            }
         };
         return;
     }
-    let stream = match secured {
-        Secured::Tls(stream) => *stream,
+    let (stream, of_domain) = match secured {
+        Secured::Tls(stream, of_domain) => (*stream, of_domain),
         Secured::Plain(socket) => {
             tasks.spawn(async move {
                 connection::serve_component(
@@ -140,7 +153,7 @@ pub(super) async fn secure(listening: Arc<Listening>, newcomer: Accepted, mut so
         return;
     }
     // If the certificate was replaced meanwhile, it is not known which one the client has seen.
-    let seen = Arc::ptr_eq(&before, &shown.in_force());
+    let seen = of_domain.is_some() || Arc::ptr_eq(&before, &shown.in_force());
     let exporter = exported(tls);
     // With TLS 1.2 neither is offered: some clients then know only `tls-unique`, and could not log in at all.
     let offered = seen && exporter.is_some();
@@ -149,7 +162,11 @@ pub(super) async fn secure(listening: Arc<Listening>, newcomer: Accepted, mut so
         token: None,
     };
     let channel = Channel {
-        end_point: before.end_point.clone().filter(|_| offered),
+        end_point: of_domain
+            .unwrap_or(before)
+            .end_point
+            .clone()
+            .filter(|_| offered),
         exporter,
     };
     tasks.spawn(async move {
@@ -193,26 +210,48 @@ async fn closed(socket: &TcpStream) {
     let _ = socket.ready(interest).await;
 }
 
-/// Negotiates TLS, after `<starttls/>` if there is a context for that. `None`: the peer has ended before TLS.
+/// Negotiates TLS. The domain of the stream before `<starttls/>`, or else the name that a client indicates (SNI), chooses the
+/// certificate. `None`: the peer has ended before TLS.
 async fn negotiate(
     mut socket: TcpStream,
     acceptor: &TlsAcceptor,
-    starttls: Option<&StreamContext>,
+    port: &Port,
+    context: &Arc<StreamContext>,
     unauthenticated: &Unauthenticated,
-) -> Option<io::Result<Box<TlsStream<TcpStream>>>> {
-    if let Some(context) = starttls {
+) -> Option<io::Result<Secured>> {
+    let mut domain = None;
+    if matches!(port, Port::StartTls(_)) {
         unauthenticated.step().await;
-        connection::starttls(&mut socket, context, unauthenticated.source())
-            .await
-            .then_some(())?;
+        domain = Some(connection::starttls(&mut socket, context, unauthenticated.source()).await?);
         socket.readable().await.ok()?;
     }
-    let acceptor = acceptor.clone();
+    let has_choice =
+        !matches!(port, Port::Component(_)) && !context.applied.router().domains().is_empty();
+    let (acceptor, context) = (acceptor.clone(), Arc::clone(context));
+    let accept = async move |socket| {
+        if !has_choice {
+            return Ok(Secured::Tls(Box::new(acceptor.accept(socket).await?), None));
+        }
+        let begun = LazyConfigAcceptor::new(Acceptor::default(), socket).await?;
+        let served = context.domains.asked_for(
+            &context.applied.router(),
+            domain.as_deref().or(begun.client_hello().server_name()),
+        );
+        let shown = served.and_then(|it| Some(Arc::clone(&it.certificate.as_ref()?.0)));
+        let config = shown.as_ref().map_or_else(
+            || Arc::clone(acceptor.config()),
+            |it| it.instead(acceptor.config()),
+        );
+        Ok(Secured::Tls(
+            Box::new(begun.into_stream(config).await?),
+            shown,
+        ))
+    };
     let handshake = async move {
         // A peer that has given up while its job was in the queue is not worth a signature.
         let ready = socket.ready(Interest::READABLE).await.ok()?;
         (!ready.is_read_closed()).then_some(())?;
-        Some(acceptor.accept(socket).await.map(Box::new))
+        Some(accept(socket).await)
     };
     unauthenticated.requester().drive(handshake).await
 }

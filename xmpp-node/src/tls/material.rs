@@ -10,6 +10,7 @@ use rustls::sign::CertifiedKey;
 use rustls::{CertificateError, Error, InconsistentKeys, RootCertStore};
 use x509_parser::prelude::{FromDer, X509Certificate};
 use xmpp_files::pem::{self, Reading};
+use xmpp_node_api::admin;
 use xmpp_node_api::config::Fault;
 use xmpp_node_api::status::CertificateStatus;
 use xmpp_node_api::time::Timestamp;
@@ -127,6 +128,32 @@ impl ComponentMaterial {
             status,
         })
     }
+}
+
+impl super::Shown {
+    /// The certificate of a domain, and when it expires. One that has expired is still shown: the clients know best what that means.
+    pub(crate) fn of_domain(
+        domain: &str,
+        files: &admin::Certificate,
+    ) -> Result<(Self, Timestamp), Fault> {
+        let keys = ("certificate.chain", "certificate.key");
+        let chain = pem::certificates(files.chain.as_bytes())
+            .map_err(|it| Fault::new(keys.0, it.to_string()))?;
+        let key = pem::key(files.key.expose().as_bytes())
+            .map_err(|it| Fault::new(keys.1, it.to_string()))?;
+        let paths = (Path::new("the certificate"), Path::new("the key"));
+        let key = pair(keys, paths, chain, key).map_err(|mut faults| faults.swap_remove(0))?;
+        let leaf = key.cert.first().filter(|it| is_valid_for(it, domain));
+        let parsed = leaf.and_then(|it| X509Certificate::from_der(it).ok());
+        let (_, parsed) = parsed
+            .ok_or_else(|| Fault::new(keys.0, format!("is not valid for the domain {domain}")))?;
+        let expires = instant(parsed.validity().not_after.timestamp());
+        Ok((Self::new(Arc::new(key)), expires))
+    }
+}
+
+fn instant(seconds: i64) -> Timestamp {
+    Timestamp::from_unix_ms(u64::try_from(seconds).unwrap_or(0).saturating_mul(1_000))
 }
 
 impl PeerMaterial {
@@ -248,9 +275,6 @@ fn status(
     };
     let (_, parsed) = X509Certificate::from_der(certificate)
         .map_err(|error| fault(format!("the certificate is malformed: {error}")))?;
-    let instant = |seconds: i64| {
-        Timestamp::from_unix_ms(u64::try_from(seconds).unwrap_or(0).saturating_mul(1_000))
-    };
     let not_before = instant(parsed.validity().not_before.timestamp());
     let not_after = instant(parsed.validity().not_after.timestamp());
     let now = Timestamp::now();

@@ -39,8 +39,8 @@ pub struct RelayLogin {
     pub username: String,
     /// The password.
     pub password: String,
-    /// When it ends, as XEP-0082 writes times.
-    pub expires: String,
+    /// When it ends, as XEP-0082 writes times; `None` if it does not.
+    pub expires: Option<String>,
 }
 
 impl std::fmt::Debug for RelayLogin {
@@ -66,7 +66,7 @@ impl RelayOffer {
                 .attr("restricted", 1)
                 .attr("username", &login.username)
                 .attr("password", &login.password)
-                .attr("expires", &login.expires)
+                .attr_if("expires", login.expires.as_ref())
                 .empty(),
             None => service.empty(),
         }

@@ -427,7 +427,7 @@ fn relays(request: &str) -> String {
     let login = |user: &str| RelayLogin {
         username: format!("9:{user}"),
         password: "p<".to_owned(),
-        expires: "2030-01-01T00:00:00Z".to_owned(),
+        expires: Some("2030-01-01T00:00:00Z".to_owned()),
     };
     let offers = |user: &str| vec![offer("stun", 1, None), offer("turn", 2, Some(login(user)))];
     let mut stanza = stanza(request);

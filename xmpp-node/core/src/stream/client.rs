@@ -9,6 +9,7 @@
 //! | `AwaitAuth` | `<auth/>` for PLAIN | `CheckingPassword` | check the password |
 //! | `AwaitAuth` | `<auth/>` for EXTERNAL | `CheckingCertificate` | look the user up |
 //! | `AwaitAuth` | `<auth/>` for ANONYMOUS | `AwaitRestart` | write `<success/>`, restart |
+//! | `AwaitAuth` | the same where a token is needed | `CheckingToken` | check the token, and go on like that or fail |
 //! | `Challenged`, `CheckingPassword`, `CheckingCertificate` | the client proved to be the user | `AwaitRestart` | write `<success/>`, restart |
 //! | `Challenged`, `CheckingPassword`, `CheckingCertificate` | the client did not | `AwaitAuth` | write `<failure/>` |
 //! | `AwaitRestart` | header | `AwaitBind` | write header and features |
@@ -49,7 +50,7 @@ mod sasl;
 use self::entropy::Entropy;
 use self::established::Established;
 use self::negotiation::Requested;
-use super::{Action, Input, Server};
+use super::{Action, Host, Input, Server};
 use crate::error::{StreamCondition, StreamError};
 use crate::framer::{Frame, StreamHeader};
 use crate::jid::Jid;
@@ -89,6 +90,8 @@ enum State {
     CheckingCertificate {
         user: String,
     },
+    /// The caller checks the token of the client.
+    CheckingToken,
     Challenged {
         user: String,
         generation: Option<u32>,
@@ -128,8 +131,11 @@ pub struct ClientStream {
     server: Server,
     entropy: Entropy,
     channel: Channel,
-    /// The users whose addresses are in the client's certificate, which the caller has verified.
-    certified: Vec<String>,
+    /// Whether `server.domain` is the first domain, in which localparts name users.
+    is_first_domain: bool,
+    passwords: bool,
+    /// The addresses in the client's certificate, which the caller has verified.
+    certified: Vec<Jid>,
     header_sent: bool,
     failures: u32,
     /// The client has tried to log in as a user. If that fails, it must not become an anonymous user unnoticed.
@@ -150,10 +156,10 @@ impl ClientStream {
     /// 6120, 13.7.1.4).
     #[must_use]
     pub fn new(server: Server, entropy: [u8; 32], channel: Channel, certified: &[Jid]) -> Self {
-        let own = |jid: &&Jid| jid.domain() == server.domain && jid.resource().is_none();
-        let users = certified.iter().filter(own).filter_map(Jid::local);
         Self {
-            certified: users.map(str::to_owned).collect(),
+            certified: certified.to_vec(),
+            is_first_domain: true,
+            passwords: true,
             server,
             entropy: Entropy { entropy, drawn: 0 },
             channel,
@@ -164,6 +170,19 @@ impl ClientStream {
             binds: 0,
             error: None,
             state: State::AwaitHeader,
+        }
+    }
+
+    /// Says which domain the stream is for. Has an effect only before its first header.
+    pub fn set_host(&mut self, host: Host) {
+        if matches!(self.state, State::AwaitHeader) {
+            self.is_first_domain &= host.domain == self.server.domain;
+            self.passwords = host.passwords;
+            (
+                self.server.domain,
+                self.server.anonymous,
+                self.server.capabilities,
+            ) = (host.domain, host.anonymous, host.capabilities);
         }
     }
 
@@ -244,6 +263,9 @@ impl ClientStream {
             (State::CheckingPassword { user }, Input::PasswordChecked(generation)) => {
                 self.end_authentication(sasl::Offer::Plain, user, generation, "", out)
             }
+            (State::CheckingToken, Input::TokenChecked(checked)) => {
+                self.token_checked(checked, out)
+            }
             (State::CheckingCertificate { user }, Input::Credentials(found)) => {
                 self.end_authentication(sasl::Offer::External, user, found.generation, "", out)
             }
@@ -285,7 +307,7 @@ impl ClientStream {
                 self.refused(user, &requested, refusal, out)
             }
             (State::Established(mut established), Input::Frame(Frame::Element(element))) => {
-                established.element(&element, &self.server.domain, out)?;
+                established.element(&element, out)?;
                 Ok(State::Established(established))
             }
             (
@@ -319,6 +341,7 @@ impl ClientStream {
                 Input::Verified(_)
                 | Input::Credentials(_)
                 | Input::PasswordChecked(_)
+                | Input::TokenChecked(_)
                 | Input::Bound { .. }
                 | Input::Enabled { .. }
                 | Input::Refused(_)
@@ -358,6 +381,15 @@ impl ClientStream {
         Ok(State::AwaitBind {
             user: User { lang, ..user },
         })
+    }
+
+    /// The name by which the router knows the user of this localpart.
+    fn name(&self, local: &str) -> String {
+        if self.is_first_domain {
+            local.to_owned()
+        } else {
+            format!("{local}@{}", self.server.domain)
+        }
     }
 
     /// The bare address of a user.

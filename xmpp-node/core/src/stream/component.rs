@@ -218,6 +218,7 @@ impl ComponentStream {
                 Input::Verified(_)
                 | Input::Credentials(_)
                 | Input::PasswordChecked(_)
+                | Input::TokenChecked(_)
                 | Input::Bound { .. }
                 | Input::Enabled { .. }
                 | Input::Refused(_)

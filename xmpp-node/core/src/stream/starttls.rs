@@ -51,6 +51,19 @@ impl StartTls {
         }
     }
 
+    /// The domain that the stream is for.
+    #[must_use]
+    pub fn domain(&self) -> &str {
+        &self.domain
+    }
+
+    /// Says which domain the stream is for. Has an effect only before its header.
+    pub fn set_domain(&mut self, domain: String) {
+        if !self.header_sent {
+            self.domain = domain;
+        }
+    }
+
     /// Handles a frame, and appends to `out` what must be written.
     pub fn handle(&mut self, frame: &Frame, out: &mut String) -> Step {
         match self.step(frame, out) {

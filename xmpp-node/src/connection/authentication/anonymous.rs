@@ -1,43 +1,41 @@
 //! Clients that log in without a secret (ANONYMOUS).
 
-use std::sync::Arc;
 use std::time::SystemTime;
 
 use ring::hmac;
-use xmpp_core::stream::Anonymous;
+use tokio::time::Instant;
 
+use super::{Done, Pending, QUEUED};
 use crate::admission::Source;
-use crate::connection::StreamContext;
-use crate::jwt::Grant;
-use crate::workers::Requester;
+use crate::connection::{Connection, StreamContext};
+use crate::jwt::TokenError;
 
-/// Whether a client may log in without a secret, and what it may do then. `token` is the one that it has shown.
-pub(in crate::connection) fn judge(
-    context: &StreamContext,
-    token: Option<&str>,
-) -> (Anonymous, Grant) {
-    let configured = &context.server.anonymous;
-    let tokens = context.tokens.as_ref();
-    let Some(tokens) = tokens.filter(|_| *configured == Anonymous::Admitted) else {
-        return (configured.clone(), Grant::default());
-    };
-    match tokens.check(token, SystemTime::now()) {
-        Ok(grant) => (Anonymous::Admitted, grant),
-        Err(error) => (Anonymous::Refused(error.to_string()), Grant::default()),
+impl Connection {
+    /// Checks the client's token. A worker checks the signature, and the client's time to authenticate stands still meanwhile.
+    pub(in crate::connection) fn check_token(&mut self) {
+        let (tokens, token, requester) = (
+            self.host.tokens.clone(),
+            self.token.clone(),
+            self.requester.clone(),
+        );
+        let left = self.negotiate_by.saturating_duration_since(Instant::now());
+        self.negotiate_by = Instant::now() + QUEUED;
+        self.pending = Pending::new(async move {
+            let claims = match tokens.zip(token) {
+                Some((tokens, token)) => {
+                    tokens.fetch_keys(Some(&token)).await;
+                    requester
+                        .run(move || tokens.check(Some(&token), SystemTime::now()))
+                        .await
+                }
+                None => Err(TokenError::Missing),
+            };
+            Done::Token {
+                claims: claims.map(Box::new),
+                left,
+            }
+        });
     }
-}
-
-/// Like [`judge`], but a worker checks the signature.
-pub(crate) async fn judge_on_worker(
-    context: &Arc<StreamContext>,
-    token: Option<String>,
-    requester: &Requester,
-) -> (Anonymous, Grant) {
-    let Some(token) = token.filter(|_| context.tokens.is_some()) else {
-        return judge(context, None);
-    };
-    let context = Arc::clone(context);
-    requester.run(move || judge(&context, Some(&token))).await
 }
 
 /// Stands for an address in the replicated state. It is the same at all nodes, which have one sealing key, and does not

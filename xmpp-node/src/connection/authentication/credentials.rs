@@ -114,5 +114,5 @@ pub(super) fn count_attempt(
 }
 
 fn address(context: &StreamContext, user: &str) -> String {
-    format!("{user}@{}", context.server.domain)
+    crate::domains::address(user, &context.server.domain)
 }

@@ -72,9 +72,9 @@ impl Established {
     pub(super) fn element(
         &mut self,
         element: &Element,
-        domain: &str,
         out: &mut Vec<Action>,
     ) -> Result<(), StreamError> {
+        let domain = self.name.domain();
         let parsed = Stanza::parse(element, self.lang.as_deref(), ns::CLIENT, domain)?;
         let Some(mut stanza) = parsed else {
             return self.nonza(element, out);

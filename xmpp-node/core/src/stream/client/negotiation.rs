@@ -60,7 +60,7 @@ impl ClientStream {
         };
         match (request.reject(), resource) {
             (None, Ok(resource)) => {
-                let name = user.name.clone();
+                let name = self.name(&user.name);
                 out.push(match user.generation {
                     Some(generation) => Action::BindResource {
                         user: name,

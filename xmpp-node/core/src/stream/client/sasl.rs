@@ -12,8 +12,8 @@ use crate::jid::Jid;
 use crate::ns;
 use crate::router::Level;
 use crate::scram::{ClientFirst, Exchange, Mechanism, Password, ScramError};
-use crate::stream::{Action, Anonymous, FoundUser};
-use crate::xml::element;
+use crate::stream::{Action, Anonymous, FoundUser, TokenRefusal};
+use crate::xml::{Xml, element};
 
 /// A mechanism that may be offered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -52,15 +52,24 @@ impl ClientStream {
     pub(super) fn offers(&self) -> Vec<Offer> {
         let scram = Mechanism::ALL.into_iter();
         let scram = scram.filter(|mechanism| self.channel.can_be_bound() || !mechanism.plus);
-        let external = (!self.certified.is_empty()).then_some(Offer::External);
+        let external = self.certified().next().map(|_| Offer::External);
         let plain = self.server.plain.then_some(Offer::Plain);
         let anonymous =
             self.server.anonymous != Anonymous::Off && self.server.level >= Level::ANONYMOUS;
         let offers = external.into_iter().chain(scram.map(Offer::Scram));
-        let offers = offers.chain(plain);
+        let offers = offers.chain(plain).filter(|_| self.passwords);
         offers
             .chain(anonymous.then_some(Offer::Anonymous))
             .collect()
+    }
+
+    /// The users of this domain whose addresses are in the client's certificate.
+    fn certified(&self) -> impl Iterator<Item = &str> {
+        let own = self
+            .certified
+            .iter()
+            .filter(|it| it.domain() == self.server.domain && it.is_bare());
+        own.filter_map(Jid::local)
     }
 
     /// Handles `<auth/>`.
@@ -86,7 +95,7 @@ impl ClientStream {
                 return self.failure_with("not-authorized", text, out);
             }
             // Some clients cannot answer a challenge. What they say of themselves is of no use (XEP-0175, 3).
-            return self.admit(out);
+            return Ok(self.anonymous(out));
         }
         self.is_somebody = true;
         let text = element.text();
@@ -129,7 +138,7 @@ impl ClientStream {
             Offer::Scram(mechanism) => self.scram(mechanism, &bytes, out),
             Offer::Plain => self.plain(bytes, out),
             Offer::External => self.external(&bytes, out),
-            Offer::Anonymous => self.admit(out),
+            Offer::Anonymous => Ok(self.anonymous(out)),
         }
     }
 
@@ -138,13 +147,34 @@ impl ClientStream {
         self.refusal.take()
     }
 
-    /// Lets a client in that proves nothing, under a random name (XEP-0175, 3).
-    fn admit(&mut self, out: &mut Vec<Action>) -> Result<State, StreamError> {
-        if let Anonymous::Refused(reason) = &self.server.anonymous {
-            let text = reason.clone();
-            self.refusal = Some(reason.clone());
-            return self.failure_with("not-authorized", &text, out);
+    fn anonymous(&mut self, out: &mut Vec<Action>) -> State {
+        if self.server.anonymous == Anonymous::WithToken {
+            out.push(Action::CheckToken);
+            return State::CheckingToken;
         }
+        self.admit(out)
+    }
+
+    pub(super) fn token_checked(
+        &mut self,
+        checked: Result<(), TokenRefusal>,
+        out: &mut Vec<Action>,
+    ) -> Result<State, StreamError> {
+        let Err(TokenRefusal { text, for_jitsi }) = checked else {
+            return Ok(self.admit(out));
+        };
+        self.refusal = Some(text.clone());
+        match for_jitsi {
+            true => self.failed(
+                element("not-allowed").empty() + element("text").text(text),
+                out,
+            ),
+            false => self.failure_with("not-authorized", &text, out),
+        }
+    }
+
+    /// Lets a client in that proves nothing, under a random name (XEP-0175, 3).
+    fn admit(&mut self, out: &mut Vec<Action>) -> State {
         out.push(Action::Admitted);
         out.push(Action::Write(message("success", "")));
         out.push(Action::Restart);
@@ -153,7 +183,7 @@ impl ClientStream {
             generation: None,
             lang: None,
         };
-        Ok(State::AwaitRestart { user })
+        State::AwaitRestart { user }
     }
 
     /// The normalised name of the user that a client wants to be.
@@ -181,7 +211,7 @@ impl ClientStream {
         let authzid = Some(authzid.as_str()).filter(|authzid| !authzid.is_empty());
         match self.user(&name, authzid) {
             Ok(user) => {
-                let tried = user.clone();
+                let tried = self.name(&user);
                 out.push(Action::CheckPassword {
                     user: tried,
                     password,
@@ -196,17 +226,19 @@ impl ClientStream {
     /// empty if the certificate contains only one user.
     fn external(&mut self, message: &[u8], out: &mut Vec<Action>) -> Result<State, StreamError> {
         let authzid = str::from_utf8(message).unwrap_or("@");
-        let user = match (authzid, self.certified.as_slice()) {
-            ("", [only]) => Some(only.clone()),
-            _ => {
-                let of = |user: &&String| self.user(user, Some(authzid)).is_ok();
-                self.certified.iter().find(of).cloned()
-            }
+        let certified: Vec<&str> = self.certified().collect();
+        let user = match (authzid, certified.as_slice()) {
+            ("", [only]) => Some(only),
+            _ => certified
+                .iter()
+                .find(|user| self.user(user, Some(authzid)).is_ok()),
         };
-        let Some(user) = user else {
+        let Some(user) = user.map(|it| (*it).to_owned()) else {
             return self.failure("invalid-authzid", out);
         };
-        out.push(Action::Lookup { user: user.clone() });
+        out.push(Action::Lookup {
+            user: self.name(&user),
+        });
         Ok(State::CheckingCertificate { user })
     }
 
@@ -223,7 +255,9 @@ impl ClientStream {
             Ok(user) => user,
             Err(condition) => return self.failure(condition, out),
         };
-        out.push(Action::Lookup { user: user.clone() });
+        out.push(Action::Lookup {
+            user: self.name(&user),
+        });
         Ok(State::AwaitCredentials(Box::new(Begun {
             mechanism,
             first,
@@ -302,7 +336,7 @@ impl ClientStream {
         out: &mut Vec<Action>,
     ) -> Result<State, StreamError> {
         out.push(Action::AuthenticationEnded {
-            user: user.clone(),
+            user: self.name(&user),
             mechanism: offer.name(),
             succeeded: generation.is_some(),
         });
@@ -338,6 +372,10 @@ impl ClientStream {
         if !text.is_empty() {
             content += element("text").attr("xml:lang", "en").text(text);
         }
+        self.failed(content, out)
+    }
+
+    fn failed(&mut self, content: Xml, out: &mut Vec<Action>) -> Result<State, StreamError> {
         out.push(Action::Write(
             element("failure").ns(ns::SASL).child(content).into(),
         ));

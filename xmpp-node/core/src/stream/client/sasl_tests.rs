@@ -175,9 +175,24 @@ fn a_client_without_a_secret_resumes_by_the_id_of_its_session_alone() {
 
 #[test]
 fn a_client_that_is_not_admitted_learns_why() {
-    let mut run = Run::admitting(Anonymous::Refused("the <token> has expired".to_owned()));
-    run.send(HEADER);
-    let out = run.send(&auth("ANONYMOUS", ""));
-    let reason = "<not-authorized/><text xml:lang='en'>the &lt;token&gt; has expired</text>";
-    assert!(out.contains(reason), "{out}");
+    for (for_jitsi, reason) in [
+        (
+            false,
+            "<not-authorized/><text xml:lang='en'>the &lt;token&gt; has expired</text>",
+        ),
+        (
+            true,
+            "<not-allowed/><text>the &lt;token&gt; has expired</text></failure>",
+        ),
+    ] {
+        let mut run = Run::admitting(Anonymous::WithToken);
+        run.send(HEADER);
+        assert_eq!(run.send(&auth("ANONYMOUS", "")), "[CheckToken]");
+        let text = "the <token> has expired".to_owned();
+        let out = run.input(Input::TokenChecked(Err(crate::stream::TokenRefusal {
+            text,
+            for_jitsi,
+        })));
+        assert!(out.contains(reason), "{out}");
+    }
 }

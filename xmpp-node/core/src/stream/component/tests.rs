@@ -138,6 +138,7 @@ fn shown(action: &Action) -> String {
         | Action::BindResource { .. }
         | Action::BindTemporary { .. }
         | Action::Admitted
+        | Action::CheckToken
         | Action::Enable { .. }
         | Action::SetActive(_) => format!("= not for a component: {action:?}"),
         Action::PingAnswered(number) => format!("= ping {number} answered"),

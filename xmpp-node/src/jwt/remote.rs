@@ -1,0 +1,241 @@
+//! Keys of tokens that come from a URL: a set of keys (JWKS), or a key server with one file for each `kid`, as Jitsi knows it.
+//!
+//! Keys are fetched when a token needs them. While their server does not answer, those that were fetched before stay in force.
+//!
+//! | Bound | Value |
+//! |---|---|
+//! | a request | [`PATIENCE`], [`MAX_BYTES`], three redirections |
+//! | how long keys are kept | `max-age` of the answer, within [`LIFETIME`] |
+//! | requests for one URL, which anybody can cause by an unknown `kid` | one in [`PAUSE`] |
+//! | files of a key server that have no key yet | [`UNKNOWN`] in the same time |
+//! | files of a key server with keys | [`FILES`] |
+
+use std::collections::HashMap;
+use std::ops::RangeInclusive;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use reqwest::header::CACHE_CONTROL;
+use reqwest::redirect::Policy;
+use reqwest::{Client, Response, StatusCode};
+use ring::digest::{SHA256, digest};
+use tokio::time::Instant;
+
+use super::keys::{self, Keys};
+
+const PATIENCE: Duration = Duration::from_secs(5);
+const MAX_BYTES: usize = 256 << 10;
+/// In seconds.
+const LIFETIME: RangeInclusive<u64> = 60..=6 * 3600;
+const PAUSE: Duration = Duration::from_secs(10);
+const UNKNOWN: usize = 64;
+const FILES: usize = 128;
+
+/// Where keys come from, and those that were fetched.
+pub(super) struct Remote {
+    pub(super) url: String,
+    pub(super) is_key_server: bool,
+    files: Mutex<HashMap<String, Arc<File>>>,
+    /// Why the last request has failed.
+    fault: Mutex<Option<String>>,
+    client: tokio::sync::OnceCell<Client>,
+}
+
+/// What is known of one URL.
+#[derive(Default)]
+struct File {
+    /// Is held during a request, so that all who need the keys share it.
+    turn: tokio::sync::Mutex<()>,
+    known: Mutex<Known>,
+}
+
+#[derive(Default)]
+struct Known {
+    /// With the time at which they are fetched again.
+    keys: Option<(Arc<Keys>, Instant)>,
+    /// When the last request ended.
+    asked: Option<Instant>,
+}
+
+impl Known {
+    fn is_due(&self, kid: Option<&str>) -> bool {
+        let is_good = |(keys, until): &(Arc<Keys>, Instant)| {
+            Instant::now() < *until && keys.usable.iter().any(|it| it.has_id(kid))
+        };
+        !self.keys.as_ref().is_some_and(is_good)
+            && self.asked.is_none_or(|it| it.elapsed() >= PAUSE)
+    }
+}
+
+impl Remote {
+    pub(super) fn new(url: &str, is_key_server: bool) -> Self {
+        Self {
+            url: url.to_owned(),
+            is_key_server,
+            files: Mutex::default(),
+            fault: Mutex::default(),
+            client: tokio::sync::OnceCell::new(),
+        }
+    }
+
+    pub(super) fn fault(&self) -> Option<String> {
+        lock(&self.fault).clone()
+    }
+
+    /// The keys at hand for a token with this `kid`.
+    pub(super) fn cached(&self, kid: Option<&str>) -> Option<Arc<Keys>> {
+        let file = Arc::clone(lock(&self.files).get(&self.url_for(kid)?)?);
+        lock(&file.known)
+            .keys
+            .as_ref()
+            .map(|(keys, _)| Arc::clone(keys))
+    }
+
+    /// Fetches the keys for a token with this `kid`, if that is due.
+    pub(super) async fn refresh(&self, kid: Option<&str>) {
+        let Some((file, url)) = self
+            .url_for(kid)
+            .and_then(|url| Some((self.file(&url)?, url)))
+        else {
+            return;
+        };
+        if !lock(&file.known).is_due(kid) {
+            return;
+        }
+        let _turn = file.turn.lock().await;
+        if !lock(&file.known).is_due(kid) {
+            return;
+        }
+        let fetched = self.fetch(&url).await;
+        *lock(&self.fault) = fetched.as_ref().err().cloned();
+        let mut known = lock(&file.known);
+        known.asked = Some(Instant::now());
+        match fetched {
+            Ok(keys) => known.keys = keys,
+            Err(fault) => tracing::warn!(
+                fault,
+                "cannot fetch the keys of tokens: the old ones stay in force"
+            ),
+        }
+    }
+
+    fn url_for(&self, kid: Option<&str>) -> Option<String> {
+        if !self.is_key_server {
+            return Some(self.url.clone());
+        }
+        let hash: String = digest(&SHA256, kid?.as_bytes())
+            .as_ref()
+            .iter()
+            .map(|byte| format!("{byte:02x}"))
+            .collect();
+        Some(format!("{}/{hash}.pem", self.url.trim_end_matches('/')))
+    }
+
+    fn file(&self, url: &str) -> Option<Arc<File>> {
+        let mut files = lock(&self.files);
+        if !files.contains_key(url) {
+            let until = |file: &Arc<File>| lock(&file.known).keys.as_ref().map(|(_, until)| *until);
+            files.retain(|_, file| {
+                until(file).is_some()
+                    || Arc::strong_count(file) > 1
+                    || !lock(&file.known).is_due(None)
+            });
+            let good: Vec<(Instant, &String)> = files
+                .iter()
+                .filter_map(|(url, file)| Some((until(file)?, url)))
+                .collect();
+            if files.len() - good.len() >= UNKNOWN {
+                return None;
+            }
+            if let Some(oldest) = good
+                .iter()
+                .min()
+                .filter(|_| good.len() > FILES)
+                .map(|(_, url)| (*url).clone())
+            {
+                files.remove(&oldest);
+            }
+        }
+        Some(Arc::clone(files.entry(url.to_owned()).or_default()))
+    }
+
+    /// `None`: the key server has no such key, or not any more.
+    async fn fetch(&self, url: &str) -> Result<Option<(Arc<Keys>, Instant)>, String> {
+        let client = self.client.get_or_try_init(|| self.client()).await?;
+        let mut response = client.get(url).send().await.map_err(causes)?;
+        match response.status() {
+            StatusCode::OK => {}
+            // S3 answers 403 for a missing file.
+            StatusCode::NOT_FOUND | StatusCode::GONE | StatusCode::FORBIDDEN
+                if self.is_key_server =>
+            {
+                return Ok(None);
+            }
+            status => return Err(format!("its server answers {status}")),
+        }
+        let (lifetime, mut body) = (lifetime(&response), Vec::new());
+        while let Some(chunk) = response.chunk().await.map_err(causes)? {
+            body.extend_from_slice(&chunk);
+            if body.len() > MAX_BYTES {
+                return Err("the answer is longer than 256 KiB".to_owned());
+            }
+        }
+        let keys = if self.is_key_server {
+            keys::single(&body)
+        } else {
+            keys::set(&body)
+        };
+        let keys = keys
+            .and_then(Keys::without_secrets)
+            .map_err(|reason| format!("the answer {reason}"))?;
+        Ok(Some((Arc::new(keys), Instant::now() + lifetime)))
+    }
+
+    async fn client(&self) -> Result<Client, String> {
+        let has_tls = self.url.starts_with("https:");
+        let build = move || {
+            crate::tls::install_provider();
+            let builder = Client::builder()
+                .timeout(PATIENCE)
+                .redirect(Policy::limited(3))
+                .https_only(has_tls);
+            if has_tls {
+                builder
+            } else {
+                builder.tls_certs_only([])
+            }
+            .build()
+        };
+        // It reads the CAs of the system.
+        tokio::task::spawn_blocking(build)
+            .await
+            .map_err(|error| error.to_string())?
+            .map_err(causes)
+    }
+}
+
+fn lifetime(response: &Response) -> Duration {
+    let directives = response
+        .headers()
+        .get_all(CACHE_CONTROL)
+        .iter()
+        .filter_map(|it| it.to_str().ok())
+        .flat_map(|it| it.split(','));
+    let seconds = directives
+        .filter_map(|it| it.trim().strip_prefix("max-age=")?.parse::<u64>().ok())
+        .min();
+    Duration::from_secs(
+        seconds
+            .unwrap_or(3600)
+            .clamp(*LIFETIME.start(), *LIFETIME.end()),
+    )
+}
+
+/// An error with its causes. The query of the URL may have a secret.
+fn causes(error: reqwest::Error) -> String {
+    format!("{:#}", anyhow::Error::new(error.without_url()))
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
