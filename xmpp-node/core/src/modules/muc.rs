@@ -78,7 +78,7 @@ pub(crate) mod state;
 
 use std::borrow::Cow;
 
-pub(super) use self::admin::CHANGES;
+pub(super) use self::admin::{CHANGES, change_affiliation};
 pub(super) use self::blocking::{hide_blocked, show_unblocked};
 pub use self::commands::{Command, RoomChange};
 pub(crate) use self::commands::{destroy, serve};
@@ -311,7 +311,7 @@ pub(super) fn route(
         return discovery::handle_service_stanza(cx, &from, to.domain(), stanza, cx.now())
             .unwrap_or_else(refuse);
     };
-    if !guards::may_know(cx, &from, room) {
+    if !may_know(cx, &from, room) {
         return refuse(StanzaCondition::NotAllowed);
     }
     let request = RoomRequest {

@@ -51,7 +51,8 @@ impl Router {
     }
 
     /// Whether users, a bridge or a service have this domain.
-    pub(crate) fn is_domain_taken(&self, domain: &str) -> bool {
+    #[must_use]
+    pub fn is_domain_taken(&self, domain: &str) -> bool {
         self.is_local(domain) || self.bridges.contains_key(domain) || self.is_service(domain)
     }
 

@@ -50,6 +50,7 @@ mod sasl;
 use self::entropy::Entropy;
 use self::established::Established;
 use self::negotiation::Requested;
+pub(crate) use self::sasl::uuid;
 use super::{Action, Host, Input, Server};
 use crate::error::{StreamCondition, StreamError};
 use crate::framer::{Frame, StreamHeader};

@@ -259,7 +259,7 @@ pub(super) fn change_role(
 }
 
 /// Gives an address another affiliation. Its occupants get the role that goes with it, or leave.
-pub(super) fn change_affiliation(
+pub(in crate::modules) fn change_affiliation(
     cx: &mut Effects<'_>,
     name: BareJid<'_>,
     address: &str,

@@ -58,10 +58,7 @@ pub(crate) enum RoomEvent<'a> {
         kicked_by: Option<&'a str>,
     },
     /// The room has new settings, by the occupant of this nick or by nobody's. If it has become members-only, strangers are removed next.
-    Configured {
-        old: &'a RoomSettings,
-        actor: &'a str,
-    },
+    Configured { actor: &'a str },
     /// The room does not exist any more. No event tells of the occupants that it had.
     Ended,
 }

@@ -109,7 +109,7 @@ pub(super) fn configure_room(
         room.settings = new;
         std::mem::take(&mut room.locked)
     });
-    emit(cx, name, RoomEvent::Configured { old, actor });
+    emit(cx, name, RoomEvent::Configured { actor });
     if closes {
         let occupants = find_room(cx, name)
             .into_iter()

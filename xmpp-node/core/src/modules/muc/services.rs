@@ -79,7 +79,7 @@ impl RoomService {
             || self.is_owner(sender.bare_str())
     }
 
-    pub(super) fn admits(&self, sender: &Jid) -> bool {
+    pub(in crate::modules) fn admits(&self, sender: &Jid) -> bool {
         let senders = &self.policy.senders;
         senders.is_empty()
             || senders

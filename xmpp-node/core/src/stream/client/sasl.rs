@@ -389,7 +389,7 @@ impl ClientStream {
 }
 
 /// 32 random hexadecimal digits as a UUID of version 4 (RFC 9562, 5.4).
-fn uuid(digits: &str) -> String {
+pub(crate) fn uuid(digits: &str) -> String {
     let part = |from: usize, to: usize| digits.get(from..to).unwrap_or_default();
     format!(
         "{}-{}-4{}-a{}-{}",

@@ -6,7 +6,7 @@ use base64::prelude::BASE64_STANDARD;
 use super::tests::{HEADER, Run};
 use crate::ns;
 use crate::router::SessionId;
-use crate::stream::Anonymous;
+use crate::stream::{Anonymous, Host, Input, TokenRefusal};
 
 fn auth(mechanism: &str, message: &str) -> String {
     let text = match message {
@@ -189,10 +189,41 @@ fn a_client_that_is_not_admitted_learns_why() {
         run.send(HEADER);
         assert_eq!(run.send(&auth("ANONYMOUS", "")), "[CheckToken]");
         let text = "the <token> has expired".to_owned();
-        let out = run.input(Input::TokenChecked(Err(crate::stream::TokenRefusal {
-            text,
-            for_jitsi,
-        })));
+        let out = run.input(Input::TokenChecked(Err(TokenRefusal { text, for_jitsi })));
         assert!(out.contains(reason), "{out}");
     }
+}
+
+#[test]
+fn each_domain_offers_its_own_mechanisms_and_names_its_users_by_their_jids() {
+    let opened = |passwords, anonymous| {
+        let mut run = Run::new(false);
+        run.set_host(Host {
+            domain: "other.test".to_owned(),
+            passwords,
+            anonymous,
+            capabilities: String::new(),
+        });
+        let features = run.send(&HEADER.replace("example.test", "other.test"));
+        (run, features)
+    };
+    let (mut run, features) = opened(true, Anonymous::Off);
+    assert!(
+        features.contains("from='other.test'") && !features.contains("ANONYMOUS"),
+        "{features}"
+    );
+    assert_eq!(
+        run.send(&auth("SCRAM-SHA-1", "n,,n=ann,r=nonce")),
+        "[Lookup { user: \"ann@other.test\" }]"
+    );
+
+    let (mut run, features) = opened(false, Anonymous::Admitted);
+    assert!(
+        features.contains("ANONYMOUS") && !features.contains("SCRAM"),
+        "{features}"
+    );
+    assert!(
+        run.send(&auth("SCRAM-SHA-1", "n,,n=ann,r=nonce"))
+            .contains("invalid-mechanism")
+    );
 }

@@ -97,7 +97,11 @@ impl Run {
         }
     }
 
-    fn input(&mut self, input: Input) -> String {
+    pub(super) fn set_host(&mut self, host: Host) {
+        self.machine.set_host(host);
+    }
+
+    pub(super) fn input(&mut self, input: Input) -> String {
         let mut actions = Vec::new();
         self.machine.handle(input, &mut actions);
         let mut out = String::new();

@@ -1,0 +1,309 @@
+//! What Jitsi Meet needs of its XMPP server. Without a [`Site`], the module does nothing and announces nothing.
+//!
+//! A *conference* is a room of MUC, which jicofo, the *focus*, creates. This module sees each stanza to such a room before `muc` does, which
+//! knows nothing of Jitsi. It also runs *components*: addresses that take *commands* from participants, and send them *notices* in JSON.
+//! A refused command changes nothing.
+//!
+//! | Module | Contents |
+//! |---|---|
+//! | `site` | the settings, and which domain has which service |
+//! | `state` | what is kept of conferences and participants, and its bounds |
+//! | `notice` | notices and errors |
+//! | `proxy` | requests to the focus |
+//! | `join` | who may enter |
+//! | `rooms` | the other rules of rooms, and what follows from their events |
+//! | `lobby` | the lobby, also for guests who wait for a host |
+//! | `breakout` | breakout rooms |
+//! | `permissions` | what moderators and owners of tokens may do |
+//! | `metadata` | values that moderators set for all |
+//! | `moderation` | who may switch on microphone and camera |
+//! | `polls`, `speakers`, `files` | polls, speaking times, and the list of shared files |
+//! | `overview` | what administrators see |
+
+mod breakout;
+mod files;
+mod join;
+mod lobby;
+mod metadata;
+mod moderation;
+mod notice;
+mod overview;
+mod permissions;
+mod polls;
+mod proxy;
+mod rooms;
+mod site;
+mod speakers;
+mod state;
+
+pub use self::overview::{Brewer, Member, Overview, brewers, conferences, site};
+use self::site::Service;
+pub use self::site::{Command, Features, Site};
+use self::state::{Conference, Conferences, Participant};
+use super::disco::features;
+use super::muc::{self, Occupant, Role};
+use crate::data_form::Field;
+use crate::error::StanzaCondition;
+use crate::jid::{BareJid, Jid};
+use crate::module::{Envelope, Event, Module, Outcome, OwnPresence};
+use crate::ns;
+use crate::router::{ConfigureError, Digest, Effects, Level, Router, SessionId, Shared};
+use crate::stanza::{Kind, RoutedStanza};
+use crate::xml::{Xml, element};
+
+/// The namespace of most of Jitsi's elements.
+const NS: &str = "http://jitsi.org/jitmeet";
+/// The answer to a command that is malformed, or that its sender may not give. Jitsi's clients wait for none.
+const REFUSED: StanzaCondition = StanzaCondition::ServiceUnavailable;
+
+#[derive(Clone, Copy)]
+pub(crate) struct Jitsi(());
+
+const THIS: Jitsi = Jitsi(());
+
+impl Module for Jitsi {
+    const SINCE: Level = Level::V0_3;
+    const HAS_BUDGET: bool = true;
+    type State = Conferences;
+    type User = ();
+    type Session = Participant;
+    type Command = Command;
+
+    fn outbound(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
+        let site = cx.state(THIS).site.as_ref()?;
+        let stanza = envelope.stanza;
+        if !envelope.to_service {
+            return proxy::guard(cx, site, stanza);
+        }
+        let (service, site) = (site.service_at(cx, envelope.domain)?, site.clone());
+        let (from, to) = (
+            Jid::from_normalized(&stanza.from()?).ok()?,
+            Jid::from_normalized(&stanza.to()?).ok()?,
+        );
+        if !cx
+            .room_service_at(&site.conferences)
+            .is_some_and(|it| it.admits(&from))
+        {
+            return Some(Outcome::Error(StanzaCondition::Forbidden));
+        }
+        let request = Request {
+            site: &site,
+            sender: envelope.sender,
+            from: &from,
+            stanza,
+        };
+        proxy::guard(cx, &site, stanza).or_else(|| match (service, to.entity()) {
+            (Service::Focus, None) => Some(proxy::pass(cx, &request, to.resource())),
+            (Service::Conferences | Service::Lobby | Service::Breakout, Some(room)) => {
+                rooms::intercept(cx, &request, service, room, to.resource())
+            }
+            (_, Some(_)) => Some(Outcome::Error(REFUSED)),
+            (_, None) => serve(cx, &request, service),
+        })
+    }
+
+    fn on(cx: &mut Effects<'_>, event: Event<'_>) {
+        let Some(site) = cx.state(THIS).site.as_ref() else {
+            return;
+        };
+        match event {
+            Event::Authorized(session, claims) if claims.domain == site.domain => {
+                permissions::take_token(cx, session, claims)
+            }
+            Event::Unavailable(session, None) => breakout::forget(cx, session),
+            Event::Room(room, event) => rooms::follow(cx, &site.clone(), room, event),
+            Event::Tick => breakout::tick(cx, &site.clone()),
+            Event::Authorized(..)
+            | Event::Unavailable(..)
+            | Event::Bound(_)
+            | Event::Deliverable(_)
+            | Event::BridgeGone(_) => {}
+        }
+    }
+
+    fn return_error(cx: &mut Effects<'_>, error: &RoutedStanza) -> Option<bool> {
+        proxy::return_error(cx, error)
+    }
+
+    fn command(cx: &mut Effects<'_>, Command::Set(site): Command) -> Result<(), ConfigureError> {
+        site::set(cx, site)
+    }
+
+    fn serves(state: &Conferences, domain: &str) -> bool {
+        state
+            .site
+            .as_ref()
+            .is_some_and(|site| site.below(domain).is_some_and(Service::is_component))
+    }
+
+    fn components(state: &Conferences, domain: &str) -> Vec<(&'static str, String)> {
+        state
+            .site
+            .as_ref()
+            .filter(|site| site.domain == domain)
+            .map(|site| site.identities())
+            .unwrap_or_default()
+    }
+
+    fn deadline(state: &Conferences) -> Option<u64> {
+        state.next_due().map(|(time, _)| time)
+    }
+
+    fn room_fields(router: &Router, room: BareJid<'_>) -> Vec<Field> {
+        rooms::fields(router, room)
+    }
+
+    fn own_presence(cx: &mut Effects<'_>, presence: &OwnPresence<'_>) -> Option<Xml> {
+        let site: Shared<Site> = cx.state(THIS).site.clone()?;
+        if presence.is_joining && site.is_conference(cx, presence.room) {
+            rooms::begin(cx, &site, presence.room);
+            // The client takes `startMuted` as its policy only before it has joined.
+            metadata::send(cx, &site, presence.room, Some(presence.nick));
+        }
+        conference(cx, presence.room)?;
+        permissions::announce(cx, &site, presence)
+    }
+
+    fn digest_configuration(state: &Conferences, digest: &mut Digest) {
+        state.site.iter().for_each(|site| digest.add(site));
+    }
+}
+
+/// A stanza to one of Jitsi's services.
+struct Request<'a> {
+    site: &'a Site,
+    sender: SessionId,
+    /// The real JID of the sender.
+    from: &'a Jid,
+    stanza: &'a RoutedStanza,
+}
+
+/// Where somebody is.
+struct Seat {
+    /// A conference or a breakout room.
+    room: Jid,
+    nick: String,
+    is_moderator: bool,
+}
+
+impl Seat {
+    fn room(&self) -> Result<BareJid<'_>, StanzaCondition> {
+        self.room.entity().ok_or(REFUSED)
+    }
+
+    fn occupant<'a>(&self, router: &'a Router) -> Option<&'a Occupant> {
+        muc::find_occupant(router, self.room.entity()?, &self.nick)
+    }
+}
+
+impl Request<'_> {
+    /// The seat of the sender in the room with this JID. Most commands name no room: a client is in only one.
+    fn seat(&self, router: &Router, named: Option<&str>) -> Result<Seat, StanzaCondition> {
+        let is_meant = |room: BareJid<'_>| {
+            conference(router, room).is_some()
+                && named.is_none_or(|it| it.eq_ignore_ascii_case(room.as_str()))
+        };
+        let (room, nick) = muc::places(router, self.from)
+            .find(|(room, _)| is_meant(*room))
+            .ok_or(REFUSED)?;
+        let is_moderator =
+            muc::find_occupant(router, room, nick).is_some_and(|it| it.role == Role::Moderator);
+        Ok(Seat {
+            room: room.to_jid(),
+            nick: nick.clone(),
+            is_moderator,
+        })
+    }
+
+    /// The same for a command of moderators.
+    fn moderator(&self, router: &Router, named: Option<&str>) -> Result<Seat, StanzaCondition> {
+        self.seat(router, named)
+            .and_then(|seat| seat.is_moderator.then_some(seat).ok_or(REFUSED))
+    }
+
+    /// The same for a command that is not for breakout rooms.
+    fn moderator_of_main_room(&self, router: &Router) -> Result<Seat, StanzaCondition> {
+        let seat = self.moderator(router, None)?;
+        (main_room(router, seat.room()?) == seat.room)
+            .then_some(seat)
+            .ok_or(REFUSED)
+    }
+
+    /// The child of the stanza that has this name, in any namespace: some clients write none.
+    fn child(&self, name: &str) -> Result<crate::tag::Child<'_>, StanzaCondition> {
+        self.stanza
+            .children()
+            .find(|it| it.name == name)
+            .ok_or(REFUSED)
+    }
+}
+
+/// Handles a stanza to the domain of a service itself. `None` leaves it to `muc`.
+fn serve(cx: &mut Effects<'_>, request: &Request<'_>, service: Service) -> Option<Outcome> {
+    let stanza = request.stanza;
+    if stanza.kind != Kind::Message || !stanza.answerable {
+        return describe(stanza, service);
+    }
+    let done = match service {
+        Service::Conferences | Service::Lobby | Service::Focus => return None,
+        Service::Breakout => breakout::command(cx, request),
+        Service::Metadata => metadata::command(cx, request),
+        Service::Moderation => moderation::command(cx, request),
+        Service::End => rooms::end(cx, request),
+        Service::Polls => polls::command(cx, request),
+        Service::Speakers => speakers::command(cx, request),
+        Service::Files => files::command(cx, request),
+    };
+    Some(done.map_or_else(Outcome::Error, |()| Outcome::Handled))
+}
+
+/// Answers service discovery. Clients ask the services with rooms about the node that is named like their identity.
+fn describe(stanza: &RoutedStanza, service: Service) -> Option<Outcome> {
+    let is_discovery = stanza.stanza_type().as_deref() == Some("get")
+        && stanza
+            .payload()
+            .is_some_and(|(_, it)| it.as_deref() == Some(ns::DISCO_INFO));
+    let node = stanza.payload_attribute("node");
+    let is_ours = service.is_component() || node.is_some() && node.as_deref() == service.identity();
+    if !is_discovery || !is_ours {
+        return is_ours.then_some(Outcome::Error(REFUSED));
+    }
+    let identity = element("identity")
+        .attr("category", "component")
+        .attr("type", service.identity()?);
+    let rename = (service == Service::Breakout).then_some(breakout::RENAME);
+    let content = [
+        identity.empty(),
+        features([ns::DISCO_INFO].into_iter().chain(rename)),
+    ];
+    Some(Outcome::Result(
+        element("query")
+            .ns(ns::DISCO_INFO)
+            .attr_if("node", node)
+            .children(content),
+    ))
+}
+
+/// What is kept of a conference or a breakout room.
+fn conference<'a>(router: &'a Router, room: BareJid<'_>) -> Option<&'a Conference> {
+    router.state(THIS).get(room)
+}
+
+/// Changes that, if it exists.
+fn change<T>(
+    cx: &mut Effects<'_>,
+    room: BareJid<'_>,
+    change: impl FnOnce(&mut Conference) -> T,
+) -> Option<T> {
+    cx.change_state(THIS, |all| all.change(room, change))
+}
+
+/// The conference to which a lobby or a breakout room belongs; for any other room, itself.
+fn main_room(router: &Router, room: BareJid<'_>) -> Jid {
+    router
+        .state(THIS)
+        .parents
+        .get(room.as_str())
+        .cloned()
+        .unwrap_or_else(|| room.to_jid())
+}

@@ -1,0 +1,194 @@
+//! Who may enter a conference, its lobby or one of its breakout rooms, and with which affiliation. `muc` then checks bans, password and nick.
+
+use super::notice::Refusal;
+use super::site::{Service, is_health_check};
+use super::state::standing;
+use super::{Request, Site, THIS, breakout, conference, lobby, main_room};
+use crate::error::StanzaCondition;
+use crate::jid::{BareJid, Jid};
+use crate::module::Outcome;
+use crate::modules::muc::{self, Admission, Affiliation};
+use crate::ns;
+use crate::router::{Effects, Router, SessionId};
+
+/// Clients know the focus by this nick.
+const FOCUS_NICK: &str = "focus";
+
+/// Handles the presence of somebody who is not in the room.
+pub(super) fn join(
+    cx: &mut Effects<'_>,
+    request: &Request<'_>,
+    service: Service,
+    room: BareJid<'_>,
+    nick: &str,
+) -> Outcome {
+    if service == Service::Breakout
+        && request.site.is_focus(request.from)
+        && muc::find_room(cx, room).is_none()
+    {
+        return breakout::create(cx, request, room);
+    }
+    match admit(cx, request, service, room, nick) {
+        Ok(admission) => muc::route(cx, request.sender, request.stanza, admission),
+        Err(refusal) => refusal.answer(request.stanza),
+    }
+}
+
+/// The refusal after which a client asks the focus again to create the room.
+pub(super) fn missing() -> Refusal {
+    Refusal::not_allowed("Room creation is restricted", Some("room-does-not-exist"))
+}
+
+/// Whether somebody has logged in at the domain of participants, by a token or a password.
+pub(super) fn is_host(router: &Router, site: &Site, session: SessionId, jid: &Jid) -> bool {
+    jid.domain() == site.domain
+        && (!router.is_temporary(session)
+            || standing(router, session).is_some_and(|it| it.token.is_some()))
+}
+
+fn admit(
+    cx: &mut Effects<'_>,
+    request: &Request<'_>,
+    service: Service,
+    room: BareJid<'_>,
+    nick: &str,
+) -> Result<Admission, Refusal> {
+    let Request {
+        site, sender, from, ..
+    } = *request;
+    if site.is_focus(from) && service != Service::Lobby {
+        return Ok(Admission::default());
+    }
+    if is_health_check(room) {
+        return Err(StanzaCondition::ServiceUnavailable.into());
+    }
+    if nick == FOCUS_NICK
+        || site.features.validate_nicks && service != Service::Lobby && !is_plain(nick)
+    {
+        return Err(Refusal::not_allowed("Invalid resource", None));
+    }
+    let main = main_room(cx, room);
+    let main = main.entity().unwrap_or(room);
+    if !fits_token(cx, request, main) {
+        return Err(Refusal::not_allowed(
+            "Room does not match the room from token",
+            Some("room-mismatch"),
+        ));
+    }
+    let found = muc::find_room(cx, room).ok_or_else(missing)?;
+    if site.is_admin(cx, from) || muc::is_banned(cx, room, from) {
+        return Ok(Admission::default());
+    }
+    if !site.is_person(cx, from) {
+        return Ok(Admission {
+            affiliation: Affiliation::Member,
+            without_password: true,
+            beyond_size: true,
+        });
+    }
+    let people = found
+        .occupants
+        .values()
+        .filter(|it| site.is_person(cx, &it.address));
+    // Moderators must be able to enter a full lobby.
+    let is_exempt = service == Service::Lobby
+        && muc::affiliation_of(cx, room, from.bare_str()) >= Affiliation::Admin;
+    if !is_exempt
+        && site
+            .features
+            .max_participants
+            .is_some_and(|most| people.count() >= most as usize)
+    {
+        return Err(StanzaCondition::ServiceUnavailable.into());
+    }
+    if service != Service::Lobby && breakout::is_taken(cx, main, nick, sender) {
+        return Err(StanzaCondition::Conflict.into());
+    }
+    match service {
+        Service::Conferences => admit_to_conference(cx, request, room),
+        Service::Breakout if !breakout::may_enter(cx, request, main) => {
+            Err(Refusal::not_allowed("Enter the main room first", None))
+        }
+        _ => Ok(Admission::default()),
+    }
+}
+
+fn admit_to_conference(
+    cx: &mut Effects<'_>,
+    request: &Request<'_>,
+    room: BareJid<'_>,
+) -> Result<Admission, Refusal> {
+    let Request {
+        site,
+        sender,
+        from,
+        stanza,
+    } = *request;
+    let (features, is_host) = (&site.features, is_host(cx, site, sender, from));
+    let lacks_host =
+        features.wait_for_host && conference(cx, room).is_none_or(|it| !it.head.had_host);
+    if lacks_host && !is_host {
+        return Err(lobby::wait_for_host(cx, site, room));
+    }
+    let token = standing(cx, sender)
+        .and_then(|it| it.token.as_ref())
+        .filter(|_| features.token_affiliation);
+    let affiliation = match token {
+        _ if features.all_moderators
+            || features.wait_for_host && features.hosts_are_moderators && is_host =>
+        {
+            Affiliation::Owner
+        }
+        Some((_, true)) => Affiliation::Owner,
+        Some((_, false)) => Affiliation::Member,
+        None => Affiliation::None,
+    };
+    let settings = &muc::find_room(cx, room).ok_or_else(missing)?.settings;
+    if !settings.members_only {
+        return Ok(Admission {
+            affiliation,
+            ..Admission::default()
+        });
+    }
+    let passed = Admission {
+        affiliation: affiliation.max(Affiliation::Member),
+        without_password: true,
+        beyond_size: false,
+    };
+    let x = stanza.children().find(|it| it.is("x", ns::MUC));
+    let has_password = !settings.password.is_empty()
+        && x.and_then(|it| it.text_of("password")).as_ref() == Some(&settings.password);
+    let is_member = muc::affiliation_of(cx, room, from.bare_str()) >= Affiliation::Member;
+    let has_name = stanza
+        .children()
+        .any(|it| it.is("nick", ns::NICK) && !it.text().is_empty());
+    match cx
+        .state(THIS)
+        .get(room)
+        .and_then(|it| it.head.lobby.as_ref())
+    {
+        _ if has_password || lacks_host || is_member => Ok(passed),
+        Some(_) if !has_name => Err(lobby::name_required()),
+        Some(lobby) => Err(lobby::refusal(lobby, false)),
+        None => Err(StanzaCondition::RegistrationRequired.into()),
+    }
+}
+
+/// Whether the claims `room` and `sub` of the sender's token, if it has one, name this conference.
+fn fits_token(router: &Router, request: &Request<'_>, room: BareJid<'_>) -> bool {
+    let site = request.site;
+    let subject = standing(router, request.sender)
+        .and_then(|it| it.token.as_ref())
+        .filter(|_| site.features.verify_subject);
+    let fits = |(subject, _): &(String, bool)| {
+        subject == "*" || subject == site.tenant(router, room).unwrap_or(&site.domain)
+    };
+    muc::may_know(router, request.from, room) && subject.is_none_or(fits)
+}
+
+fn is_plain(nick: &str) -> bool {
+    !nick.starts_with('_')
+        && nick
+            .bytes()
+            .all(|it| it.is_ascii_alphanumeric() || it == b'_')
+}

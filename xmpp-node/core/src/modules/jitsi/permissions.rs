@@ -1,0 +1,96 @@
+//! The *features* of a participant: what it may do, such as recording. Its token names them. Otherwise it gets them when it becomes a
+//! moderator: those of the participant who made it one, or else [`DEFAULTS`].
+
+use std::collections::BTreeMap;
+
+use super::state::{change_standing, standing};
+use super::{NS, Site, metadata};
+use crate::jid::BareJid;
+use crate::module::OwnPresence;
+use crate::modules::muc::{self, Role};
+use crate::router::{Effects, Router, SessionId, TokenClaims};
+use crate::xml::{Xml, element};
+
+const DEFAULTS: [&str; 9] = [
+    "livestreaming",
+    "recording",
+    "transcription",
+    "outbound-call",
+    "create-polls",
+    "send-groupchat",
+    "flip",
+    "live-translation",
+    "live-translation-subscribe",
+];
+
+pub(super) fn take_token(cx: &mut Effects<'_>, session: SessionId, claims: &TokenClaims) {
+    change_standing(cx, session, |it| {
+        it.token = Some((claims.subject.clone(), claims.moderator));
+        // A moderator keeps what it was given as one, unless the new token says otherwise.
+        it.features = claims
+            .features
+            .clone()
+            .or_else(|| it.features.take().filter(|_| it.is_moderator));
+    });
+}
+
+/// Follows the role of an occupant. Returns its features if it has just got them.
+pub(super) fn announce(
+    cx: &mut Effects<'_>,
+    site: &Site,
+    presence: &OwnPresence<'_>,
+) -> Option<Xml> {
+    let occupant = muc::find_occupant(cx, presence.room, presence.nick)
+        .filter(|it| !site.is_admin(cx, &it.address))?;
+    let (session, is_moderator) = (occupant.session?, occupant.role == Role::Moderator);
+    if standing(cx, session).is_some_and(|it| it.is_moderator) == is_moderator
+        && !presence.is_joining
+    {
+        return None;
+    }
+    let actor = muc::find_occupant(cx, presence.room, presence.actor)
+        .and_then(|it| standing(cx, it.session?));
+    let granted = actor.and_then(|it| it.features.clone());
+    change_standing(cx, session, |it| {
+        (it.is_moderator, it.is_promoted) = (is_moderator, is_moderator && !presence.is_joining);
+        let by_token = it.token.is_some() && it.features.is_some();
+        if !is_moderator {
+            it.features = it.features.take().filter(|_| by_token);
+            return None;
+        }
+        if by_token && granted.is_none() {
+            return None;
+        }
+        let defaults = || {
+            DEFAULTS
+                .into_iter()
+                .map(|name| (name.to_owned(), true))
+                .collect()
+        };
+        let features: BTreeMap<String, bool> = granted
+            .or_else(|| it.features.take())
+            .unwrap_or_else(defaults);
+        let features = it.features.insert(features);
+        let listed = features
+            .iter()
+            .map(|(name, value)| element("p").attr("name", name).attr("val", value).empty());
+        Some(element("permissions").ns(NS).children(listed))
+    })?
+}
+
+/// Whether a session has a feature; `None` if it has no features at all.
+pub(super) fn allows(router: &Router, session: SessionId, feature: &str) -> Option<bool> {
+    Some(standing(router, session)?.features.as_ref()?.get(feature) == Some(&true))
+}
+
+/// Whether a session may do something that moderators can restrict to those with a feature.
+pub(super) fn passes(
+    router: &Router,
+    session: SessionId,
+    room: BareJid<'_>,
+    restriction: &str,
+    feature: &str,
+) -> bool {
+    metadata::member(router, room, "permissions", restriction).as_deref() != Some("true")
+        || allows(router, session, feature) == Some(true)
+}

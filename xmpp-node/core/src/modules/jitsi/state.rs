@@ -1,0 +1,397 @@
+//! What is kept of conferences and participants. A conference is forgotten when its room ends.
+//!
+//! # Bounds
+//! What participants add to one room has at most [`CONTENT_BYTES`]. Once half of the module's budget is used, it grows only up to
+//! [`SMALL_BYTES`], so that a few conferences cannot take the space of all others.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Deref;
+use std::sync::Arc;
+
+use ring::digest::{SHA256, digest};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+use super::moderation::Moderation;
+use super::polls::Poll;
+use super::speakers::Speaker;
+use super::{Site, THIS, conference};
+use crate::error::StanzaCondition;
+use crate::jid::{BareJid, Jid, JidMap};
+use crate::module::Stored;
+use crate::router::{
+    ChecksumHasher, ChecksumInput, Effects, Router, SessionId, Shared, checksum, checksum_numbers,
+};
+
+const CONTENT_BYTES: u64 = 4 << 20;
+const SMALL_BYTES: u64 = 64 << 10;
+/// The bytes that a record counts for in addition to its encoding.
+const OVERHEAD: u64 = 64;
+/// The most characters of a display name that are kept or repeated.
+const NAME_CHARACTERS: usize = 100;
+
+/// All conferences and breakout rooms.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct Conferences {
+    pub(super) site: Option<Shared<Site>>,
+    /// The conference of each lobby and of each breakout room, also of one that is only reserved.
+    pub(super) parents: Records<Jid>,
+    /// Clones share the conferences until they change.
+    map: JidMap<Arc<Conference>>,
+    /// These follow from the conferences.
+    tally: Tally,
+    due: BTreeSet<(u64, Jid)>,
+}
+
+/// A conference or a breakout room.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Conference {
+    pub(super) head: Head,
+    /// The names of its breakout rooms, by their JIDs.
+    pub(super) breakouts: Records<String>,
+    /// The sessions that have entered it, by their last nicks there or in a breakout room.
+    pub(super) attendees: Records<SessionId>,
+    /// Who may unmute, as `medium/nick`.
+    pub(super) approved: Records<()>,
+    /// Values in JSON.
+    pub(super) metadata: Records<String>,
+    /// By their numbers.
+    pub(super) polls: Records<Poll>,
+    /// The display names of voters, by `poll/answer/nick`.
+    pub(super) votes: Records<Option<String>>,
+    pub(super) speakers: Records<Speaker>,
+    /// Objects in JSON, by their ids.
+    pub(super) files: Records<String>,
+}
+
+/// The small values of a conference. Times are in milliseconds since 1970.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Head {
+    pub(super) meeting_id: String,
+    /// When it first had two occupants.
+    pub(super) started: Option<u64>,
+    pub(super) lobby: Option<Jid>,
+    /// Whether the server has opened that lobby, for guests who came before any host.
+    pub(super) awaits_host: bool,
+    pub(super) had_host: bool,
+    /// How many breakout rooms were ever added.
+    pub(super) room_counter: u32,
+    /// When its participants are told of the breakout rooms next.
+    pub(super) update_at: Option<u64>,
+    /// When it ends, unless somebody comes.
+    pub(super) end_at: Option<u64>,
+    /// The nick of the dominant speaker, and since when it is.
+    pub(super) speaking: Option<(String, u64)>,
+    /// By media.
+    pub(super) moderation: BTreeMap<String, Moderation>,
+}
+
+/// What is known of a client.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Participant(pub(super) Option<Box<Standing>>);
+
+/// See [`Participant`].
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Standing {
+    /// The claim `sub` of its token, and whether that calls it a moderator.
+    pub(super) token: Option<(String, bool)>,
+    /// What it may do, by its token or as a moderator.
+    pub(super) features: Option<BTreeMap<String, bool>>,
+    /// Whether its last own presence showed it as a moderator.
+    pub(super) is_moderator: bool,
+    /// Whether that presence has made it one, and is still being broadcast.
+    pub(super) is_promoted: bool,
+    /// The conference among whose attendees it is, and its nick there.
+    pub(super) seat: Option<(Jid, String)>,
+}
+
+/// A map that knows its size and its checksum.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Records<V> {
+    map: BTreeMap<String, V>,
+    tally: Tally,
+}
+
+/// The size and the checksum of something.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+struct Tally {
+    bytes: u64,
+    checksum: u64,
+}
+
+impl Tally {
+    fn of(value: &impl Serialize) -> Self {
+        struct Encoded(Vec<u8>);
+        impl ChecksumInput for Encoded {
+            fn feed(&self, hasher: &mut ChecksumHasher) {
+                hasher.bytes(&self.0);
+            }
+        }
+        let encoded = Encoded(postcard::to_stdvec(value).unwrap_or_default());
+        Self {
+            bytes: encoded.0.len() as u64 + OVERHEAD,
+            checksum: checksum(&encoded),
+        }
+    }
+
+    fn add(&mut self, other: Self) {
+        (self.bytes, self.checksum) = (
+            self.bytes + other.bytes,
+            self.checksum.wrapping_add(other.checksum),
+        );
+    }
+
+    fn subtract(&mut self, other: Self) {
+        (self.bytes, self.checksum) = (
+            self.bytes - other.bytes,
+            self.checksum.wrapping_sub(other.checksum),
+        );
+    }
+}
+
+impl<V: Serialize> Records<V> {
+    pub(super) fn bytes(&self) -> u64 {
+        self.tally.bytes
+    }
+
+    pub(super) fn insert(&mut self, key: &str, value: V) {
+        self.remove(key);
+        self.tally.add(Tally::of(&(key, &value)));
+        self.map.insert(key.to_owned(), value);
+    }
+
+    pub(super) fn remove(&mut self, key: &str) -> Option<V> {
+        let old = self.map.remove(key)?;
+        self.tally.subtract(Tally::of(&(key, &old)));
+        Some(old)
+    }
+
+    /// The entries whose keys begin with `prefix`, by the rest of their keys.
+    pub(super) fn below(&self, prefix: String) -> impl Iterator<Item = (&str, &V)> {
+        let following = self.map.range(prefix.clone()..);
+        following.map_while(move |(key, value)| Some((key.strip_prefix(&prefix)?, value)))
+    }
+}
+
+impl<V> Default for Records<V> {
+    fn default() -> Self {
+        Self {
+            map: BTreeMap::new(),
+            tally: Tally::default(),
+        }
+    }
+}
+
+impl<V> Deref for Records<V> {
+    type Target = BTreeMap<String, V>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.map
+    }
+}
+
+impl<V: Serialize> Serialize for Records<V> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        self.map.serialize(serializer)
+    }
+}
+
+impl<'de, V: Serialize + Deserialize<'de>> Deserialize<'de> for Records<V> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let mut records = Self::default();
+        for (key, value) in BTreeMap::<String, V>::deserialize(deserializer)? {
+            records.insert(&key, value);
+        }
+        Ok(records)
+    }
+}
+
+impl Conference {
+    fn tally(&self, room: BareJid<'_>) -> Tally {
+        let Self {
+            head,
+            breakouts,
+            attendees,
+            approved,
+            metadata,
+            polls,
+            votes,
+            speakers,
+            files,
+        } = self;
+        let head = Tally::of(&(room.as_str(), head));
+        let parts = [
+            head,
+            breakouts.tally,
+            attendees.tally,
+            approved.tally,
+            metadata.tally,
+            polls.tally,
+            votes.tally,
+            speakers.tally,
+            files.tally,
+        ];
+        Tally {
+            bytes: parts.iter().map(|it| it.bytes).sum::<u64>() + 8 * OVERHEAD,
+            checksum: checksum_numbers(parts.map(|it| it.checksum)),
+        }
+    }
+
+    fn due(&self) -> Option<u64> {
+        self.head
+            .update_at
+            .into_iter()
+            .chain(self.head.end_at)
+            .min()
+    }
+}
+
+impl Conferences {
+    pub(super) fn get(&self, room: BareJid<'_>) -> Option<&Conference> {
+        self.map.get(room).map(|it| &**it)
+    }
+
+    pub(super) fn iter(&self) -> impl Iterator<Item = (BareJid<'_>, &Conference)> {
+        self.map.iter().map(|(room, it)| (room, &**it))
+    }
+
+    /// The conference whose time comes first.
+    pub(super) fn next_due(&self) -> Option<(u64, &Jid)> {
+        self.due.first().map(|(time, room)| (*time, room))
+    }
+
+    /// Adds a conference whose room has none.
+    pub(super) fn insert(&mut self, room: BareJid<'_>, conference: Arc<Conference>) {
+        self.tally.add(conference.tally(room));
+        self.due
+            .extend(conference.due().map(|time| (time, room.to_jid())));
+        self.map.insert(room, conference);
+    }
+
+    pub(super) fn remove(&mut self, room: BareJid<'_>) -> Option<Arc<Conference>> {
+        let conference = self.map.remove(room)?;
+        self.tally.subtract(conference.tally(room));
+        if let Some(time) = conference.due() {
+            self.due.remove(&(time, room.to_jid()));
+        }
+        Some(conference)
+    }
+
+    pub(super) fn change<T>(
+        &mut self,
+        room: BareJid<'_>,
+        change: impl FnOnce(&mut Conference) -> T,
+    ) -> Option<T> {
+        let mut conference = self.remove(room)?;
+        let done = change(Arc::make_mut(&mut conference));
+        self.insert(room, conference);
+        Some(done)
+    }
+}
+
+impl Stored for Conferences {
+    fn size(&self) -> u64 {
+        self.tally.bytes + self.parents.bytes()
+    }
+
+    fn checksum(&self) -> u64 {
+        let parts = |site| {
+            checksum_numbers([
+                Tally::of(site).checksum,
+                self.parents.tally.checksum,
+                self.tally.checksum,
+            ])
+        };
+        self.site.as_ref().map_or(0, parts)
+    }
+}
+
+impl Serialize for Conferences {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let all: Vec<(&str, &Conference)> =
+            self.iter().map(|(room, it)| (room.as_str(), it)).collect();
+        (&self.site, &self.parents, all).serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for Conferences {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let (site, parents, all): (_, _, Vec<(String, Conference)>) =
+            Deserialize::deserialize(deserializer)?;
+        let mut conferences = Self {
+            site,
+            parents,
+            ..Self::default()
+        };
+        for (room, conference) in all {
+            let room = BareJid::of(&room).ok_or_else(|| serde::de::Error::custom("no room"))?;
+            conferences.insert(room, Arc::new(conference));
+        }
+        Ok(conferences)
+    }
+}
+
+impl Stored for Participant {
+    fn size(&self) -> u64 {
+        self.0.as_ref().map_or(0, |it| Tally::of(it).bytes)
+    }
+
+    fn checksum(&self) -> u64 {
+        self.0.as_ref().map_or(0, |it| Tally::of(it).checksum)
+    }
+}
+
+pub(super) fn standing(router: &Router, session: SessionId) -> Option<&Standing> {
+    router.session_state(THIS, session)?.0.as_deref()
+}
+
+pub(super) fn change_standing<T>(
+    cx: &mut Effects<'_>,
+    session: SessionId,
+    change: impl FnOnce(&mut Standing) -> T,
+) -> Option<T> {
+    cx.change_session(THIS, session, |it| change(it.0.get_or_insert_default()))
+}
+
+/// Whether participants may add something to a room.
+pub(super) fn check_space(router: &Router, room: BareJid<'_>) -> Result<(), StanzaCondition> {
+    let (budget, content) = (
+        router.budget(THIS),
+        conference(router, room).map_or(0, |it| it.tally(room).bytes - it.attendees.bytes()),
+    );
+    let most = if budget.used < budget.limit / 2 {
+        CONTENT_BYTES
+    } else {
+        SMALL_BYTES
+    };
+    if budget.is_full() || content >= most {
+        Err(StanzaCondition::ResourceConstraint)
+    } else {
+        Ok(())
+    }
+}
+
+/// A UUID of version 4 that is the same on all nodes, and that nobody else can guess.
+pub(super) fn uuid(cx: &mut Effects<'_>, site: &Site) -> String {
+    let (index, offset) = cx.reserve(1);
+    let hash = digest(
+        &SHA256,
+        format!("{} {}", site.salt, cx.stanza_id(index, offset)).as_bytes(),
+    );
+    let digits: String = hash
+        .as_ref()
+        .iter()
+        .map(|byte| format!("{byte:02x}"))
+        .collect();
+    crate::stream::client::uuid(&digits)
+}
+
+/// The name that an occupant has chosen, cut to a length that any real one has.
+pub(super) fn display_name(occupant: &super::Occupant) -> Option<String> {
+    Some(
+        occupant
+            .display_name()?
+            .chars()
+            .take(NAME_CHARACTERS)
+            .collect(),
+    )
+}
