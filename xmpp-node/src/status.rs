@@ -250,8 +250,12 @@ impl Node {
             level: Some(self.consensus.level_status()),
             web_apps: Some(web_apps),
             budgets,
-            domains: Vec::new(),
-            jitsi: None,
+            domains: self
+                .list_domains()
+                .into_iter()
+                .filter(|it| it.replicated)
+                .collect(),
+            jitsi: self.jitsi_status(),
         }
     }
 
@@ -260,7 +264,7 @@ impl Node {
         let clients = &self.settings.clients;
         let temporary_users = router.temporary_users() as u64;
         let mut limits = router.room_usage();
-        if clients.anonymous {
+        if clients.anonymous || !router.domains().is_empty() {
             limits.push((
                 "anonymous_users",
                 temporary_users,

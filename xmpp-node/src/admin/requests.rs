@@ -5,7 +5,9 @@
 
 mod bridges;
 mod cluster;
+mod domains;
 pub(crate) mod forwarding;
+mod jitsi;
 mod majority;
 mod rooms;
 mod users;
@@ -59,6 +61,15 @@ const fn reads_state(request: &Request) -> bool {
             | Request::ShowLimits {}
             | Request::SetLimits(_)
             | Request::ShowContacts {}
+            | Request::RemoveUser { .. }
+            | Request::PutDomain { .. }
+            | Request::RemoveDomain { .. }
+            | Request::ListDomains {}
+            | Request::PutRoomService(_)
+            | Request::RemoveRoomService { .. }
+            | Request::SetJitsi(_)
+            | Request::RemoveJitsi {}
+            | Request::ShowJitsi {}
     )
 }
 
@@ -122,16 +133,23 @@ impl Node {
                     .await?
             }
             Request::DestroyRoom { name } => self.destroy_room(&name).await?,
-            Request::PutDomain { .. }
-            | Request::RemoveDomain { .. }
-            | Request::ListDomains {}
-            | Request::PutRoomService(_)
-            | Request::RemoveRoomService { .. }
-            | Request::SetJitsi(_)
-            | Request::RemoveJitsi {}
-            | Request::ShowJitsi {} => {
-                return Err(AdminError::new(ErrorCode::UnknownRequest, "not yet"));
+            Request::PutDomain { domain, keep } => {
+                self.put_domain(self.changed_domain(*domain, &keep)?)
+                    .await?
             }
+            Request::RemoveDomain { name, users } => {
+                self.require_unused("name", &name)?;
+                self.remove_domain(&name, users).await?;
+            }
+            Request::ListDomains {} => return Ok(Response::Domains(self.list_domains())),
+            Request::PutRoomService(service) => self.put_room_service(&service).await?,
+            Request::RemoveRoomService { domain } => {
+                self.require_unused("domain", &domain)?;
+                self.remove_room_service(&domain).await?;
+            }
+            Request::SetJitsi(wanted) => self.set_jitsi(&wanted).await?,
+            Request::RemoveJitsi {} => self.remove_jitsi().await?,
+            Request::ShowJitsi {} => return Ok(Response::Jitsi(Box::new(self.jitsi_details()))),
             Request::ShowLimits {} => return self.cluster_limits().map(Response::Limits),
             Request::SetLimits(change) => {
                 return self.set_limits(change).await.map(Response::Limits);

@@ -1,5 +1,5 @@
 //! Decisions that the leader makes by its clock, and proposes to the cluster: a session expires, the holder of a name
-//! does not answer, a node is gone, rooms are told of further departures.
+//! does not answer, a node is gone, rooms are told of further departures, a module's deadline has come.
 //!
 //! `apply` has no clock, so time enters the replicated state only by these commands. A new leader starts all timers
 //! anew, so no session expires because of an outage. There are as many timers as sessions and members.
@@ -16,6 +16,8 @@ use tokio::time::{Instant, sleep};
 use tracing::info;
 use xmpp_core::router::{Command, NodeRun, SessionId};
 use xmpp_node_api::status::{NodeId, NodeRole};
+
+use xmpp_node_api::time::Timestamp;
 
 use super::Consensus;
 use super::failure_detector::{CLOSED, FailureDetector};
@@ -45,6 +47,8 @@ struct Timers {
     expiring: u64,
     /// The number of the last request that tells rooms of departures.
     telling: u64,
+    /// The number of the last request for the deadline of a module.
+    ticking: u64,
     held: HashMap<(SessionId, u32, SessionId), Instant>,
     /// When a node that is no member is forgotten.
     strays: HashMap<u64, Instant>,
@@ -83,6 +87,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
         }
         timers.sessions(&consensus);
         timers.departures(&consensus);
+        timers.deadline(&consensus);
         timers.strays(&consensus);
         timers.nodes(&consensus).await;
         // The timers that were due come again after a second.
@@ -157,6 +162,16 @@ impl Timers {
         let untold = consensus.applied.router().deferred_leaves();
         if untold > 0 && consensus.applied.last_request() >= self.telling {
             self.telling = consensus.proposals.propose(&Command::TellDepartures);
+        }
+    }
+
+    /// Tells the modules that a time has come which one of them waits for. They judge by the time stamp of the entry, so a tick is harmless in any term.
+    fn deadline(&mut self, consensus: &Consensus) {
+        let deadline = consensus.applied.router().deadline();
+        if deadline.is_some_and(|it| it <= Timestamp::now().unix_ms())
+            && consensus.applied.last_request() >= self.ticking
+        {
+            self.ticking = consensus.proposals.propose(&Command::Tick);
         }
     }
 

@@ -77,11 +77,11 @@ impl Node {
     async fn configure_cluster(&self, command: &Command<'_>) -> Result<(), AdminError> {
         let done = self.configure_at_level(command, Level::V0_3).await;
         done.map_err(|error| match error {
-            ConsensusError::Refused(error @ ConfigureError::InUse) => {
-                AdminError::new(ErrorCode::Conflict, error.to_string()).with_fix(
-                    "try again when the recipients have taken it, or choose a higher value",
-                )
-            }
+            ConsensusError::Refused(ConfigureError::InUse) => AdminError::new(
+                ErrorCode::Conflict,
+                "more waits in queues than the new limit allows",
+            )
+            .with_fix("try again when the recipients have taken it, or choose a higher value"),
             error => self.level_failure(error, Level::V0_3),
         })
     }

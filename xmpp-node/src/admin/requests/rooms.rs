@@ -1,6 +1,7 @@
 //! Requests about chat rooms. Any member fulfils them.
 
 mod changes;
+mod services;
 
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::muc;
@@ -26,6 +27,15 @@ impl Node {
         owners: &[String],
     ) -> Result<(), AdminError> {
         let domain = domain.unwrap_or_else(|| format!("conference.{}", self.settings.domain));
+        let present = self
+            .streams
+            .applied
+            .router()
+            .room_service()
+            .map(|it| it.domain.clone());
+        present
+            .iter()
+            .try_for_each(|it| self.require_unused("domain", it))?;
         let all = |field, addresses: &[String]| -> Result<Vec<Jid>, AdminError> {
             addresses.iter().map(|it| normalised(field, it)).collect()
         };
@@ -41,15 +51,26 @@ impl Node {
         match self.configure_at_level(&command, Level::ROOMS).await {
             Err(ConsensusError::Refused(ConfigureError::Exists)) => Err(AdminError::new(
                 ErrorCode::Conflict,
-                format!("domain: {domain} is the XMPP domain, or that of a bridge"),
+                format!(
+                    "domain: {domain} is the XMPP domain, or that of a bridge or of another service"
+                ),
             )
             .with_fix("choose another domain, such as conference.<domain>, or remove the bridge")),
             other => other.map_err(|error| self.level_failure(error, Level::ROOMS)),
         }
     }
 
-    /// Ends all rooms.
+    /// Ends the default service with all its rooms.
     pub(super) async fn stop_rooms(&self) -> Result<(), AdminError> {
+        let present = self
+            .streams
+            .applied
+            .router()
+            .room_service()
+            .map(|it| it.domain.clone());
+        present
+            .iter()
+            .try_for_each(|it| self.require_unused("domain", it))?;
         let command = Command::ServeRooms {
             domain: "",
             salt: 0,
@@ -74,15 +95,12 @@ impl Node {
 
     pub(super) fn list_rooms(&self) -> Rooms {
         let router = self.streams.applied.router();
-        let Some(service) = router.room_service() else {
-            return Rooms::default();
-        };
-        let rooms = router.rooms();
+        let (service, rooms) = (router.room_service(), router.rooms());
         Rooms {
-            domain: Some(service.domain.clone()),
-            creators: service.creators.clone(),
-            owners: service.owners.clone(),
-            services: Vec::new(),
+            domain: service.map(|it| it.domain.clone()),
+            creators: service.map(|it| it.creators.clone()).unwrap_or_default(),
+            owners: service.map(|it| it.owners.clone()).unwrap_or_default(),
+            services: router.room_services().map(services::shown).collect(),
             rooms: rooms
                 .map(|(name, room)| shown(&router, name, room))
                 .collect(),
@@ -150,9 +168,37 @@ impl Node {
         }
     }
 
+    /// The name by which the router knows the room of this localpart or address.
+    fn room_name(&self, typed: &str) -> Result<String, AdminError> {
+        let (local, domain) = typed
+            .split_once('@')
+            .map_or((typed, None), |(local, domain)| {
+                (local, Some(domain.to_ascii_lowercase()))
+            });
+        let local = Jid::localpart(local).map_err(|error| {
+            AdminError::new(ErrorCode::Invalid, format!("name: {error}"))
+                .with_fix("a name has no blanks; the title of a room can have any text")
+        })?;
+        let router = self.streams.applied.router();
+        match domain.filter(|it| {
+            router
+                .room_service()
+                .is_none_or(|service| service.domain != *it)
+        }) {
+            None => Ok(local.into_owned()),
+            Some(domain) if router.room_service_at(&domain).is_some() => {
+                Ok(format!("{local}@{domain}"))
+            }
+            Some(domain) => {
+                drop(router);
+                Err(self.unknown_room_service("name", &domain))
+            }
+        }
+    }
+
     /// The normalised name of an existing room.
     fn known_room(&self, name: &str) -> Result<String, AdminError> {
-        let known = Jid::localpart(name).ok().map(std::borrow::Cow::into_owned);
+        let known = self.room_name(name).ok();
         let known = known.filter(|name| self.streams.applied.router().room(name).is_some());
         known.ok_or_else(|| self.unknown_room(name))
     }
@@ -171,8 +217,10 @@ impl Node {
 }
 
 fn shown(router: &router::Router, name: &str, room: &muc::Room) -> Room {
-    let service = router.room_service();
-    let domain = service.map_or("", |service| &service.domain);
+    let jid = router.room_jid(name);
+    let service = jid
+        .as_ref()
+        .and_then(|it| router.room_service_at(it.domain()));
     let has_owner = service.is_some_and(|service| !service.owners.is_empty())
         || room
             .affiliations
@@ -181,7 +229,7 @@ fn shown(router: &router::Router, name: &str, room: &muc::Room) -> Room {
     let settings = &room.settings;
     Room {
         name: name.to_owned(),
-        jid: format!("{name}@{domain}"),
+        jid: jid.as_ref().map(Jid::to_string).unwrap_or_default(),
         title: settings.name.clone(),
         occupants: room.occupants.len() as u64,
         created: Timestamp::from_unix_ms(room.created),
@@ -195,7 +243,7 @@ fn shown(router: &router::Router, name: &str, room: &muc::Room) -> Room {
 }
 
 /// An address as it is in the state.
-fn normalised(field: &str, text: &str) -> Result<Jid, AdminError> {
+pub(super) fn normalised(field: &str, text: &str) -> Result<Jid, AdminError> {
     let address = Jid::parse(text).ok().filter(Jid::is_bare);
     address.ok_or_else(|| {
         let text = format!("{field}: {text:?} is no address without a resource");

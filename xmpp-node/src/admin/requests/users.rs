@@ -13,6 +13,7 @@ use xmpp_node_api::admin::{AdminError, ErrorCode, Secret, User};
 use super::bridges::not_initialized;
 use super::failure;
 use crate::consensus::ConsensusError;
+use crate::domains::address;
 use crate::node::Node;
 use crate::passwords;
 use crate::sealing::{self, SealingError};
@@ -23,7 +24,7 @@ impl Node {
         let router = self.streams.applied.router();
         let user = |(name, user): (&str, &router::User)| User {
             name: name.to_owned(),
-            jid: format!("{name}@{}", self.settings.domain),
+            jid: address(name, &self.settings.domain),
             resources: user.sessions.keys().cloned().collect(),
             waiting: user.offline.len() as u64,
         };
@@ -37,10 +38,17 @@ impl Node {
         password: Secret,
         replace: bool,
     ) -> Result<(), AdminError> {
-        let name = normalised(name)?;
+        let name = self.user_name(name)?;
         let Some(key) = self.streams.sealing.load_full() else {
             return Err(not_initialized());
         };
+        let domain = name
+            .split_once('@')
+            .map_or(&*self.settings.domain, |(_, domain)| domain);
+        if self.served(domain).is_some_and(|it| !it.settings.passwords) {
+            let text = format!("name: nobody can log in with a password at {domain}");
+            return Err(AdminError::new(ErrorCode::Conflict, text).with_fix("`xmpp domain list` shows how one logs in at each domain, and `xmpp domain set` changes it"));
+        }
         let prepared = SecretString::from(prepared(&password)?);
         let expected = {
             let router = self.streams.applied.router();
@@ -59,7 +67,7 @@ impl Node {
         let credentials = hashing
             .await
             .map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))?;
-        let address = format!("{name}@{}", self.settings.domain);
+        let address = address(&name, &self.settings.domain);
         let sealed = key
             .seal(&address, &credentials.encode())
             .map_err(internal)?;
@@ -72,8 +80,45 @@ impl Node {
         self.configure_user(&name, &command).await
     }
 
+    /// Whether a user exists and has this password.
+    pub(super) async fn has_password(&self, jid: &str, password: &Secret) -> bool {
+        let sealed = self
+            .streams
+            .applied
+            .router()
+            .user(jid)
+            .map(|it| it.credentials.sealed.clone());
+        let opened = sealed
+            .zip(self.streams.sealing.load_full())
+            .and_then(|(sealed, key)| key.open(jid, &sealed).ok());
+        let Some((credentials, password)) = opened
+            .and_then(|it| Credentials::decode(it.expose_secret()))
+            .zip(prepared(password).ok())
+        else {
+            return false;
+        };
+        let password = SecretString::from(password);
+        spawn_blocking(move || credentials.matches(password.expose_secret()))
+            .await
+            .unwrap_or(false)
+    }
+
+    /// The name by which the router knows the user of this localpart or address.
+    fn user_name(&self, typed: &str) -> Result<String, AdminError> {
+        let (local, domain) = typed
+            .split_once('@')
+            .unwrap_or((typed, &self.settings.domain));
+        let (local, domain) = (normalised(local)?, domain.to_ascii_lowercase());
+        let is_known = self.streams.applied.router().is_local(&domain);
+        match (domain == self.settings.domain, is_known) {
+            (true, _) => Ok(local),
+            (false, true) => Ok(format!("{local}@{domain}")),
+            (false, false) => Err(self.unknown_domain(&domain)),
+        }
+    }
+
     pub(super) async fn remove_user(&self, name: &str) -> Result<(), AdminError> {
-        let name = normalised(name)?;
+        let name = self.user_name(name)?;
         self.configure_user(&name, &Command::RemoveUser { name: &name })
             .await
     }
@@ -117,7 +162,7 @@ fn normalised(name: &str) -> Result<String, AdminError> {
     })
 }
 
-fn prepared(password: &Secret) -> Result<String, AdminError> {
+pub(super) fn prepared(password: &Secret) -> Result<String, AdminError> {
     let prepared = passwords::prepared(password.expose()).map(std::borrow::Cow::into_owned);
     prepared.ok_or_else(|| {
         AdminError::new(

@@ -11,8 +11,10 @@ use ring::hmac;
 use secrecy::ExposeSecret as _;
 use tokio::time::Instant;
 use tracing::info;
+use xmpp_core::modules::jitsi;
 use xmpp_core::scram::Credentials;
 use xmpp_core::stream::FoundUser;
+use xmpp_node_api::status::ClientRefusalCause;
 use xmpp_node_api::time::Timestamp;
 
 use crate::admission::Source;
@@ -94,6 +96,15 @@ pub(super) fn count_attempt(
         }
     });
     drop(throttle);
+    if outcome == Ok(Outcome::Failed)
+        && jitsi::site(&context.applied.router()).is_some_and(|it| it.accounts.contains(&address))
+    {
+        context.refuse(
+            ClientRefusalCause::JitsiPassword,
+            source,
+            &format!("its password for {address} is wrong"),
+        );
+    }
     if outcome == Ok(Outcome::Proved) {
         info!(user, mechanism, from = %source, "authenticated");
     } else if outcome == Ok(Outcome::Failed)

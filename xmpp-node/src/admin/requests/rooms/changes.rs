@@ -1,6 +1,5 @@
 //! Requests that create or change a chat room.
 
-use xmpp_core::jid::Jid;
 use xmpp_core::modules::muc::{self, Affiliation, Role, RoomChange};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{
@@ -23,15 +22,12 @@ impl Node {
         settings: &RoomSettings,
         affiliations: &Affiliations,
     ) -> Result<(), AdminError> {
-        let room = Jid::localpart(name).map_err(|error| {
-            AdminError::new(ErrorCode::Invalid, format!("name: {error}"))
-                .with_fix("a name has no blanks; the title of a room can have any text")
-        })?;
+        let room = self.room_name(name)?;
         let mut attempts = 1..=ATTEMPTS;
         loop {
             let change = self.room_change(&room, new, settings, affiliations)?;
             let command = muc::Command::Put {
-                room: room.to_string(),
+                room: room.clone(),
                 change,
             }
             .into();
@@ -63,7 +59,8 @@ impl Node {
         affiliations: &Affiliations,
     ) -> Result<RoomChange, AdminError> {
         let router = self.streams.applied.router();
-        let Some(service) = router.room_service() else {
+        let jid = router.room_jid(name);
+        let Some(service) = jid.and_then(|it| router.room_service_at(it.domain())) else {
             let error = AdminError::new(ErrorCode::Conflict, "the cluster offers no chat rooms");
             return Err(error.with_fix("`xmpp room serve` switches them on"));
         };
@@ -75,7 +72,7 @@ impl Node {
         let expected = room.map(|room| room.settings.clone());
         let defaults = muc::RoomSettings {
             persistent: true,
-            ..Default::default()
+            ..service.policy.defaults.clone()
         };
         let settings = changed(expected.clone().unwrap_or(defaults), settings);
         if !settings.persistent && room.is_none_or(|room| room.occupants.is_empty()) {
@@ -124,7 +121,7 @@ const ROLES: [(RoleName, Role); 3] = [
     (RoleName::Visitor, Role::Visitor),
 ];
 
-fn changed(old: muc::RoomSettings, new: &RoomSettings) -> muc::RoomSettings {
+pub(super) fn changed(old: muc::RoomSettings, new: &RoomSettings) -> muc::RoomSettings {
     let role = |wanted| {
         ROLES
             .iter()

@@ -1,0 +1,211 @@
+//! Requests about the domains of users. Any member fulfils them.
+
+use std::sync::Arc;
+
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+use xmpp_core::modules::jitsi;
+use xmpp_core::router::{Command, ConfigureError, Level, MAX_DOMAINS};
+use xmpp_node_api::admin::{AdminError, Domain, DomainPart, DomainStatus, ErrorCode};
+use xmpp_node_api::time::Timestamp;
+use xmpp_node_client::nearest::instead;
+
+use super::bridges::not_initialized;
+use crate::consensus::ConsensusError;
+use crate::domains::Served;
+use crate::node::Node;
+
+/// The users of a domain that are removed at the same time.
+const REMOVALS: usize = 16;
+
+impl Node {
+    /// All domains, beginning with the first one.
+    pub(crate) fn list_domains(&self) -> Vec<DomainStatus> {
+        let (router, first) = (self.streams.applied.router(), &self.settings.domain);
+        let names = [first]
+            .into_iter()
+            .chain(router.domains().keys().filter(|it| *it != first));
+        names
+            .filter_map(|name| Some(self.streams.domains.get(&router, name)?.status(&router)))
+            .collect()
+    }
+
+    pub(super) fn served(&self, name: &str) -> Option<Arc<Served>> {
+        self.streams
+            .domains
+            .get(&self.streams.applied.router(), name)
+    }
+
+    /// Checks the keys and the certificate of a domain, with the parts that it is to `keep`. `None` if nothing would change.
+    pub(super) fn changed_domain(
+        &self,
+        mut new: Domain,
+        keep: &[DomainPart],
+    ) -> Result<Option<Served>, AdminError> {
+        let invalid = |text: String| AdminError::new(ErrorCode::Invalid, text);
+        let present = self.served(&new.name);
+        let old = present
+            .as_ref()
+            .map(|it| it.settings.clone())
+            .unwrap_or_default();
+        for part in keep {
+            match part {
+                DomainPart::Tokens
+                    if present
+                        .as_ref()
+                        .is_some_and(|it| !it.is_replicated && it.tokens.is_some()) =>
+                {
+                    return Err(invalid("tokens: these settings replace [clients.token] of the nodes' files, whose keys cannot be kept".to_owned()).with_fix("name the keys of the tokens again, or remove the tokens"));
+                }
+                DomainPart::Tokens => new.tokens.clone_from(&old.tokens),
+                DomainPart::Certificate => new.certificate.clone_from(&old.certificate),
+                DomainPart::Relays => new.relays.clone_from(&old.relays),
+            }
+        }
+        if !new.passwords && !new.anonymous && new.tokens.is_none() {
+            return Err(invalid(
+                "passwords: nobody could log in: allow passwords, anonymous users or tokens"
+                    .to_owned(),
+            ));
+        }
+        if present.is_some_and(|it| it.is_replicated) && new == old {
+            return Ok(None);
+        }
+        let is_new = new.certificate != old.certificate;
+        let served = Served::new(new).map_err(|fault| invalid(fault.to_string()))?;
+        match served.certificate {
+            Some((_, expires)) if is_new && expires < Timestamp::now() => {
+                Err(invalid(format!("certificate.chain: expired at {expires}")))
+            }
+            _ => Ok(Some(served)),
+        }
+    }
+
+    pub(super) async fn put_domain(&self, new: Option<Served>) -> Result<(), AdminError> {
+        let Some(new) = new else {
+            return Ok(());
+        };
+        let (name, key) = (
+            &new.settings.name,
+            self.streams
+                .sealing
+                .load_full()
+                .ok_or_else(not_initialized)?,
+        );
+        let settings = Some(
+            new.seal(&key)
+                .map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))?,
+        );
+        let done = self
+            .configure_at_level(&Command::PutDomain { name, settings }, Level::V0_3)
+            .await;
+        done.map_err(|error| match error {
+            ConsensusError::Refused(ConfigureError::Exists) => taken("name", name),
+            ConsensusError::Refused(ConfigureError::Full) => AdminError::new(
+                ErrorCode::Conflict,
+                format!("name: the cluster has {MAX_DOMAINS} domains"),
+            )
+            .with_fix("remove one that nobody needs"),
+            error => self.level_failure(error, Level::V0_3),
+        })
+    }
+
+    /// Removes a domain, and before it its users, if it may.
+    pub(super) async fn remove_domain(
+        &self,
+        name: &str,
+        with_users: bool,
+    ) -> Result<(), AdminError> {
+        let users: Vec<String> = {
+            let router = self.streams.applied.router();
+            let users = router
+                .users_at(name)
+                .filter(|(_, user)| !user.is_temporary() && name != router.domain());
+            users.map(|(local, _)| format!("{local}@{name}")).collect()
+        };
+        let has_users = |count: &str| {
+            AdminError::new(ErrorCode::Conflict, format!("name: {name} has {count}")).with_fix("remove them first, or ask for their removal with the domain: they lose all that they have")
+        };
+        if !users.is_empty() && !with_users {
+            return Err(has_users(&format!("{} users", users.len())));
+        }
+        let remove = async |name: String| match self
+            .consensus
+            .configure(&Command::RemoveUser { name: &name })
+            .await
+        {
+            Err(ConsensusError::Refused(ConfigureError::Unknown)) => Ok(()),
+            other => other,
+        };
+        let removed = stream::iter(users)
+            .map(Ok)
+            .try_for_each_concurrent(REMOVALS, |name| remove(name))
+            .await;
+        removed.map_err(|error| self.level_failure(error, Level::V0_3))?;
+        match self
+            .configure_at_level(
+                &Command::PutDomain {
+                    name,
+                    settings: None,
+                },
+                Level::V0_3,
+            )
+            .await
+        {
+            Err(ConsensusError::Refused(ConfigureError::Unknown))
+                if name == self.settings.domain =>
+            {
+                Err(AdminError::new(
+                    ErrorCode::Conflict,
+                    format!("name: {name} is the first domain, which stays"),
+                )
+                .with_fix("the nodes' files have its settings"))
+            }
+            Err(ConsensusError::Refused(ConfigureError::Unknown)) => Err(self.unknown_domain(name)),
+            Err(ConsensusError::Refused(ConfigureError::InUse)) => {
+                Err(has_users("got new users meanwhile"))
+            }
+            other => other.map_err(|error| self.level_failure(error, Level::V0_3)),
+        }
+    }
+
+    pub(super) fn unknown_domain(&self, name: &str) -> AdminError {
+        let known = self.list_domains();
+        let fix = instead(
+            name,
+            known.iter().map(|it| it.name.as_str()),
+            "xmpp domain list",
+        );
+        AdminError::new(
+            ErrorCode::UnknownDomain,
+            format!("name: there is no domain {name}"),
+        )
+        .with_fix(fix)
+    }
+
+    /// Refuses to take a domain of users or of rooms away from Jitsi.
+    pub(super) fn require_unused(&self, field: &str, domain: &str) -> Result<(), AdminError> {
+        let router = self.streams.applied.router();
+        match jitsi::site(&router).map(super::jitsi::Names::of) {
+            Some(names)
+                if names
+                    .users
+                    .iter()
+                    .chain(&names.rooms)
+                    .any(|it| it == domain) =>
+            {
+                Err(AdminError::new(
+                    ErrorCode::Conflict,
+                    format!("{field}: Jitsi needs {domain}"),
+                )
+                .with_fix("`xmpp jitsi remove` removes Jitsi with its domains"))
+            }
+            _ => Ok(()),
+        }
+    }
+}
+
+/// The error for a domain that something else has.
+pub(super) fn taken(field: &str, domain: &str) -> AdminError {
+    let text = format!("{field}: users, a bridge or another service have {domain} already");
+    AdminError::new(ErrorCode::Conflict, text).with_fix("choose another domain; `xmpp domain list`, `xmpp room service list` and `xmpp callbridge list` show those in use")
+}

@@ -1,0 +1,353 @@
+//! Requests about Jitsi Meet. Any member fulfils them.
+//!
+//! An installation consists of ordinary domains, room services and users, and of the [`Site`] that names them. Setting it up takes a
+//! command for each that differs. All are checked first, and a request that was interrupted can be repeated.
+
+/// Copies the rules of conferences between the type of the admin API and that of the router, which know nothing of each other.
+macro_rules! convert {
+    ($value:expr, $from:ident => $to:ident) => {
+        convert!($value, $from => $to: lobby breakout_rooms av_moderation end_conference polls file_sharing tenants validate_nicks filter_messages
+            wait_for_host hosts_are_moderators token_affiliation all_moderators verify_subject max_participants)
+    };
+    ($value:expr, $from:ident => $to:ident: $($field:ident)*) => {{
+        let $from { $($field),* } = $value;
+        $to { $($field),* }
+    }};
+}
+
+mod overview;
+
+use xmpp_core::jid::Jid;
+use xmpp_core::modules::jitsi::{self, Features, Site};
+use xmpp_core::router::{ConfigureError, Level, Router};
+use xmpp_node_api::admin::{
+    AdminError, Domain, DomainPart, ErrorCode, Jitsi, JitsiFeatures, JitsiLogin, JitsiProgram,
+    RoomService, RoomSettings,
+};
+
+use super::domains::taken;
+use crate::consensus::ConsensusError;
+use crate::node::Node;
+use crate::sealing;
+
+/// All videobridges share one account, and so do all recorders.
+const RESOURCES: u32 = 1000;
+
+/// The domains of an installation.
+pub(super) struct Names {
+    pub(super) users: Vec<String>,
+    pub(super) rooms: Vec<String>,
+}
+
+impl Names {
+    pub(super) fn of(site: &Site) -> Self {
+        let of_accounts = site
+            .accounts
+            .iter()
+            .filter_map(|it| Some(it.split_once('@')?.1.to_owned()));
+        let mut users: Vec<String> = of_accounts
+            .chain(site.guests.clone())
+            .chain([site.domain.clone()])
+            .collect();
+        users.sort();
+        users.dedup();
+        let optional = [
+            site.features.lobby.then(|| site.lobbies()),
+            site.features.breakout_rooms.then(|| site.breakout_rooms()),
+        ];
+        Self {
+            users,
+            rooms: [site.conferences.clone(), site.breweries.clone()]
+                .into_iter()
+                .chain(optional.into_iter().flatten())
+                .collect(),
+        }
+    }
+}
+
+impl Node {
+    pub(super) async fn set_jitsi(&self, wanted: &Jitsi) -> Result<(), AdminError> {
+        let mut site = site(wanted)?;
+        let old = self.check_jitsi(wanted, &site)?;
+        let domains = domains(wanted, &site)
+            .into_iter()
+            .map(|it| self.changed_domain(it, &[DomainPart::Certificate]));
+        let domains = domains.collect::<Result<Vec<_>, _>>()?;
+        wanted
+            .accounts
+            .iter()
+            .try_for_each(|it| super::users::prepared(&it.password).map(drop))?;
+        let services = services(wanted, &site)?;
+
+        for domain in domains {
+            self.put_domain(domain).await?;
+        }
+        for (address, account) in site.accounts.iter().zip(&wanted.accounts) {
+            if !self.has_password(address, &account.password).await {
+                self.put_user(address, account.password.clone(), true)
+                    .await?;
+            }
+        }
+        for service in &services {
+            self.put_room_service(service).await?;
+        }
+        if let Some(old) = &old {
+            site.salt = old.salt;
+            self.remove_unused(old, Some(&site)).await?;
+        }
+        if old.as_ref() == Some(&site) {
+            Ok(())
+        } else {
+            self.put_site(Some(site)).await
+        }
+    }
+
+    pub(super) async fn remove_jitsi(&self) -> Result<(), AdminError> {
+        let Some(old) = jitsi::site(&self.streams.applied.router()).cloned() else {
+            return Ok(());
+        };
+        self.remove_unused(&old, None).await?;
+        self.put_site(None).await
+    }
+
+    /// Returns the present installation, if the wanted one fits into the cluster.
+    fn check_jitsi(&self, wanted: &Jitsi, site: &Site) -> Result<Option<Site>, AdminError> {
+        let conflict =
+            |text: String, fix: &str| Err(AdminError::new(ErrorCode::Conflict, text).with_fix(fix));
+        if self.streams.applied.router().level().is_legacy() {
+            return Err(self.level_failure(
+                ConsensusError::Refused(ConfigureError::LevelTooLow),
+                Level::V0_3,
+            ));
+        }
+        let (router, names) = (self.streams.applied.router(), Names::of(site));
+        let old = jitsi::site(&router);
+        if let Some(old) =
+            old.filter(|it| (&it.domain, &it.conferences) != (&site.domain, &site.conferences))
+        {
+            let text = format!(
+                "domain: Jitsi is set up at {}, with conferences at {}, and a cluster serves one installation",
+                old.domain, old.conferences
+            );
+            return conflict(
+                text,
+                "`xmpp jitsi remove` ends its conferences and makes room for other names",
+            );
+        }
+        let has_rooms = |name: &str| router.room_services().any(|it| it.domain == name);
+        let is_ours =
+            |name: &String| old.is_some_and(|it| it.component_domains().any(|ours| ours == *name));
+        let free = |name: &str| !router.is_domain_taken(name);
+        let misfit = names
+            .users
+            .iter()
+            .find(|it| !free(it) && !router.is_local(it))
+            .or_else(|| names.rooms.iter().find(|it| !free(it) && !has_rooms(it)));
+        if let Some(name) = misfit.cloned().or_else(|| {
+            site.component_domains()
+                .find(|it| !free(it) && !is_ours(it))
+        }) {
+            return Err(taken("domain", &name));
+        }
+        // Its users may be there for chat.
+        let loses_passwords = |name: &String| {
+            Some(name) == site.guests.as_ref()
+                || *name == site.domain && wanted.login != JitsiLogin::Passwords
+        };
+        let is_new = |name: &String| old.is_none_or(|it| !Names::of(it).users.contains(name));
+        if let Some(name) = names
+            .users
+            .iter()
+            .find(|it| loses_passwords(it) && is_new(it) && has_users(&router, it))
+        {
+            return conflict(
+                format!("domain: {name} has users with passwords, who could not log in any more"),
+                "give Jitsi a domain of its own, such as meet.jitsi, or remove these users",
+            );
+        }
+        Ok(old.cloned())
+    }
+
+    /// Removes what an installation has and its successor has not. A domain with other users stays, for their passwords.
+    async fn remove_unused(&self, old: &Site, new: Option<&Site>) -> Result<(), AdminError> {
+        let (names, kept) = (Names::of(old), new.map(Names::of));
+        let is_kept = |name: &String| {
+            kept.as_ref()
+                .is_some_and(|it| it.users.contains(name) || it.rooms.contains(name))
+        };
+        let done = |result: Result<(), AdminError>| {
+            result.or_else(|error| {
+                matches!(
+                    error.code,
+                    ErrorCode::UnknownDomain | ErrorCode::UnknownUser
+                )
+                .then_some(())
+                .ok_or(error)
+            })
+        };
+        for service in names.rooms.iter().filter(|it| !is_kept(it)) {
+            done(self.remove_room_service(service).await)?;
+        }
+        for address in old
+            .accounts
+            .iter()
+            .filter(|it| new.is_none_or(|new| !new.accounts.contains(it)))
+        {
+            done(self.remove_user(address).await)?;
+        }
+        for name in names
+            .users
+            .iter()
+            .filter(|it| !is_kept(it) && self.served(it).is_some_and(|it| it.is_replicated))
+        {
+            if *name != self.settings.domain && has_users(&self.streams.applied.router(), name) {
+                let domain = Domain {
+                    name: name.clone(),
+                    passwords: true,
+                    ..Domain::default()
+                };
+                self.put_domain(self.changed_domain(domain, &[DomainPart::Certificate])?)
+                    .await?;
+            } else {
+                done(self.remove_domain(name, false).await)?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn put_site(&self, site: Option<Site>) -> Result<(), AdminError> {
+        let done = self
+            .configure_at_level(&jitsi::Command::Set(site.map(Box::new)).into(), Level::V0_3)
+            .await;
+        done.map_err(|error| self.level_failure(error, Level::V0_3))
+    }
+}
+
+fn has_users(router: &Router, domain: &str) -> bool {
+    router
+        .users_at(domain)
+        .any(|(_, user)| !user.is_temporary())
+}
+
+fn site(wanted: &Jitsi) -> Result<Site, AdminError> {
+    let names = wanted.domains();
+    let address = |(at, account): (usize, &xmpp_node_api::admin::JitsiAccount)| {
+        let user = Jid::localpart(
+            account
+                .user
+                .as_deref()
+                .unwrap_or_else(|| account.program.user()),
+        );
+        let user = user.map_err(|error| {
+            AdminError::new(ErrorCode::Invalid, format!("accounts[{at}].user: {error}"))
+        })?;
+        Ok(format!(
+            "{user}@{}",
+            if account.program.is_hidden() {
+                &names.hidden
+            } else {
+                &names.auth
+            }
+        ))
+    };
+    let accounts: Vec<String> = wanted
+        .accounts
+        .iter()
+        .enumerate()
+        .map(address)
+        .collect::<Result<_, AdminError>>()?;
+    let of = |program| {
+        Some(
+            accounts[wanted
+                .accounts
+                .iter()
+                .position(|it| it.program == program)?]
+            .clone(),
+        )
+    };
+    let salt = sealing::random()
+        .map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))?;
+    Ok(Site {
+        domain: wanted.domain.clone(),
+        guests: (wanted.guests && wanted.login != JitsiLogin::Anonymous).then_some(names.guest),
+        hidden: names.hidden,
+        conferences: names.muc,
+        breweries: names.internal_muc,
+        focus: of(JitsiProgram::Jicofo).unwrap_or_default(),
+        videobridge: of(JitsiProgram::Jvb).unwrap_or_default(),
+        transcriber: of(JitsiProgram::Transcriber),
+        accounts,
+        features: convert!(wanted.features, JitsiFeatures => Features),
+        salt: u128::from_le_bytes(salt),
+    })
+}
+
+fn domains(wanted: &Jitsi, site: &Site) -> Vec<Domain> {
+    let domain = |name: String| {
+        let (passwords, anonymous, tokens) = match &wanted.login {
+            _ if Some(&name) == site.guests.as_ref() => (false, true, None),
+            _ if name != site.domain => (true, false, None),
+            JitsiLogin::Anonymous => (false, true, None),
+            JitsiLogin::Passwords => (true, false, None),
+            JitsiLogin::Tokens {
+                tokens,
+                allow_empty,
+            } => (false, *allow_empty, Some(tokens.clone())),
+        };
+        Domain {
+            resources: passwords.then_some(RESOURCES),
+            relays: wanted.relays.clone(),
+            certificate: None,
+            name,
+            passwords,
+            anonymous,
+            tokens,
+        }
+    };
+    Names::of(site).users.into_iter().map(domain).collect()
+}
+
+fn services(wanted: &Jitsi, site: &Site) -> Result<Vec<RoomService>, AdminError> {
+    let (names, auth) = (Names::of(site), wanted.domains().auth);
+    let programs = site
+        .accounts
+        .iter()
+        .zip(&wanted.accounts)
+        .filter(|(_, it)| !it.program.is_hidden())
+        .map(|(address, _)| Ok(address.clone()));
+    let admins = wanted
+        .admins
+        .iter()
+        .map(|it| Ok(super::rooms::normalised("admins", it)?.to_string()));
+    let owners: Vec<String> = programs.chain(admins).collect::<Result<_, AdminError>>()?;
+    // Jitsi's web page puts the tenant behind the first label.
+    let label = site.conferences.split('.').next().unwrap_or_default();
+    let service = |domain: &String| RoomService {
+        domain: domain.clone(),
+        creators: owners.clone(),
+        owners: owners.clone(),
+        // Users of the cluster's other domains have not logged in as far as Jitsi is concerned.
+        senders: if *domain == site.breweries {
+            vec![auth.clone()]
+        } else {
+            names.users.clone()
+        },
+        defaults: RoomSettings {
+            public: Some(false),
+            non_anonymous: Some(true),
+            ..RoomSettings::default()
+        },
+        fixed: [
+            "persistentroom",
+            "publicroom",
+            "moderatedroom",
+            "presencebroadcast",
+        ]
+        .map(str::to_owned)
+        .into(),
+        unlocked: true,
+        wildcard: (*domain == site.conferences && site.features.tenants)
+            .then(|| format!("{label}.*.{}", site.domain)),
+    };
+    Ok(names.rooms.iter().map(service).collect())
+}

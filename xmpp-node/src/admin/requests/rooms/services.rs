@@ -1,0 +1,120 @@
+//! Requests about room services.
+
+use xmpp_core::modules::muc::{self, MAX_SERVICES, ServicePolicy};
+use xmpp_core::router::{ConfigureError, Level};
+use xmpp_node_api::admin::{AdminError, ErrorCode, RoomService};
+use xmpp_node_client::nearest::instead;
+
+use super::{changes, normalised};
+use crate::admin::requests::domains::taken;
+use crate::consensus::ConsensusError;
+use crate::node::Node;
+use crate::sealing;
+
+impl Node {
+    pub(in crate::admin::requests) async fn put_room_service(
+        &self,
+        wanted: &RoomService,
+    ) -> Result<(), AdminError> {
+        let all = |field, addresses: &[String]| {
+            addresses
+                .iter()
+                .map(|it| Ok(normalised(field, it)?.to_string()))
+                .collect::<Result<Vec<String>, AdminError>>()
+        };
+        let salt = sealing::random()
+            .map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))?;
+        let mut service =
+            muc::RoomService::new(&wanted.domain, u128::from_le_bytes(salt), &[], &[]);
+        (service.creators, service.owners) = (
+            all("creators", &wanted.creators)?,
+            all("owners", &wanted.owners)?,
+        );
+        let policy = ServicePolicy {
+            defaults: changes::changed(muc::RoomSettings::default(), &wanted.defaults),
+            unlocked: wanted.unlocked,
+            fixed: wanted.fixed.clone(),
+            senders: all("senders", &wanted.senders)?,
+            wildcard: wanted.wildcard.clone(),
+        };
+        let is_same = |it: &muc::RoomService| {
+            (&it.domain, &it.creators, &it.owners, &it.policy)
+                == (&service.domain, &service.creators, &service.owners, &policy)
+        };
+        if self.streams.applied.router().room_services().any(is_same) {
+            return Ok(());
+        }
+        let done = self
+            .configure_at_level(
+                &muc::Command::PutService(service, policy).into(),
+                Level::V0_3,
+            )
+            .await;
+        done.map_err(|error| match (error, &wanted.wildcard) {
+            (ConsensusError::Refused(ConfigureError::Exists), None) => {
+                taken("domain", &wanted.domain)
+            }
+            (ConsensusError::Refused(ConfigureError::Exists), Some(wildcard)) => {
+                taken("domain", &format!("{} or one of {wildcard}", wanted.domain))
+            }
+            (ConsensusError::Refused(ConfigureError::Full), _) => AdminError::new(
+                ErrorCode::Conflict,
+                format!("domain: the cluster has {MAX_SERVICES} room services"),
+            )
+            .with_fix("remove one, or give tenants a wildcard"),
+            (error, _) => self.level_failure(error, Level::V0_3),
+        })
+    }
+
+    pub(in crate::admin::requests) async fn remove_room_service(
+        &self,
+        domain: &str,
+    ) -> Result<(), AdminError> {
+        let done = self
+            .configure_at_level(
+                &muc::Command::RemoveService(domain.to_owned()).into(),
+                Level::V0_3,
+            )
+            .await;
+        done.map_err(|error| match error {
+            ConsensusError::Refused(ConfigureError::Unknown) => {
+                self.unknown_room_service("domain", domain)
+            }
+            error => self.level_failure(error, Level::V0_3),
+        })
+    }
+
+    pub(super) fn unknown_room_service(&self, field: &str, domain: &str) -> AdminError {
+        let router = self.streams.applied.router();
+        let fix = instead(
+            domain,
+            router.room_services().map(|it| it.domain.as_str()),
+            "xmpp room service list",
+        );
+        AdminError::new(
+            ErrorCode::UnknownDomain,
+            format!("{field}: there is no room service {domain}"),
+        )
+        .with_fix(fix)
+    }
+}
+
+pub(super) fn shown(service: &muc::RoomService) -> RoomService {
+    let ServicePolicy {
+        defaults,
+        unlocked,
+        fixed,
+        senders,
+        wildcard,
+    } = service.policy.clone();
+    RoomService {
+        domain: service.domain.clone(),
+        creators: service.creators.clone(),
+        owners: service.owners.clone(),
+        senders,
+        defaults: changes::settings(&defaults),
+        fixed,
+        unlocked,
+        wildcard,
+    }
+}
