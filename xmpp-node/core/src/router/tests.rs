@@ -5,14 +5,17 @@
 mod bridges;
 mod contacts;
 mod devices;
+mod domains;
 mod entry;
 mod frozen;
+mod jitsi;
 mod levels;
 mod limits;
 mod modules;
 mod recovery;
 mod rooms;
 mod routing;
+mod second_domain;
 mod sessions;
 mod simulation;
 mod snapshots;
@@ -128,6 +131,7 @@ pub(super) struct Harness {
     pub(super) events: Vec<ApplyEvent>,
     runs: BTreeMap<u64, u64>,
     requests: BTreeMap<NodeRun, u64>,
+    twins: second_domain::Twins,
 }
 
 impl Harness {
@@ -143,6 +147,7 @@ impl Harness {
             events: Vec::new(),
             runs: BTreeMap::new(),
             requests: BTreeMap::new(),
+            twins: second_domain::Twins::new(),
         };
         harness.propose(
             1,
@@ -202,6 +207,8 @@ impl Harness {
     pub(super) fn push(&mut self, node: u64, command: &[Bytes; 2]) -> u64 {
         let first = self.next_request(node);
         self.requests.insert(self.at(node), first);
+        self.twins
+            .apply(self.index + 1, self.header(node, first, 1), command);
         self.chunk(self.header(node, first, 1), command);
         first
     }
@@ -377,7 +384,10 @@ fn check_rooms(router: &Router) {
             .map(|(address, one)| (address.clone(), *one));
         assert_eq!(*affiliations, again.collect(), "{name}");
         assert!(
-            settings.persistent || !occupants.is_empty() || router.level < Level::GUARDS,
+            settings.persistent
+                || room.traits.pinned
+                || !occupants.is_empty()
+                || router.level < Level::GUARDS,
             "{name} is empty"
         );
         for occupant in occupants.values().flat_map(Occupant::recipients) {
@@ -426,7 +436,7 @@ pub(super) fn check(router: &Router) {
             "only sessions of shared bridges have this part"
         );
         let holder = if session.is_client() {
-            let user = router.user(session.name.local().expect("a client's"));
+            let user = router.user(session.name.bare_str());
             let user = user.expect("a session has a user");
             let resource = session.name.resource().expect("a resource");
             user.sessions.get(resource).copied()
@@ -494,7 +504,7 @@ pub(super) fn check(router: &Router) {
         router.users, users,
         "the checksums of all follow from those of each"
     );
-    for (name, user) in router.users() {
+    for (jid, user) in router.users.iter() {
         let roster = Rosters::user(&user.slots);
         if user.is_temporary() {
             assert_eq!(user.sessions.len(), 1, "it ends with its only session");
@@ -502,7 +512,7 @@ pub(super) fn check(router: &Router) {
         }
         for (resource, id) in &user.sessions {
             let session = router.session(*id).expect("a resource has a session");
-            assert_eq!(session.name.as_str(), format!("{name}@{DOMAIN}/{resource}"));
+            assert_eq!(session.name.as_str(), format!("{jid}/{resource}"));
         }
         assert_eq!(
             roster.size(),

@@ -47,6 +47,16 @@ fn used() -> Place {
         place.ask("ann", kind, ANN, payload);
     }
     set_contacts(&mut place, "admin", &["xmpp:admin@example.test"]);
+    let site = crate::modules::jitsi::Site {
+        domain: DOMAIN.to_owned(),
+        conferences: rooms::ROOMS.to_owned(),
+        ..Default::default()
+    };
+    place.harness.propose(
+        1,
+        &crate::modules::jitsi::Command::Set(Some(site.into())).into(),
+    );
+    place.enter("ann");
     place.forget();
     place
 }

@@ -249,6 +249,7 @@ fn a_newcomer_gets_as_much_history_as_it_wants() {
             runs: place.harness.runs.clone(),
             requests: place.harness.requests.clone(),
             events: Vec::new(),
+            twins: place.harness.twins.clone(),
             ..place.harness
         };
         again.streams.clone_from(&place.streams);

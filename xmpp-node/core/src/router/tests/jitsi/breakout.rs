@@ -1,0 +1,181 @@
+//! Breakout rooms.
+
+use super::lobby::{admit, knock, with_lobby};
+use super::*;
+
+fn order(action: &str, attributes: &str) -> String {
+    format!("<breakout_rooms type='features/breakout-rooms/{action}' {attributes}/>")
+}
+
+/// Ann adds a room, the focus enters it, and everybody's news are forgotten.
+fn add(meet: &mut Meet) -> String {
+    meet.command(
+        "ann",
+        "breakout",
+        &order("add", "subject='Side &amp; more'"),
+    );
+    meet.wait(1);
+    let update = meet.notices("ann").pop().expect("an update");
+    let added = update["rooms"]
+        .as_object()
+        .expect("rooms")
+        .values()
+        .find(|it| it["name"] == "Side & more")
+        .expect("added");
+    let room = added["jid"].as_str().expect("a JID").to_owned();
+    meet.enter("focus", &room, "");
+    meet.forget();
+    room
+}
+
+fn go(meet: &mut Meet, name: &str, from: &str, to: &str) {
+    meet.leave(name, from);
+    meet.join(name, to);
+}
+
+#[test]
+fn a_participant_is_sent_to_a_room_and_all_learn_who_is_where() {
+    let mut meet = Meet::with(&["bob"]);
+    let side = add(&mut meet);
+    let payload = order(
+        "move-to-room",
+        &format!("participantJid='{}' roomJid='{side}'", meet.jid("bob")),
+    );
+    meet.command("ann", "breakout", &payload);
+    assert_eq!(
+        meet.notices("bob"),
+        [
+            json!({ "type": "breakout_rooms", "event": "features/breakout-rooms/move-to-room", "roomJid": side })
+        ]
+    );
+    go(&mut meet, "bob", ROOM, &side);
+    assert_eq!(
+        meet.heard("bob").last().expect("the subject"),
+        "room: (late) Side & more"
+    );
+    let info = meet.info("bob", &side);
+    assert!(
+        info.contains("muc#roominfo_isbreakout") && info.contains(ROOM),
+        "{info}"
+    );
+
+    meet.wait(1);
+    let (id, updates) = (side.split('@').next().expect("an id"), meet.notices("ann"));
+    let person = |name: &str, role| json!({ "jid": meet.jid(name), "role": role, "displayName": name.to_uppercase() });
+    let rooms = json!({
+        "hall": { "id": "hall", "jid": ROOM, "name": "", "isMainRoom": true, "participants": { format!("{ROOM}/ann"): person("ann", "moderator") } },
+        id: { "id": id, "jid": side, "name": "Side & more", "participants": { format!("{side}/bob"): person("bob", "participant") } },
+    });
+    assert_eq!(
+        updates,
+        [
+            json!({ "type": "breakout_rooms", "event": "features/breakout-rooms/update", "roomCounter": 1, "rooms": rooms })
+        ]
+    );
+    assert_eq!(
+        (meet.notices("bob"), meet.notices("focus")),
+        (updates, vec![])
+    );
+
+    meet.command(
+        "ann",
+        "breakout",
+        &order("rename", &format!("breakoutRoomJid='{side}' subject='New'")),
+    );
+    assert_eq!(meet.heard("bob"), ["room: New"]);
+    meet.command(
+        "ann",
+        "breakout",
+        &order("remove", &format!("breakoutRoomJid='{side}'")),
+    );
+    has(&meet.read("bob"), &format!("<destroy jid='{ROOM}'>"));
+    meet.enter("focus", &side, "");
+    assert_eq!(meet.nicks(&side), None);
+}
+
+#[test]
+fn only_moderators_command_and_only_their_own_rooms_and_people() {
+    let mut meet = Meet::with(&["bob"]);
+    let side = add(&mut meet);
+    meet.enter("focus", "other@muc.meet.test", "");
+    meet.connect("eve@meet.test", true);
+    meet.join("eve", "other@muc.meet.test");
+    meet.administer(
+        "focus",
+        "other@muc.meet.test",
+        "<item nick='eve' affiliation='owner'/>",
+    );
+    let moving = |name, room: &str| {
+        order(
+            "move-to-room",
+            &format!("participantJid='{}' roomJid='{room}'", meet.jid(name)),
+        )
+    };
+    let cases = [
+        ("bob", order("add", "subject='x'")),
+        (
+            "ann",
+            order("add", &format!("subject='{}'", "x".repeat(257))),
+        ),
+        ("ann", order("other", "")),
+        ("eve", order("remove", &format!("breakoutRoomJid='{side}'"))),
+        ("ann", order("remove", &format!("breakoutRoomJid='{ROOM}'"))),
+        ("ann", moving("eve", &side)),
+        ("ann", moving("bob", "other@muc.meet.test")),
+    ];
+    for (name, payload) in cases {
+        meet.refuses(name, "breakout", &payload);
+    }
+    meet.join("eve", &side);
+    assert_eq!(meet.heard("eve"), ["eve!not-allowed"]);
+}
+
+#[test]
+fn a_nick_and_an_affiliation_hold_in_all_rooms_of_a_conference() {
+    let mut meet = with_lobby();
+    let side = add(&mut meet);
+    go(&mut meet, "ann", ROOM, &side);
+    knock(&mut meet, "cat");
+    admit(&mut meet, "ann", &["cat"]);
+    meet.take("cat");
+    meet.say(
+        "cat",
+        "presence",
+        &format!("to='{ROOM}/ann'><x xmlns='{}'/>", ns::MUC),
+    );
+    assert_eq!(meet.heard("cat"), ["ann!conflict"]);
+
+    meet.join("cat", ROOM);
+    go(&mut meet, "cat", ROOM, &side);
+    meet.administer("ann", &side, "<item nick='cat' role='none'/>");
+    meet.take("cat");
+    meet.join("cat", &side);
+    meet.join("cat", ROOM);
+    assert_eq!(
+        meet.heard("cat"),
+        ["cat!not-allowed", "cat!registration-required"]
+    );
+}
+
+#[test]
+fn the_main_room_stays_while_anybody_is_in_a_breakout_room() {
+    let mut meet = Meet::with(&[]);
+    let side = add(&mut meet);
+    go(&mut meet, "ann", ROOM, &side);
+    meet.leave("focus", ROOM);
+    meet.wait(600);
+    assert_eq!(meet.nicks(ROOM), Some(vec![]));
+    meet.leave("ann", &side);
+    meet.wait(1);
+    assert!(meet.nicks(ROOM).is_some());
+    meet.wait(5);
+    assert_eq!(
+        (
+            meet.harness.router.rooms().count(),
+            jitsi::Jitsi::entry(&meet.harness.router.modules)
+                .state
+                .size()
+        ),
+        (0, 0)
+    );
+}

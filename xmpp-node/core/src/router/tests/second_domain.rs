@@ -1,0 +1,162 @@
+//! Runs the commands of every test of the router in a second domain too.
+//!
+//! Two routers get the commands, at the newest level. In one of them [`DOMAIN`] is the first domain, in the other it is not. Each user has
+//! a namesake in [`OTHER`], with a session. After each command both routers must have done the same, and the namesakes have got nothing.
+
+use super::*;
+
+/// As long as [`DOMAIN`], so that errors from the first domain have the same size.
+const OTHER: &str = "elpmaxe.test";
+/// The node of the namesakes.
+const NODE: u64 = 77;
+
+#[derive(Clone)]
+pub(super) struct Twins {
+    routers: [Router; 2],
+    namesakes: BTreeSet<String>,
+    requests: u64,
+}
+
+impl Twins {
+    pub(super) fn new() -> Self {
+        let router = Router {
+            level: Level::NEWEST,
+            ..Router::new()
+        };
+        Self {
+            routers: [router.clone(), router],
+            namesakes: BTreeSet::new(),
+            requests: 0,
+        }
+    }
+
+    pub(super) fn apply(&mut self, index: u64, header: ChunkHeader, [encoded, raw]: &[Bytes; 2]) {
+        let Ok(command) = postcard::from_bytes::<Command<'_>>(encoded) else {
+            return;
+        };
+        let namesake = match command {
+            Command::PutUser { name, .. } | Command::BindTemporary { username: name, .. }
+                if !name.contains('@') =>
+            {
+                Some(name).filter(|it| self.namesakes.insert((*it).to_owned()))
+            }
+            _ => None,
+        };
+        let (count, mut further) = (self.namesakes.len(), 0);
+        for (router, [first, second]) in self
+            .routers
+            .iter_mut()
+            .zip([[DOMAIN, OTHER], [OTHER, DOMAIN]])
+        {
+            let named = |name: &str, domain: &str| {
+                if domain == first || name.contains('@') {
+                    name.to_owned()
+                } else {
+                    format!("{name}@{domain}")
+                }
+            };
+            let (mut own, mut more) = (command.clone(), Vec::new());
+            let user = match &own {
+                Command::PutUser { name, .. }
+                | Command::RemoveUser { name }
+                | Command::BindResource { username: name, .. }
+                | Command::BindTemporary { username: name, .. } => named(name, DOMAIN),
+                _ => String::new(),
+            };
+            match &mut own {
+                Command::Configure { domain, .. } if *domain == DOMAIN => {
+                    *domain = first;
+                    more.push(Command::PutDomain {
+                        name: second,
+                        settings: Some(Domain { sealed: Vec::new() }),
+                    });
+                }
+                Command::PutUser { name, most, .. } => {
+                    (*name, *most) = (&user, most.saturating_add(count as u32))
+                }
+                Command::RemoveUser { name }
+                | Command::BindResource { username: name, .. }
+                | Command::BindTemporary { username: name, .. } => *name = &user,
+                _ => {}
+            }
+            let name = namesake.map(|it| named(it, OTHER));
+            if let Some(name) = &name {
+                let (session, generation) = (
+                    SessionId(u128::MAX - count as u128),
+                    router.removed_generation + 1,
+                );
+                more.push(Command::PutUser {
+                    name,
+                    expected: 0,
+                    sealed: b"sealed",
+                    most: u32::MAX,
+                });
+                more.push(Command::BindResource {
+                    session,
+                    username: name,
+                    generation,
+                    resource: "r",
+                    on_conflict: OnConflict::Refuse,
+                    most: 1,
+                });
+            }
+            let mut batch = BatchBuilder::new(index * 1000, 64);
+            batch.chunk(header, &[own.encode(), raw.clone()]);
+            for (request, command) in (self.requests + 1..).zip(&more) {
+                batch.chunk(
+                    ChunkHeader {
+                        node: NODE,
+                        run: 1,
+                        first: request,
+                        count: 1,
+                    },
+                    &[command.encode()],
+                );
+            }
+            further = more.len() as u64;
+            router
+                .apply(index, &batch.finish(), &mut Vec::new())
+                .expect("readable");
+        }
+        self.requests += further;
+        self.compare();
+    }
+
+    fn compare(&self) {
+        let [one, other] = &self.routers;
+        assert_eq!(one.ledger, other.ledger, "in a second domain");
+        assert_eq!(
+            (one.sessions.len(), one.users.len()),
+            (other.sessions.len(), other.users.len())
+        );
+        for (one, other) in one.sessions.values().zip(other.sessions.values()) {
+            let last = |it: &Session| {
+                it.queue
+                    .after(it.queue.end().saturating_sub(1))
+                    .map(|it| text(it).replace(OTHER, DOMAIN))
+                    .next()
+            };
+            assert_eq!(
+                (&one.name, one.queue.checksum(), last(one)),
+                (&other.name, other.queue.checksum(), last(other)),
+                "in a second domain"
+            );
+            assert!(one.slots == other.slots, "{} in a second domain", one.name);
+            assert!(
+                other.name.domain() != OTHER || other.queue.end() == 0,
+                "{} is only a namesake",
+                other.name
+            );
+        }
+        for ((jid, one), other) in one.users.iter().zip(other.users.values()) {
+            assert!(
+                (&one.slots, one.offline.checksum()) == (&other.slots, other.offline.checksum()),
+                "{jid} in a second domain"
+            );
+            assert!(
+                jid.domain() != OTHER || other.offline.is_empty(),
+                "{jid} is only a namesake"
+            );
+        }
+    }
+}
