@@ -114,7 +114,7 @@ impl Bound {
         };
         self.more = session.queue.end() > self.confirmation.written();
         let (accepted, base) = (session.accepted, session.counter_base.accepted);
-        let rates = rates(context, session);
+        let rates = rates(context, &router, session);
         let enabled = self.enabling && session.managed;
         let resume_seconds = match session.detach_seconds {
             0 => u32::try_from(context.server.resume_seconds).unwrap_or(u32::MAX),

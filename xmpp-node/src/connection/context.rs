@@ -6,7 +6,8 @@ use std::time::Duration;
 use arc_swap::ArcSwapOption;
 use tokio::sync::{Semaphore, watch};
 use xmpp_core::framer::Limits;
-use xmpp_core::router::{OnConflict, Session};
+use xmpp_core::modules::jitsi;
+use xmpp_core::router::{OnConflict, Router, Session};
 use xmpp_core::stream::Server;
 use xmpp_node_api::config::ClientTiming;
 use xmpp_node_api::status::ClientRefusalCause;
@@ -83,8 +84,16 @@ pub struct Resources {
 }
 
 /// How fast a stream may send. Each bridge has limits of its own; those of clients are in the configuration.
-pub(super) fn rates(context: &StreamContext, session: &Session) -> Rates {
-    match session.is_client() {
+/// Jitsi's programs have none: jicofo alone sends as much as all participants receive.
+pub(super) fn rates(context: &StreamContext, router: &Router, session: &Session) -> Rates {
+    let is_program = || {
+        jitsi::site(router).is_some_and(|it| {
+            it.accounts
+                .iter()
+                .any(|account| account == session.name.bare_str())
+        })
+    };
+    match session.is_client() && !is_program() {
         true => context.client_rates,
         false => session.limits.into(),
     }

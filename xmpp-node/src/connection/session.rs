@@ -251,7 +251,7 @@ impl ServedSession {
                 };
                 let (accepted, base) = (session.accepted, session.counter_base);
                 let name = session.name.clone();
-                let rates = rates(context, session);
+                let rates = rates(context, &router, session);
                 let user = name.entity().and_then(|user| router.user(user.as_str()));
                 let temporary = user.is_some_and(User::is_temporary);
                 let mode = if asked.managed {

@@ -72,10 +72,12 @@ impl Module for Jitsi {
     fn outbound(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
         let site = cx.state(THIS).site.as_ref()?;
         let stanza = envelope.stanza;
-        if !envelope.to_service {
-            return proxy::guard(cx, site, stanza);
-        }
-        let (service, site) = (site.service_at(cx, envelope.domain)?, site.clone());
+        let Some(service) = site.service_at(cx, envelope.domain) else {
+            return site
+                .confine(cx, envelope)
+                .or_else(|| proxy::guard(cx, site, stanza));
+        };
+        let site = site.clone();
         let (from, to) = (
             Jid::from_normalized(&stanza.from()?).ok()?,
             Jid::from_normalized(&stanza.to()?).ok()?,

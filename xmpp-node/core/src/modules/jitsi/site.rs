@@ -3,7 +3,9 @@
 use serde::{Deserialize, Serialize};
 
 use super::{Conferences, Jitsi, THIS};
+use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
+use crate::module::{Envelope, Outcome};
 use crate::router::{ConfigureError, Effects, ModuleCommand, Router, Shared};
 
 /// The rooms by which the focus checks its own health. They have none of the features of conferences.
@@ -191,6 +193,24 @@ impl Site {
         router
             .room_service_at(&self.conferences)?
             .tenant(room.domain())
+    }
+
+    /// Refuses a stanza of an anonymous participant to a domain that is not Jitsi's. Anybody can become one by opening a web page, and
+    /// must not reach the other users, rooms and bridges of the cluster by that.
+    pub(super) fn confine(&self, router: &Router, envelope: &Envelope<'_>) -> Option<Outcome> {
+        let home = router
+            .session(envelope.sender)
+            .filter(|_| envelope.from_client)?
+            .name
+            .domain();
+        let is_participant = (home == self.domain || self.guests.as_deref() == Some(home))
+            && router.is_temporary(envelope.sender);
+        let is_ours = || {
+            router
+                .room_service_at(&self.conferences)
+                .is_some_and(|it| it.policy.senders.iter().any(|it| it == envelope.domain))
+        };
+        (is_participant && !is_ours()).then_some(Outcome::Error(StanzaCondition::Forbidden))
     }
 
     pub(super) fn is_focus(&self, jid: &Jid) -> bool {

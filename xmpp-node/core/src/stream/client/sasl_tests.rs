@@ -212,9 +212,10 @@ fn each_domain_offers_its_own_mechanisms_and_names_its_users_by_their_jids() {
         features.contains("from='other.test'") && !features.contains("ANONYMOUS"),
         "{features}"
     );
-    assert_eq!(
-        run.send(&auth("SCRAM-SHA-1", "n,,n=ann,r=nonce")),
-        "[Lookup { user: \"ann@other.test\" }]"
+    let out = run.login("SCRAM-SHA-1", "juliet", "secret");
+    assert!(
+        out.contains("juliet@other.test") && out.contains("not-authorized"),
+        "the password is that of a namesake: {out}"
     );
 
     let (mut run, features) = opened(false, Anonymous::Admitted);

@@ -138,7 +138,7 @@ impl Run {
     }
 
     /// A whole SCRAM exchange, as a client does it.
-    fn login(&mut self, mechanism: &str, user: &str, password: &str) -> String {
+    pub(super) fn login(&mut self, mechanism: &str, user: &str, password: &str) -> String {
         let known = Mechanism::from_name(mechanism).expect("a mechanism");
         let header = if known.plus {
             "p=tls-exporter,,"

@@ -93,7 +93,7 @@ fn no_way_leads_the_focus_into_a_room_that_is_no_conference() {
 }
 
 #[test]
-fn users_of_other_domains_reach_no_service() {
+fn participants_and_the_rest_of_the_cluster_do_not_reach_each_others_services() {
     let mut meet = Meet::with(&[]);
     meet.connect("eve", false);
     meet.join("eve", ROOM);
@@ -101,6 +101,23 @@ fn users_of_other_domains_reach_no_service() {
     has(
         &meet.ask("eve", "set", "focus.meet.test", &conference(ROOM)),
         "forbidden",
+    );
+
+    meet.configure(&rooms::serve(rooms::ROOMS)).expect("new");
+    for to in [
+        meet.jid("eve"),
+        rooms::ROOM.to_owned(),
+        "a.example.test".to_owned(),
+        "internal-muc.meet.test".to_owned(),
+    ] {
+        has(
+            &meet.ask("ann", "get", &to, "<ping xmlns='urn:xmpp:ping'/>"),
+            "forbidden",
+        );
+    }
+    has(
+        &meet.ask("ann", "get", "meet.test", "<ping xmlns='urn:xmpp:ping'/>"),
+        "type='result'",
     );
 }
 
