@@ -62,6 +62,7 @@ JUDGES = {
     "Converse.js": (lambda: npm("converse.js", "converse"), "JavaScript", "two people in a chat room; the node of one is killed"),
     "lib-jitsi-meet": (jitsi, "JavaScript", "a call of two browsers through a room; the node of one is killed"),
     "strophe.js": (lambda: npm("strophe.js", "strophejs"), "JavaScript", "an occupant by WebSocket whose node is killed under it"),
+    "strophe.js and Converse.js by BOSH": (lambda: "", "JavaScript", "in a room, behind a proxy that rotates; each node is killed in turn"),
     "inspect-jitsi": (lambda: python("inspect-jitsi"), "Python", "joins a conference as a guest, and counts its people"),
     "websockets": (lambda: python("websockets"), "Python", "fragments, bad frames, floods of pings, silence"),
     "HAProxy": (lambda: debian("haproxy"), "C", "moves clients that never ping away from a node that is silent; PROXY protocol 1 and 2"),

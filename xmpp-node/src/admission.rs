@@ -323,6 +323,11 @@ impl Unauthenticated {
         }
     }
 
+    /// What a stream keeps of its peer after this permit is given back.
+    pub(crate) fn peer(&self) -> (Source, Requester) {
+        (self.source, self.requester.clone())
+    }
+
     pub(crate) fn requester(&self) -> &Requester {
         &self.requester
     }

@@ -26,6 +26,7 @@ mod fan_out;
 mod flood;
 mod machine;
 mod outgoing;
+pub(crate) mod polling;
 mod rate_limit;
 mod session;
 mod starttls;
@@ -39,7 +40,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadHalf, WriteHalf, split}
 use tokio::time::{Instant, sleep_until, timeout};
 use xmpp_core::error::{StreamCondition, StreamError};
 use xmpp_core::framer::{Frame, Framer};
-use xmpp_core::router::{AnonymousClaims, Refusal, TokenClaims};
+use xmpp_core::router::{AnonymousClaims, Refusal, SessionId, TokenClaims};
 use xmpp_core::scram::Channel;
 use xmpp_core::stream::client::ClientStream;
 use xmpp_core::stream::component::ComponentStream;
@@ -89,7 +90,8 @@ pub fn serve_component<S: AsyncRead + AsyncWrite + Unpin>(
     let connection = stream_id().ok().map(|id| {
         let machine = ComponentStream::new(context.server.clone(), id);
         let machine = Machine::Component(Box::new(machine));
-        let mut connection = Connection::new(context, machine, &unauthenticated, authenticate_by);
+        let mut connection =
+            Connection::new(context, machine, unauthenticated.peer(), authenticate_by);
         connection.expires = certificate.as_ref().map(expiry);
         connection.certificate = certificate;
         Box::new(connection)
@@ -126,7 +128,8 @@ pub fn serve_client<S: AsyncRead + AsyncWrite + Unpin>(
         };
         let machine = ClientStream::new(server, entropy, channel, &certified);
         let machine = Machine::Client(Box::new(machine));
-        let mut connection = Connection::new(context, machine, &unauthenticated, authenticate_by);
+        let mut connection =
+            Connection::new(context, machine, unauthenticated.peer(), authenticate_by);
         connection.expires = certificate.as_ref().map(expiry);
         connection.token = token.filter(|it| !it.is_empty());
         Box::new(connection)
@@ -274,6 +277,8 @@ struct Connection {
     out: Outgoing,
     actions: Vec<Action>,
     session: ServedSession,
+    /// The id that a new session of a client must have. Without one, it is random.
+    session_id: Option<SessionId>,
     start: Instant,
     /// The present step of the negotiation must be complete by then.
     negotiate_by: Instant,
@@ -294,7 +299,7 @@ impl Connection {
     fn new(
         context: Arc<StreamContext>,
         machine: Machine,
-        unauthenticated: &Unauthenticated,
+        (source, requester): (Source, Requester),
         authenticate_by: Instant,
     ) -> Self {
         let now = Instant::now();
@@ -304,6 +309,7 @@ impl Connection {
             out: Outgoing::default(),
             actions: Vec::new(),
             session: ServedSession::Nothing,
+            session_id: None,
             start: now,
             negotiate_by: authenticate_by,
             heard_at: now,
@@ -314,8 +320,8 @@ impl Connection {
             token: None,
             claims: None,
             context,
-            source: unauthenticated.source(),
-            requester: unauthenticated.requester().clone(),
+            source,
+            requester,
             certificate: None,
             pending: Pending::default(),
             expires: None,
@@ -478,6 +484,7 @@ impl Connection {
                 resource,
             } => match ServedSession::bind_resource(
                 &self.context,
+                self.session_id,
                 &user,
                 generation,
                 &resource,
@@ -492,7 +499,7 @@ impl Connection {
                     room: self.claims.as_ref().and_then(|it| it.room.as_deref()),
                     identity: self.claims.as_ref().map_or("", |it| &it.identity),
                 };
-                match ServedSession::bind_temporary(&self.context, &user, claims) {
+                match ServedSession::bind_temporary(&self.context, self.session_id, &user, claims) {
                     Ok(session) => self.session = session,
                     Err(_) => self.close(StreamError::new(StreamCondition::InternalServerError)),
                 }

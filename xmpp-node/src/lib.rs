@@ -41,6 +41,7 @@ pub mod jwt;
 mod key_file;
 
 pub mod applied_state;
+mod bosh;
 pub mod consensus;
 pub mod leader_contact;
 pub mod proposals;

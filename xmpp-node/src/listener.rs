@@ -28,6 +28,7 @@ use xmpp_node_api::status::ClientRefusalCause;
 use xmpp_web::log::Repeats;
 
 use crate::admission::{Admission, ConnectionPermit, Refused, Source};
+use crate::bosh::Bosh;
 use crate::connection::StreamContext;
 use crate::proxies::{self, Proxies};
 use crate::tls::Swapped;
@@ -53,6 +54,8 @@ pub struct Shared {
     pub handshake: Duration,
     /// The tasks of all connections.
     pub tasks: TaskTracker,
+    /// The sessions of clients that poll by HTTP.
+    pub(crate) bosh: Arc<Bosh>,
 }
 
 /// The kind of stream at a port.
@@ -64,9 +67,9 @@ pub enum Port {
     Client(TlsAcceptor),
     /// Clients that request TLS with `<starttls/>` (RFC 6120, 5).
     StartTls(TlsAcceptor),
-    /// Browsers, by WebSocket inside TLS (RFC 7395).
+    /// Browsers, by WebSocket (RFC 7395) or BOSH (XEP-0206) inside TLS.
     WebSocket(TlsAcceptor),
-    /// Browsers, by WebSocket through a proxy that ends TLS.
+    /// Browsers, by WebSocket or BOSH through a proxy that ends TLS.
     Http,
 }
 

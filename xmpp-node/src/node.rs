@@ -40,6 +40,7 @@ use crate::admin;
 use crate::admin::requests::forwarding::Answers;
 use crate::admission::Admission;
 use crate::applied_state::AppliedState;
+use crate::bosh::Bosh;
 use crate::connection::{StreamContext, Welcome};
 use crate::consensus::{Consensus, Lasting, Parts};
 use crate::detach_times::DetachTimes;
@@ -269,17 +270,26 @@ impl Node {
             false => Some(ports(&self.settings)?),
         };
         let peer = peer_port(self.settings.listen.peer)?;
+        let limits = &self.settings.limits;
+        let bosh = Bosh::new(
+            Arc::clone(&self.streams),
+            self.peers.clone(),
+            admission_bounds(limits),
+            limits.handshake_timeout,
+            tasks.clone(),
+        );
         let (peers, service) = (
             self.peers.clone(),
             Arc::new(Answers {
                 node: Arc::clone(self),
+                bosh: Arc::clone(&bosh),
                 consensus: self.consensus.service(),
             }),
         );
         tasks.spawn(async move { peers.serve(peer, service).await });
         self.consensus.run(tasks, &self.stop);
         if let Some(ports) = ports {
-            self.serve(ports, tasks).await?;
+            self.serve(ports, bosh, tasks).await?;
         }
         self.spawn(tasks, Self::belong);
         self.spawn(tasks, Self::look_for_members);
@@ -293,6 +303,7 @@ impl Node {
     async fn serve(
         self: &Arc<Self>,
         ports: Vec<(TcpListener, listener::Port, Proxies)>,
+        bosh: Arc<Bosh>,
         tasks: &TaskTracker,
     ) -> anyhow::Result<()> {
         let listen = &self.settings.listen;
@@ -302,6 +313,7 @@ impl Node {
             shown: self.settings.tls.shown(),
             handshake: self.settings.limits.handshake_timeout,
             tasks: tasks.clone(),
+            bosh: Arc::clone(&bosh),
         };
         for (listener, port, proxies) in ports {
             tasks.spawn(listener::accept(
@@ -313,6 +325,7 @@ impl Node {
             ));
         }
         self.spawn(tasks, async |node| node.admission.displace_slow().await);
+        self.spawn(tasks, async move |_| bosh.displace_slow().await);
         let socket = admin::listen::socket(&listen.socket)
             .await
             .with_context(|| {

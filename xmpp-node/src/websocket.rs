@@ -5,8 +5,11 @@
 //!
 //! | Path | Answer |
 //! |---|---|
-//! | `/xmpp-websocket` | the upgrade, for the subprotocol `xmpp`, and for pages of allowed origins; `token` in the query is kept for the log-in |
-//! | `/.well-known/host-meta`, `/.well-known/host-meta.json` | the address of the above |
+//! | `/xmpp-websocket` | the upgrade, for the subprotocol `xmpp`, and for pages of allowed origins; `token` in the query, or a bearer token, is kept for the log-in |
+//! | `/http-bind` | BOSH under the same rules, see [`crate::bosh`] |
+//! | both, for a plain `GET` | 200 |
+//! | `/.well-known/host-meta`, `/.well-known/host-meta.json` | the addresses of both |
+//! | `/health` | 200, or 503 while the node serves no streams |
 //! | `/` | 200 |
 //!
 //! | Bound | Value |
@@ -17,22 +20,20 @@
 //! | answers to pings that a browser does not read | a few; then the node stops reading |
 //! | the time in which a browser gets nothing | [`KEEPALIVE`]; then it gets a ping |
 
+mod conversation;
 mod discovery;
 mod gauge;
 mod http;
 
-use std::convert::Infallible;
 use std::net::IpAddr;
 use std::pin::pin;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures::{SinkExt, StreamExt};
-use hyper::server::conn::http1;
-use hyper::service::service_fn;
 use hyper::upgrade::Upgraded;
-use hyper_util::rt::{TokioIo, TokioTimer};
+use hyper_util::rt::TokioIo;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, DuplexStream, duplex, split};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, timeout};
@@ -50,12 +51,11 @@ use crate::connection::{self, Identification};
 use crate::listener::Shared;
 use crate::proxies::Proxies;
 use gauge::{Gauge, Most, TooLong};
-use http::Asked;
 
 /// The path of the stream; also that of ejabberd and Prosody.
 const PATH: &str = "/xmpp-websocket";
-/// The largest header of an HTTP request.
-const MAX_HEADER_BYTES: usize = 16 * 1024;
+/// The path of BOSH; also that of Prosody.
+const BOSH_PATH: &str = "/http-bind";
 /// How much larger than the largest stanza a message may be.
 const SLACK: usize = 4096;
 /// Bytes that may be on their way between the stream and the translation, in each direction.
@@ -80,36 +80,12 @@ pub(crate) async fn serve<S>(socket: S, browser: Browser, shared: Shared)
 where
     S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
 {
-    let (context, asked) = (Arc::clone(&shared.context), Mutex::new(None));
-    let upgraded = async {
-        let service = service_fn(|request| {
-            let answer = http::answer(request, &browser, &shared, &asked);
-            async move { Ok::<_, Infallible>(answer) }
-        });
-        let conversation = http1::Builder::new()
-            .timer(TokioTimer::new())
-            .max_buf_size(MAX_HEADER_BYTES)
-            .serve_connection(TokioIo::new(socket), service);
-        conversation.with_upgrades().await.ok()?;
-        let asked: Option<Asked> = asked.lock().unwrap_or_else(PoisonError::into_inner).take();
-        let Asked {
-            upgrade,
-            token,
-            admitted,
-        } = asked?;
-        Some((upgrade.await.ok()?, token, admitted))
-    };
-    let (_, waiting) = &browser.admitted;
-    let upgraded = tokio::select! {
-        // In a box, since the stream does not need that memory.
-        upgraded = Box::pin(upgraded) => upgraded,
-        () = waiting.requester().stopwatch.reaches(shared.handshake) => return,
-        () = waiting.displaced() => return context.displace(waiting.source()),
-    };
-    let Some((upgraded, token, admitted)) = upgraded else {
+    // In a box, since the stream does not need that memory.
+    let upgraded = Box::pin(conversation::converse(socket, browser, &shared)).await;
+    let Some((upgraded, token, (_place, unauthenticated))) = upgraded else {
         return;
     };
-    let (_place, unauthenticated) = admitted.unwrap_or(browser.admitted);
+    let context = Arc::clone(&shared.context);
     tokio::select! {
         () = unauthenticated.placed() => {}
         () = unauthenticated.displaced() => return context.displace(unauthenticated.source()),
@@ -195,7 +171,7 @@ async fn translate(
         let _ = writer.shutdown().await;
     };
     let outgoing = async {
-        let mut framer = Framer::new(OWN);
+        let mut framer = Framer::new(Limits::NONE);
         // Without its closing tag the stream was ended so that the browser resumes its session elsewhere.
         let mut ending = CloseCode::Away;
         let code = loop {
@@ -264,12 +240,3 @@ fn close_code(error: &Error) -> CloseCode {
         _ => CloseCode::Protocol,
     }
 }
-
-/// What the server writes has been checked before, so nothing is too long here.
-const OWN: Limits = Limits {
-    max_stanza_bytes: usize::MAX,
-    max_depth: usize::MAX,
-    max_attributes: usize::MAX,
-    max_name_bytes: usize::MAX,
-    max_header_bytes: usize::MAX,
-};

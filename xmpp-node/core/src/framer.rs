@@ -50,6 +50,17 @@ pub struct Limits {
     pub max_header_bytes: usize,
 }
 
+impl Limits {
+    /// For what the server writes itself, which has been checked before.
+    pub const NONE: Self = Self {
+        max_stanza_bytes: usize::MAX,
+        max_depth: usize::MAX,
+        max_attributes: usize::MAX,
+        max_name_bytes: usize::MAX,
+        max_header_bytes: usize::MAX,
+    };
+}
+
 impl Default for Limits {
     fn default() -> Self {
         Self {

@@ -10,6 +10,10 @@ pub const SERVER: &str = "jabber:server";
 pub const STREAMS: &str = "http://etherx.jabber.org/streams";
 /// Framing of streams in WebSocket messages (RFC 7395).
 pub const FRAMING: &str = "urn:ietf:params:xml:ns:xmpp-framing";
+/// The wrapper of BOSH (XEP-0124).
+pub const BOSH: &str = "http://jabber.org/protocol/httpbind";
+/// The attributes of that wrapper for XMPP (XEP-0206).
+pub const XBOSH: &str = "urn:xmpp:xbosh";
 /// Namespace of stream error conditions (RFC 6120, 4.9.2).
 pub const STREAM_ERRORS: &str = "urn:ietf:params:xml:ns:xmpp-streams";
 /// Namespace of stanza error conditions (RFC 6120, 8.3.2).

@@ -7,10 +7,12 @@
 //! | [`starttls`] | the stream of a client before TLS (RFC 6120, 5) |
 //! | [`client`] | the stream of a client inside TLS (RFC 6120, 6 and 7) |
 //! | [`websocket`] | the same stream in WebSocket messages (RFC 7395) |
+//! | [`bosh`] | the same stream in HTTP requests and responses (XEP-0124, XEP-0206) |
 //! | `counting` | tells a peer which of its stanzas were accepted (XEP-0198) |
 //! | [`confirmation`] | finds out which stanzas a peer has received |
 //! | [`client_state`] | holds back what a client does not need while nobody looks at it (XEP-0352) |
 
+pub mod bosh;
 pub mod client;
 pub mod client_state;
 pub mod component;
@@ -249,6 +251,7 @@ pub struct Server {
 /// The number and the name of each XEP that streams and the kernel implement. [`crate::modules`] has the others.
 pub const XEPS: &[(u16, &str)] = &[
     (114, "Jabber Component Protocol"),
+    (124, "Bidirectional-streams Over Synchronous HTTP (BOSH)"),
     (156, "Discovering Alternative XMPP Connection Methods"),
     (175, "Best Practices for Use of SASL ANONYMOUS"),
     (
@@ -257,6 +260,7 @@ pub const XEPS: &[(u16, &str)] = &[
     ),
     (198, "Stream Management"),
     (203, "Delayed Delivery"),
+    (206, "XMPP Over BOSH"),
     (352, "Client State Indication"),
     (359, "Unique and Stable Stanza IDs"),
     (368, "SRV records for XMPP over TLS"),

@@ -7,6 +7,8 @@
 //! Many stanzas are copied into one buffer, although each could be a slice of a vectored write: TLS cuts records of 16
 //! KiB out of a buffer, while slices would make smaller records and more system calls.
 
+use std::ops::Range;
+
 use bytes::BytesMut;
 use xmpp_core::ns;
 use xmpp_core::router::{Item, Level, Router, Session};
@@ -35,14 +37,32 @@ pub(super) fn fill(
             break;
         }
         position += 1;
-        scratch.clear();
-        if item.stanza.kind != Kind::Iq {
-            insert(router, session, item, position <= session.carried, scratch);
-        }
-        let to = session.address_for(&item.stanza);
-        item.stanza.write_delivery(out, to, scratch.as_bytes());
+        write(router, session, (position, item), out, scratch);
     }
     position
+}
+
+/// Appends the stanzas after the first of these positions and up to the second, like [`fill`].
+pub(super) fn copy(router: &Router, session: &Session, positions: Range<u64>, out: &mut BytesMut) {
+    let mut scratch = String::new();
+    for item in (positions.start + 1..=positions.end).zip(session.queue.after(positions.start)) {
+        write(router, session, item, out, &mut scratch);
+    }
+}
+
+fn write(
+    router: &Router,
+    session: &Session,
+    (position, item): (u64, &Item),
+    out: &mut BytesMut,
+    scratch: &mut String,
+) {
+    scratch.clear();
+    if item.stanza.kind != Kind::Iq {
+        insert(router, session, item, position <= session.carried, scratch);
+    }
+    let to = session.address_for(&item.stanza);
+    item.stanza.write_delivery(out, to, scratch.as_bytes());
 }
 
 fn insert(router: &Router, session: &Session, item: &Item, carried: bool, text: &mut String) {

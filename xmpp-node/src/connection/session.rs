@@ -78,12 +78,13 @@ impl ServedSession {
     /// Proposes a new session for a client. `most` is the limit of its domain for a user's resources.
     pub(super) fn bind_resource(
         context: &StreamContext,
+        id: Option<SessionId>,
         user: &str,
         generation: u32,
         resource: &str,
         most: Option<u32>,
     ) -> Result<Self, SealingError> {
-        Self::bind_client(context, user, |session| Command::BindResource {
+        Self::bind_client(context, id, user, |session| Command::BindResource {
             session,
             username: user,
             generation,
@@ -96,10 +97,11 @@ impl ServedSession {
     /// Proposes a temporary user with its session. `claims` is what is known of the client.
     pub(super) fn bind_temporary(
         context: &StreamContext,
+        id: Option<SessionId>,
         user: &str,
         claims: AnonymousClaims<'_>,
     ) -> Result<Self, SealingError> {
-        Self::bind_client(context, user, |session| Command::BindTemporary {
+        Self::bind_client(context, id, user, |session| Command::BindTemporary {
             session,
             username: user,
             claims,
@@ -110,11 +112,12 @@ impl ServedSession {
 
     fn bind_client<'a>(
         context: &StreamContext,
+        id: Option<SessionId>,
         user: &str,
         bind: impl FnOnce(SessionId) -> Command<'a>,
     ) -> Result<Self, SealingError> {
         let (session, name) = (
-            new_id()?,
+            id.map_or_else(new_id, Ok)?,
             crate::domains::address(user, &context.server.domain),
         );
         let asked = Self::ask(context, session, name, false, &bind(session));

@@ -1,37 +1,47 @@
-//! The documents by which browsers find the WebSocket (XEP-0156).
+//! The documents by which browsers find the WebSocket and BOSH (XEP-0156).
 
 use hyper::Response;
 use hyper::header::{self, HeaderValue};
 use xmpp_core::text::escape;
 
-use super::PATH;
+use super::{BOSH_PATH, PATH};
 
 /// Web pages of any origin may read it (XEP-0156, 3).
 pub(super) fn found(kind: &'static str, text: String) -> Response<String> {
     let mut response = Response::new(text);
     let headers = response.headers_mut();
     headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(kind));
-    headers.insert(
-        header::ACCESS_CONTROL_ALLOW_ORIGIN,
-        HeaderValue::from_static("*"),
-    );
+    for_any_origin(response)
+}
+
+/// Lets web pages of any origin read a response (CORS).
+pub(super) fn for_any_origin(mut response: Response<String>) -> Response<String> {
+    let any = HeaderValue::from_static("*");
+    response
+        .headers_mut()
+        .insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, any);
     response
 }
 
 /// The relation of a WebSocket to its domain (XEP-0156).
 const RELATION: &str = "urn:xmpp:alt-connections:websocket";
+/// That of BOSH.
+const BOSH_RELATION: &str = "urn:xmpp:alt-connections:xbosh";
 
 pub(super) fn host_meta(host: &str) -> String {
     let host = escape(host);
     format!(
         "<?xml version='1.0' encoding='utf-8'?>\n<XRD xmlns='http://docs.oasis-open.org/ns/xri/xrd-1.0'>\n  \
-         <Link rel='{RELATION}' href='wss://{host}{PATH}'/>\n</XRD>\n"
+         <Link rel='{RELATION}' href='wss://{host}{PATH}'/>\n  \
+         <Link rel='{BOSH_RELATION}' href='https://{host}{BOSH_PATH}'/>\n</XRD>\n"
     )
 }
 
 pub(super) fn host_meta_json(host: &str) -> String {
     let link = serde_json::json!({ "rel": RELATION, "href": format!("wss://{host}{PATH}") });
-    serde_json::json!({ "links": [link] }).to_string()
+    let bosh =
+        serde_json::json!({ "rel": BOSH_RELATION, "href": format!("https://{host}{BOSH_PATH}") });
+    serde_json::json!({ "links": [link, bosh] }).to_string()
 }
 
 #[cfg(test)]
@@ -44,5 +54,6 @@ mod tests {
         let json: serde_json::Value =
             serde_json::from_str(&host_meta_json("a\"b")).expect("it is JSON");
         assert_eq!(json["links"][0]["href"], "wss://a\"b/xmpp-websocket");
+        assert_eq!(json["links"][1]["href"], "https://a\"b/http-bind");
     }
 }

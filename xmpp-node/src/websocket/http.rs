@@ -1,8 +1,8 @@
-//! The HTTP before a WebSocket. Every answer but the upgrade ends its connection, which would otherwise keep a permit among
-//! those that have not logged in.
+//! Answers the requests at a port for browsers. Every answer but the upgrade and those of BOSH ends its connection, which would
+//! otherwise keep a permit among those that have not logged in.
 
-use std::sync::Mutex;
 use std::sync::PoisonError;
+use std::sync::atomic::Ordering;
 
 use hyper::body::Incoming;
 use hyper::header::{self, HeaderMap, HeaderValue};
@@ -11,56 +11,102 @@ use hyper::{Method, Request, Response, StatusCode};
 use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
 use xmpp_node_api::status::ClientRefusalCause;
 
-use super::discovery::{found, host_meta, host_meta_json};
-use super::{Browser, PATH};
+use super::conversation::Conversation;
+use super::discovery::{for_any_origin, found, host_meta, host_meta_json};
+use super::{BOSH_PATH, PATH};
 use crate::admission::{ConnectionPermit, Refused, Source, Unauthenticated};
-use crate::listener::Shared;
+use crate::bosh;
+use crate::connection::Welcome;
 
 /// A request for the stream.
 pub(super) struct Asked {
     pub(super) upgrade: OnUpgrade,
-    /// The token in its URL.
+    /// The token that it brings.
     pub(super) token: Option<String>,
     /// The permits of the client, if the connection has had those of a proxy until now.
     pub(super) admitted: Option<(ConnectionPermit, Unauthenticated)>,
 }
 
-/// Answers a request. One for the stream is noted in `asked`, since the upgrade follows the answer.
-pub(super) fn answer(
+/// The status and the text of a refusal, which the log has too.
+type Refusal = (StatusCode, &'static str);
+
+/// Answers a request.
+pub(super) async fn answer(
     request: Request<Incoming>,
-    browser: &Browser,
-    shared: &Shared,
-    asked: &Mutex<Option<Asked>>,
+    conversation: &Conversation<'_>,
 ) -> Response<String> {
+    let context = &conversation.shared.context;
     let host = request.headers().get(header::HOST);
     let host = host
         .and_then(|host| host.to_str().ok())
-        .unwrap_or(&shared.context.server.domain);
-    let about = "this port serves XMPP clients by WebSocket, at /xmpp-websocket\n";
+        .unwrap_or(&context.server.domain);
+    let about = "this port serves XMPP clients by WebSocket at /xmpp-websocket, and by BOSH at /http-bind\n";
+    let wants_websocket = [header::SEC_WEBSOCKET_KEY, header::UPGRADE]
+        .iter()
+        .any(|name| request.headers().contains_key(name));
+    let is_look = matches!(*request.method(), Method::GET | Method::HEAD) && !wants_websocket;
     let mut response = match request.uri().path() {
-        PATH => match upgrade(request, browser, shared) {
-            Ok((response, request)) => {
-                *asked.lock().unwrap_or_else(PoisonError::into_inner) = Some(request);
+        // Jitsi Meet keeps its connection alive by such requests, and its health checks make them.
+        PATH | BOSH_PATH | "/http-bind/" if is_look => found("text/plain", about.to_owned()),
+        PATH => match upgrade(request, conversation) {
+            Ok((response, asked)) => {
+                *conversation
+                    .asked
+                    .lock()
+                    .unwrap_or_else(PoisonError::into_inner) = Some(asked);
                 return response;
             }
             Err((status, reason)) => plain(status, &format!("{reason}\n")),
         },
+        BOSH_PATH | "/http-bind/" if !wants_websocket => match (
+            check_client(request.headers(), conversation),
+            request.method(),
+        ) {
+            (Ok(source), &Method::POST) => {
+                let client = bosh::http::Client {
+                    source,
+                    token: token(request.uri().query(), request.headers()),
+                    admitted: &conversation.admitted,
+                };
+                let response = conversation
+                    .shared
+                    .bosh
+                    .answer(request.into_body(), client)
+                    .await;
+                return for_any_origin(response);
+            }
+            (Ok(_), &Method::OPTIONS) => for_any_origin(bosh::http::preflight()),
+            (Ok(_), _) => {
+                let mut response = plain(
+                    StatusCode::METHOD_NOT_ALLOWED,
+                    "a request of BOSH is a POST\n",
+                );
+                let allowed = HeaderValue::from_static("GET, HEAD, POST, OPTIONS");
+                response.headers_mut().insert(header::ALLOW, allowed);
+                response
+            }
+            (Err((status, reason)), _) => plain(status, &format!("{reason}\n")),
+        },
         "/.well-known/host-meta" => found("application/xrd+xml", host_meta(host)),
         "/.well-known/host-meta.json" => found("application/json", host_meta_json(host)),
+        "/health" => match *context.welcome.borrow() {
+            Welcome::Open => plain(StatusCode::OK, "OK\n"),
+            Welcome::Shut => plain(
+                StatusCode::SERVICE_UNAVAILABLE,
+                "this node serves no clients now\n",
+            ),
+        },
         // The health checks of load balancers ask for it.
         "/" => plain(StatusCode::OK, about),
         _ => {
             if request.headers().contains_key(header::SEC_WEBSOCKET_KEY) {
-                let source = Source::from(
-                    browser
-                        .proxies
-                        .forwarded_for(browser.address, request.headers()),
-                );
                 // The path itself may contain a token.
                 let detail = "it asks for a WebSocket at another path than /xmpp-websocket";
-                shared
-                    .context
-                    .refuse(ClientRefusalCause::Upgrade, source, detail);
+                context.refuse(
+                    ClientRefusalCause::Upgrade,
+                    source(request.headers(), conversation),
+                    detail,
+                );
             }
             plain(StatusCode::NOT_FOUND, about)
         }
@@ -78,28 +124,22 @@ pub(super) fn answer(
     response
 }
 
-/// Accepts a request for the stream.
-///
-/// # Errors
-/// The status and the text of the refusal, which the log has too.
-fn upgrade(
-    mut request: Request<Incoming>,
-    browser: &Browser,
-    shared: &Shared,
-) -> Result<(Response<String>, Asked), (StatusCode, &'static str)> {
-    let (context, headers) = (&shared.context, request.headers());
-    let source = Source::from(browser.proxies.forwarded_for(browser.address, headers));
-    let refuse = |cause, status, reason| {
-        context.refuse(cause, source, reason);
-        (status, reason)
-    };
-    if !browser.is_protected {
-        let reason = "without TLS, only the addresses in clients.trusted_proxies get a WebSocket";
-        return Err(refuse(
-            ClientRefusalCause::UntrustedProxy,
-            StatusCode::FORBIDDEN,
-            reason,
-        ));
+fn source(headers: &HeaderMap, conversation: &Conversation<'_>) -> Source {
+    Source::from(
+        conversation
+            .proxies
+            .forwarded_for(conversation.address, headers),
+    )
+}
+
+/// The source of a request, if it may have a stream.
+fn check_client(headers: &HeaderMap, conversation: &Conversation<'_>) -> Result<Source, Refusal> {
+    let (context, source) = (&conversation.shared.context, source(headers, conversation));
+    if !conversation.is_protected {
+        let reason =
+            "without TLS, only the addresses in clients.trusted_proxies get a WebSocket or BOSH";
+        context.refuse(ClientRefusalCause::UntrustedProxy, source, reason);
+        return Err((StatusCode::FORBIDDEN, reason));
     }
     if !is_allowed(headers, &context.origins) {
         let origin = headers.get(header::ORIGIN).and_then(|it| it.to_str().ok());
@@ -110,19 +150,30 @@ fn upgrade(
         let reason = "web pages of this origin may not connect: clients.websocket_origins names those that may";
         return Err((StatusCode::FORBIDDEN, reason));
     }
+    Ok(source)
+}
+
+/// Accepts a request for a WebSocket.
+fn upgrade(
+    mut request: Request<Incoming>,
+    conversation: &Conversation<'_>,
+) -> Result<(Response<String>, Asked), Refusal> {
+    let (shared, headers) = (conversation.shared, request.headers());
+    let (context, source) = (&shared.context, check_client(headers, conversation)?);
     let response = match *request.method() {
         Method::GET => accepted(headers),
         _ => Err("a WebSocket begins with GET"),
     };
     let response = response.map_err(|reason| {
-        // Jitsi Meet keeps its connection alive by plain requests for this path.
-        match headers.contains_key(header::SEC_WEBSOCKET_KEY) {
-            true => refuse(ClientRefusalCause::Upgrade, StatusCode::BAD_REQUEST, reason),
-            false => (StatusCode::BAD_REQUEST, reason),
+        if headers.contains_key(header::SEC_WEBSOCKET_KEY) {
+            context.refuse(ClientRefusalCause::Upgrade, source, reason);
         }
+        (StatusCode::BAD_REQUEST, reason)
     })?;
-    let is_forwarded = source != browser.admitted.1.source();
-    let admitted = is_forwarded.then(|| shared.admission.admit_client(source));
+    // A proxy may use a connection that has carried BOSH before.
+    let has_permits = source == Source::from(conversation.address)
+        && conversation.is_unauthenticated.load(Ordering::Relaxed);
+    let admitted = (!has_permits).then(|| shared.admission.admit_client(source));
     let admitted = admitted.transpose().map_err(|refused| {
         if let Refused::Limit(name) = refused {
             context.refuse_at_limit(name, source);
@@ -133,7 +184,7 @@ fn upgrade(
         )
     })?;
     let asked = Asked {
-        token: request.uri().query().and_then(token),
+        token: token(request.uri().query(), request.headers()),
         upgrade: hyper::upgrade::on(&mut request),
         admitted,
     };
@@ -158,10 +209,22 @@ fn as_sent(origin: &str) -> &str {
     origin.strip_suffix(port).unwrap_or(origin)
 }
 
-/// The token in the query of a URL. Its characters need no escapes there.
-fn token(query: &str) -> Option<String> {
-    let mut values = query.split('&');
-    values.find_map(|value| value.strip_prefix("token=").map(str::to_owned))
+/// The token in the query of a URL, where its characters need no escapes, or else in the header `Authorization` (RFC 6750, 2.1).
+fn token(query: Option<&str>, headers: &HeaderMap) -> Option<String> {
+    let mut values = query.unwrap_or_default().split('&');
+    let in_query =
+        values.find_map(|value| value.strip_prefix("token=").filter(|it| !it.is_empty()));
+    let in_header = || {
+        let (scheme, token) = headers
+            .get(header::AUTHORIZATION)?
+            .to_str()
+            .ok()?
+            .split_once(' ')?;
+        scheme
+            .eq_ignore_ascii_case("bearer")
+            .then_some(token.trim())
+    };
+    in_query.or_else(in_header).map(str::to_owned)
 }
 
 /// The answer that begins a WebSocket (RFC 6455, 4.2.2).
@@ -274,11 +337,21 @@ mod tests {
     }
 
     #[test]
-    fn the_token_is_found_in_the_url_of_a_browser() {
-        assert_eq!(
-            token("room=tea&token=a.b.c&prefix=").as_deref(),
-            Some("a.b.c")
-        );
-        assert_eq!(token("room=tea&previd=token"), None);
+    fn the_token_is_found_in_the_url_or_in_a_header() {
+        for (query, authorization, found) in [
+            (Some("room=tea&token=a.b.c&prefix="), "", Some("a.b.c")),
+            (Some("room=tea&previd=token"), "", None),
+            (None, "Bearer d.e.f", Some("d.e.f")),
+            (Some("token="), "bearer d.e.f", Some("d.e.f")),
+            (Some("token=a.b.c"), "Bearer d.e.f", Some("a.b.c")),
+            (None, "Basic d.e.f", None),
+        ] {
+            let headers = headers(&[("authorization", authorization)]);
+            assert_eq!(
+                token(query, &headers).as_deref(),
+                found,
+                "{query:?}, {authorization}"
+            );
+        }
     }
 }

@@ -39,17 +39,21 @@
 //!
 //! Bounds: after [`MAX_FAILURES`] failed attempts to authenticate, or [`MAX_BINDS`] to bind a
 //! resource, the stream ends with `policy-violation`.
+//!
+//! Length: the states, and one arm for each transition.
 
 mod entropy;
 mod established;
 mod features;
 pub(super) mod header;
 mod negotiation;
+mod polled;
 mod sasl;
 
 use self::entropy::Entropy;
 use self::established::Established;
 use self::negotiation::Requested;
+pub(super) use self::negotiation::bound as bind_result;
 pub(crate) use self::sasl::uuid;
 use super::{Action, Host, Input, Server};
 use crate::error::{StreamCondition, StreamError};
@@ -135,6 +139,8 @@ pub struct ClientStream {
     /// Whether `server.domain` is the first domain, in which localparts name users.
     is_first_domain: bool,
     passwords: bool,
+    /// The client polls by HTTP.
+    is_polled: bool,
     /// The addresses in the client's certificate, which the caller has verified.
     certified: Vec<Jid>,
     header_sent: bool,
@@ -161,6 +167,7 @@ impl ClientStream {
             certified: certified.to_vec(),
             is_first_domain: true,
             passwords: true,
+            is_polled: false,
             server,
             entropy: Entropy { entropy, drawn: 0 },
             channel,
@@ -376,7 +383,7 @@ impl ClientStream {
         if user.generation.is_some() && from.is_some_and(|from| from.bare_str() != own) {
             return Err(StreamError::new(StreamCondition::InvalidFrom));
         }
-        let text = features::after_authentication(&self.server);
+        let text = features::after_authentication(&self.server, self.is_polled);
         out.push(Action::Write(text));
         let lang = header.lang.clone();
         Ok(State::AwaitBind {

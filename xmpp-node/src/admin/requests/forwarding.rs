@@ -16,6 +16,7 @@ use futures::future::BoxFuture;
 use serde_json::Value;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response};
 
+use crate::bosh::{self, Bosh};
 use crate::consensus::health::HEALTH;
 use crate::node::Node;
 use crate::peer::{Hello, Service, StreamEnds};
@@ -89,9 +90,10 @@ impl Node {
     }
 }
 
-/// Answers a node's peers: these requests and those for its health itself, and all others by consensus.
+/// Answers a node's peers: these requests, those for its health and those of BOSH itself, and all others by consensus.
 pub(crate) struct Answers {
     pub(crate) node: Arc<Node>,
+    pub(crate) bosh: Arc<Bosh>,
     pub(crate) consensus: Arc<dyn Service>,
 }
 
@@ -108,6 +110,9 @@ impl Service for Answers {
                     .answer_health(&body, || node.own_health())
                     .await
             });
+        }
+        if kind == bosh::KIND {
+            return Box::pin(std::future::ready(self.bosh.receive(&body)));
         }
         if kind != ADMIN {
             return self.consensus.request(from, kind, body);

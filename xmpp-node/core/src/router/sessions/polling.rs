@@ -14,6 +14,9 @@ use crate::router::{ApplyEvent, Context, Router};
 /// The requests that a client may have open at once. So a request confirms the responses to those this far before it.
 pub const OPEN_REQUESTS: u64 = 2;
 
+/// About what a stanza grows by when it is delivered, besides addresses: its id, its delay and its namespace.
+const ADDED_BYTES: usize = 200;
+
 /// The progress of a client's requests.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Polling {
@@ -61,11 +64,36 @@ impl Session {
     #[must_use]
     pub fn responded(&self) -> u64 {
         let last = self.polling.as_ref().and_then(|it| it.responses.last());
-        last.map_or_else(|| self.queue.confirmed(), |(_, end)| *end)
+        last.map_or(0, |(_, end)| *end).max(self.queue.confirmed())
+    }
+
+    /// The position at which the next response should end, if stanzas wait for one. It ends with the stanza that brings it to about `bytes`.
+    #[must_use]
+    pub fn next_response(&self, bytes: usize) -> Option<u64> {
+        let (start, added) = (self.responded(), ADDED_BYTES + 2 * self.name.as_str().len());
+        let mut size = 0;
+        let fitting = self.queue.after(start).take_while(|item| {
+            let fits = size < bytes;
+            size += item.stanza.bytes.len() + added;
+            fits
+        });
+        Some(start + fitting.count() as u64).filter(|end| *end > start)
     }
 }
 
 impl Router {
+    /// The generation and the `h` with which a node resumes the session of a client that polls. They confirm no stanza.
+    #[must_use]
+    pub fn polling_resumption(&self, id: SessionId) -> Option<(u32, u32)> {
+        let session = self.session(id).filter(|it| it.polling.is_some())?;
+        let user = self.account(session.name.entity()?)?;
+        let h = session
+            .queue
+            .confirmed()
+            .saturating_sub(session.counter_base.written);
+        Some((user.generation(), h as u32))
+    }
+
     pub(in crate::router) fn poll(
         &mut self,
         id: SessionId,

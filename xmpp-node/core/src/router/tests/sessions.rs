@@ -2,6 +2,7 @@
 
 mod binding;
 mod expiry;
+mod polling;
 mod resumption;
 
 use super::*;

@@ -31,16 +31,17 @@ pub(super) fn mechanisms(server: &Server, offers: &[Offer], channel: &Channel) -
 /// The features after authentication: resource binding, the session of RFC 3921 for clients that
 /// still ask for it, XEP-0198, versions of contact lists (RFC 6121, 2.6), subscriptions approved in
 /// advance (RFC 6121, 3.4), the state of a client (XEP-0352), limits (XEP-0478), and entity
-/// capabilities (XEP-0115).
-pub(super) fn after_authentication(server: &Server) -> String {
-    let client_state =
-        (server.level >= Level::DEVICES).then(|| element("csi").ns(ns::CLIENT_STATE).empty());
+/// capabilities (XEP-0115). A client that polls by HTTP is offered neither XEP-0198 nor XEP-0352.
+pub(super) fn after_authentication(server: &Server, is_polled: bool) -> String {
+    let management = (!is_polled).then(|| element("sm").ns(ns::SM).empty());
+    let client_state = (server.level >= Level::DEVICES && !is_polled)
+        .then(|| element("csi").ns(ns::CLIENT_STATE).empty());
     let features = [
         element("bind").ns(ns::BIND).empty(),
         element("session")
             .ns(ns::SESSION)
             .child(element("optional").empty()),
-        element("sm").ns(ns::SM).empty(),
+        management.unwrap_or_default(),
         element("ver").ns(ns::ROSTER_VERSIONS).empty(),
         element("sub").ns(ns::PRE_APPROVAL).empty(),
         client_state.unwrap_or_default(),

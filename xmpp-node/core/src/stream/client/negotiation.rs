@@ -159,7 +159,7 @@ impl ClientStream {
 }
 
 /// Answers a client that has bound a resource.
-pub(super) fn bound(id: &str, name: &Jid) -> String {
+pub(in crate::stream) fn bound(id: &str, name: &Jid) -> String {
     element("iq")
         .attr("type", "result")
         .attr("id", id)
