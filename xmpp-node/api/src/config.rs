@@ -151,11 +151,11 @@ pub struct Clients {
     /// Address and port of the direct TLS listener (XEP-0368), or `"off"`. Default `[::]:5221`.
     #[serde(with = "listen_or_off")]
     pub direct_listen: Option<SocketAddr>,
-    /// Address and port where browsers connect by WebSocket, inside TLS (RFC 7395), or `"off"`. Default `"off"`.
+    /// Address and port where browsers connect by WebSocket (RFC 7395) or BOSH, inside TLS, or `"off"`. Default `"off"`.
     #[serde(with = "listen_or_off", skip_serializing_if = "Option::is_none")]
     pub websocket_listen: Option<SocketAddr>,
     /// Address and port of the same without TLS, for proxies that end TLS, or `"off"`. Only `clients.trusted_proxies` get a
-    /// WebSocket there. Default `"off"`.
+    /// stream there. Default `"off"`.
     #[serde(with = "listen_or_off", skip_serializing_if = "Option::is_none")]
     pub http_listen: Option<SocketAddr>,
     /// IP addresses and networks of [proxies](proxies.md), such as `["192.0.2.7", "10.0.0.0/8"]`; at most 256. The address that
@@ -228,7 +228,7 @@ pub struct Clients {
     /// content changes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub client_ca: Option<PathBuf>,
-    /// Origins of the web pages that may connect by WebSocket, such as `https://meet.example.test`; at most 64. Programs that are
+    /// Origins of the web pages that may connect by WebSocket or BOSH, such as `https://meet.example.test`; at most 64. Programs that are
     /// no browsers send none, and may connect. Default all.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub websocket_origins: Vec<String>,

@@ -233,10 +233,10 @@ async fn negotiate(
             return Ok(Secured::Tls(Box::new(acceptor.accept(socket).await?), None));
         }
         let begun = LazyConfigAcceptor::new(Acceptor::default(), socket).await?;
-        let served = context.domains.asked_for(
-            &context.applied.router(),
-            domain.as_deref().or(begun.client_hello().server_name()),
-        );
+        let indicated = begun.client_hello().server_name().map(str::to_owned);
+        let served = context
+            .domains
+            .asked_for(&context.applied.router(), domain.or(indicated).as_deref());
         let shown = served.and_then(|it| Some(Arc::clone(&it.certificate.as_ref()?.0)));
         let config = shown.as_ref().map_or_else(
             || Arc::clone(acceptor.config()),

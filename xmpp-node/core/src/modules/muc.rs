@@ -180,7 +180,7 @@ impl Module for Muc {
         match command {
             Command::Put { room, change } => commands::put_room(cx, &room, &change),
             Command::PutService(service, policy) => {
-                commands::put_service(cx, RoomService { policy, ..service })
+                commands::put_service(cx, RoomService { policy, ..*service })
             }
             Command::RemoveService(domain) => commands::remove_service(cx, &domain),
         }

@@ -35,7 +35,7 @@ pub enum Command {
         change: RoomChange,
     },
     /// Adds a service, or changes the one that has this domain. Rooms of tenants end if the wildcard changes.
-    PutService(RoomService, ServicePolicy),
+    PutService(Box<RoomService>, ServicePolicy),
     /// Ends a service and all of its rooms.
     RemoveService(String),
 }

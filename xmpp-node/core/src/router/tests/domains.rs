@@ -53,7 +53,8 @@ impl Clients {
         policy: ServicePolicy,
     ) -> Result<(), ConfigureError> {
         self.configure(
-            &muc::Command::PutService(RoomService::new(domain, 7, owners, owners), policy).into(),
+            &muc::Command::PutService(RoomService::new(domain, 7, owners, owners).into(), policy)
+                .into(),
         )
     }
 
@@ -347,7 +348,7 @@ fn a_service_has_its_own_senders_creators_defaults_and_fixed_settings() {
     clients
         .configure(
             &muc::Command::PutService(
-                RoomService::new("rooms.test", 7, &["other.test"], &[]),
+                RoomService::new("rooms.test", 7, &["other.test"], &[]).into(),
                 policy,
             )
             .into(),

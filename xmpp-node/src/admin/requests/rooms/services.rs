@@ -46,7 +46,7 @@ impl Node {
         }
         let done = self
             .configure_at_level(
-                &muc::Command::PutService(service, policy).into(),
+                &muc::Command::PutService(service.into(), policy).into(),
                 Level::V0_3,
             )
             .await;
