@@ -300,6 +300,8 @@ impl Node {
             client_direct: self.settings.clients.direct_listen,
             peer: listen.peer,
             admin: listen.admin,
+            http: self.settings.clients.http_listen,
+            metrics: listen.metrics,
         }
     }
 

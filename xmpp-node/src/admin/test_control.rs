@@ -190,6 +190,8 @@ pub fn status() -> NodeStatus {
             client_direct: Some(port(5221)),
             peer: port(7222),
             admin: Some(port(8443)),
+            http: None,
+            metrics: None,
         }),
         ..status
     }
