@@ -1,7 +1,18 @@
-# Removes Prosody from docker-jitsi-meet. Put this file beside its docker-compose.yml. Needs Docker Compose 2.24 or newer.
+# Puts HAProxy in the place of Prosody in docker-jitsi-meet. The service keeps its name and its address in Jitsi's network, so
+# nothing else changes. Put this file and haproxy.cfg beside docker-compose.yml; docs/jitsi.md has the steps.
+# Needs Docker Compose 2.24.4 or newer.
 services:
-  prosody: !reset null
-  jicofo:
-    depends_on: !reset []
-  jvb:
-    depends_on: !reset []
+  prosody:
+    image: docker.io/library/haproxy:3.2-alpine
+    volumes: !override
+      - type: bind
+        source: ./haproxy.cfg
+        target: /usr/local/etc/haproxy/haproxy.cfg
+        read_only: true
+        bind:
+          create_host_path: false
+          selinux: Z
+    # HAProxy needs none of Prosody's passwords.
+    environment: !override
+      XMPP_PORT: ${XMPP_PORT:-5222}
+      PROSODY_HTTP_PORT: ${PROSODY_HTTP_PORT:-5280}

@@ -24,10 +24,12 @@ mod callbridge;
 mod cluster;
 mod demo;
 mod doctor;
+mod domain;
 mod enable;
 mod fixes;
 mod home;
 mod import;
+mod jitsi;
 mod join;
 mod level;
 mod man;
@@ -65,6 +67,7 @@ use self::cluster::ClusterCommand;
 use self::doctor::DoctorCommand;
 pub(crate) use self::home::give;
 use self::import::ImportCommand;
+use self::jitsi::JitsiCommand;
 use self::rescue::RescueCommand;
 use self::reset::ResetCommand;
 use self::room::RoomCommand;
@@ -129,6 +132,9 @@ enum Command {
     /// Manage chat rooms.
     #[command(subcommand)]
     Room(RoomCommand),
+    /// Serve Jitsi Meet in the place of its Prosody.
+    #[command(subcommand)]
+    Jitsi(JitsiCommand),
     /// Manage the users who may log in to the web pages.
     #[command(subcommand)]
     Web(WebCommand),
@@ -266,6 +272,7 @@ impl Cli {
             Command::Callbridge(command) => command.execute(target, output).await,
             Command::User(command) => command.execute(&self.target.client()?, output).await,
             Command::Room(command) => command.execute(&self.target.client()?, output).await,
+            Command::Jitsi(command) => command.execute(target, output).await,
             Command::Backup(command) => command.execute(target, output).await,
             Command::Restore(command) => command.execute(target, output).await,
             Command::Rescue(command) => command.execute(&target.home()?, output),

@@ -21,6 +21,8 @@ use super::Failure;
 const INTERRUPTED: i32 = 130;
 /// More than any bridge accepts as its secret.
 const MAX_SECRET_BYTES: u64 = 4096;
+/// More than any file of keys, certificates or variables has.
+const MAX_TEXT_BYTES: u64 = 1 << 20;
 
 /// Reads a secret from a file, or from standard input if the file is `-`. Without a file it asks at the terminal, or
 /// reads standard input if that is no terminal.
@@ -75,10 +77,7 @@ fn read<T>(
         false => std::fs::File::open(path)
             .and_then(|file| file.take(MAX_SECRET_BYTES).read_to_end(&mut bytes)),
     };
-    let name = match path == Path::new("-") {
-        true => "standard input".to_owned(),
-        false => path.display().to_string(),
-    };
+    let name = name_of(path);
     read.map_err(|error| Failure::Usage(format!("{name}: cannot be read: {error}")))?;
     match parse(&name, &bytes) {
         Ok(secret) => Ok(secret),
@@ -86,6 +85,32 @@ fn read<T>(
             "{name}: holds no secret; type it at a terminal, or give it by a file or a pipe"
         ))),
         Err(fault) => Err(Failure::Usage(format!("{name}: {fault}"))),
+    }
+}
+
+/// Reads a text that may hold secrets from a file, or from standard input if the file is `-`.
+pub(super) fn read_text(path: &Path) -> Result<Zeroizing<String>, Failure> {
+    let fault = |what: String| Failure::Usage(format!("{}: {what}", name_of(path)));
+    let mut bytes = Zeroizing::new(Vec::new());
+    let read = match path == Path::new("-") {
+        true => std::io::stdin()
+            .take(MAX_TEXT_BYTES + 1)
+            .read_to_end(&mut bytes),
+        false => std::fs::File::open(path)
+            .and_then(|file| file.take(MAX_TEXT_BYTES + 1).read_to_end(&mut bytes)),
+    };
+    match read.map_err(|error| fault(format!("cannot be read: {error}")))? as u64 {
+        0 => Err(fault(TextFault::Empty.to_string())),
+        1..=MAX_TEXT_BYTES => text::decode(&bytes).map_err(|error| fault(error.to_string())),
+        _ => Err(fault(format!("is larger than {MAX_TEXT_BYTES} bytes"))),
+    }
+}
+
+/// How messages call a file.
+pub(super) fn name_of(path: &Path) -> String {
+    match path == Path::new("-") {
+        true => "standard input".to_owned(),
+        false => path.display().to_string(),
     }
 }
 

@@ -122,6 +122,16 @@ impl ListenCommand {
         }
         let at = |port: u16| SocketAddr::new(address, port).to_string();
         let mut file = NodeFile::open_or_new(home)?;
+        // What `xmpp jitsi listen` has opened beside the port for clients moves with it.
+        let socket =
+            |file: &NodeFile, section, key| file.text(section, key)?.parse::<SocketAddr>().ok();
+        let before = socket(&file, "clients", "listen").map(|it| it.ip());
+        let before = before.filter(|it| !it.is_unspecified() && file.has("clients", "http_listen"));
+        for (section, key) in [("clients", "http_listen"), ("metrics", "listen")] {
+            if let Some(now) = socket(&file, section, key).filter(|it| Some(it.ip()) == before) {
+                file.set(section, key, at(now.port()));
+            }
+        }
         for (section, key, port) in [
             ("component", "listen", 5223),
             ("clients", "listen", 5222),
@@ -356,7 +366,7 @@ fn text(path: &Path) -> Result<&str, Failure> {
 }
 
 /// The message, with a hint to restart a running node.
-fn success(home: &Home, text: &str) -> String {
+pub(super) fn success(home: &Home, text: &str) -> String {
     let runs = process::holder(home).ok().flatten().is_some();
     let next = match runs {
         true => "; the change takes effect after `xmpp disable` and `xmpp enable`",

@@ -60,6 +60,13 @@ impl NodeFile {
         self.document.get(section)?.get(key)?.as_str()
     }
 
+    /// Whether a key is set.
+    pub(crate) fn has(&self, section: &str, key: &str) -> bool {
+        self.document
+            .get(section)
+            .is_some_and(|table| table.get(key).is_some())
+    }
+
     /// The strings of a list; empty if the key is missing.
     pub(crate) fn texts(&self, section: &str, key: &str) -> Vec<String> {
         let value = self.document.get(section).and_then(|table| table.get(key));

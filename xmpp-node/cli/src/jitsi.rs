@@ -1,0 +1,108 @@
+//! `xmpp jitsi`: puts the cluster in the place of Jitsi Meet's Prosody, and shows its conferences.
+
+mod env_file;
+mod proxy;
+mod setup;
+mod shown;
+mod variables;
+
+use std::net::IpAddr;
+
+use clap::Subcommand;
+use xmpp_node_api::admin::{JitsiDetails, JitsiFeatures, Request, Response};
+use xmpp_node_client::admin::AdminClient;
+
+use super::target::Target;
+use super::{Answer, Failure, Output, done, managed, odd, prompt};
+
+#[derive(Debug, Subcommand)]
+pub(super) enum JitsiCommand {
+    /// Open the ports that Jitsi needs, in the configuration of this node. Run it on every member.
+    Listen(proxy::Listen),
+    /// Make the domains, room services and accounts of Jitsi Meet, or replace their settings.
+    Setup(Box<setup::Setup>),
+    /// Print the configuration of the HAProxy that runs beside Jitsi.
+    Haproxy {
+        /// Address at which HAProxy listens [default: all, as in a container].
+        #[arg(long, value_name = "ADDRESS")]
+        bind: Option<IpAddr>,
+    },
+    /// Show jicofo, the videobridges, and how many take part.
+    Status,
+    /// List the conferences, or the participants of one.
+    Conferences {
+        /// The conference as in its URL, `room` or `tenant/room`, or its address.
+        name: Option<String>,
+    },
+    /// End all conferences, and remove what `setup` has made.
+    Remove {
+        /// Do not ask for confirmation.
+        #[arg(long)]
+        yes: bool,
+    },
+}
+
+impl JitsiCommand {
+    pub(super) async fn execute(self, target: &Target, output: Output) -> Result<Answer, Failure> {
+        match self {
+            Self::Listen(listen) => {
+                managed::refuse("where the node listens")?;
+                listen.execute(&target.home()?, output)
+            }
+            Self::Setup(setup) => setup.execute(target, output).await,
+            Self::Haproxy { bind } => {
+                proxy::haproxy(&target.client()?.status().await?, bind, output)
+            }
+            Self::Status => shown::status(&details(&target.client()?).await?, output),
+            Self::Conferences { name } => {
+                shown::conferences(&details(&target.client()?).await?, name.as_deref(), output)
+            }
+            Self::Remove { yes } => {
+                managed::refuse("Jitsi Meet")?;
+                let client = target.client()?;
+                let status = details(&client).await?.status;
+                if let Some(status) = status.as_ref().filter(|_| !yes) {
+                    let warning = format!(
+                        "Jitsi at {} loses its domains and accounts. Conferences that end: {}, participants: {}",
+                        status.domain, status.conferences, status.participants
+                    );
+                    prompt::confirmed(&warning, "remove", "--yes")?;
+                }
+                let text = match status {
+                    Some(_) => "Jitsi Meet is removed; a domain with users of yours stays",
+                    None => "Jitsi Meet was not set up",
+                };
+                done(&client, output, &Request::RemoveJitsi {}, text).await
+            }
+        }
+    }
+}
+
+async fn details(client: &AdminClient) -> Result<JitsiDetails, Failure> {
+    match client.call(&Request::ShowJitsi {}).await? {
+        Response::Jitsi(details) => Ok(*details),
+        other => Err(odd(&other)),
+    }
+}
+
+/// Each feature by the name that `--with` takes, and whether it is on.
+fn switches(features: &JitsiFeatures) -> Vec<(String, bool)> {
+    let fields = serde_json::to_value(features).unwrap_or_default();
+    let fields = fields.as_object().into_iter().flatten();
+    fields
+        .filter_map(|(name, value)| Some((name.replace('_', "-"), value.as_bool()?)))
+        .collect()
+}
+
+/// The features that are on, or those that are off.
+fn enabled(features: &JitsiFeatures, on: bool) -> String {
+    let names = switches(features)
+        .into_iter()
+        .filter(|(_, is)| *is == on)
+        .map(|(name, _)| name);
+    let most = features
+        .max_participants
+        .filter(|_| on)
+        .map(|most| format!("at most {most} participants"));
+    names.chain(most).collect::<Vec<_>>().join(", ")
+}

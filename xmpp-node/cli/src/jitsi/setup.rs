@@ -1,0 +1,361 @@
+//! `xmpp jitsi setup` makes the domains, room services and accounts of Jitsi Meet with one request.
+
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+use std::io::IsTerminal as _;
+use std::path::{Path, PathBuf};
+
+use clap::{ArgGroup, Args};
+use serde::Serialize;
+use serde_json::Value;
+use xmpp_node_api::admin::{
+    Jitsi, JitsiAccount, JitsiFeatures, JitsiLogin, JitsiProgram, Request, Secret,
+};
+use xmpp_node_client::nearest::instead;
+
+use super::variables::{self, Report};
+use super::{enabled, env_file, proxy};
+use crate::domain::tokens::{TokenOptions, described};
+use crate::target::Target;
+use crate::{Answer, Failure, Output, managed, prompt, typed_name};
+
+/// Arguments of `xmpp jitsi setup`.
+#[derive(Debug, Args)]
+#[command(group(ArgGroup::new("source").required(true).args(["env", "domain"])))]
+pub(crate) struct Setup {
+    /// The file `.env` of docker-jitsi-meet, `-` for standard input. Names, passwords and features come from it.
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["jicofo_password_file", "jvb_password_file", "passwords", "guests", "TokenOptions"])]
+    env: Option<PathBuf>,
+    /// Without such a file: the domain of participants, such as meet.jitsi, from which all other names follow.
+    #[arg(long, value_parser = typed_name)]
+    domain: Option<String>,
+    /// File with the password of jicofo [default: a prompt].
+    #[arg(long, value_name = "FILE")]
+    jicofo_password_file: Option<PathBuf>,
+    /// File with the password of the videobridges [default: a prompt].
+    #[arg(long, value_name = "FILE")]
+    jvb_password_file: Option<PathBuf>,
+    /// Participants log in as users of the domain [default: by tokens if their keys are named, else everybody may].
+    #[arg(long, conflicts_with = "TokenOptions")]
+    passwords: bool,
+    /// Admit guests beside those with a password or token.
+    #[arg(long)]
+    guests: bool,
+    /// Switch features on, such as file-sharing, with commas between them.
+    #[arg(long, value_name = "FEATURES", value_delimiter = ',')]
+    with: Vec<String>,
+    /// Switch features off, such as polls.
+    #[arg(long, value_name = "FEATURES", value_delimiter = ',')]
+    without: Vec<String>,
+    /// Show the settings, and ask no node.
+    #[arg(long)]
+    dry_run: bool,
+    #[command(flatten)]
+    tokens: TokenOptions,
+}
+
+/// The result. It has no secrets.
+#[derive(Debug, Serialize)]
+struct Outcome {
+    /// Whether the cluster has the settings now.
+    applied: bool,
+    domain: String,
+    login: String,
+    guest_domain: Option<String>,
+    muc_domain: String,
+    accounts: Vec<String>,
+    relays: Vec<String>,
+    features: JitsiFeatures,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    variables: Option<Report>,
+    /// The listeners that Jitsi needs and that were not found.
+    missing: Vec<String>,
+    /// The lines that Jitsi's `.env` needs, beside passwords and the place of the server.
+    env: Vec<String>,
+}
+
+impl Setup {
+    pub(super) async fn execute(self, target: &Target, output: Output) -> Result<Answer, Failure> {
+        if !self.dry_run {
+            managed::refuse("Jitsi Meet")?;
+        }
+        let (mut jitsi, report) = match &self.env {
+            Some(file) => from_file(file).map(|(jitsi, report)| (jitsi, Some(report)))?,
+            None => (self.named()?, None),
+        };
+        jitsi.features = switched(&jitsi.features, &self.with, &self.without)?;
+        let mut outcome = Outcome::of(&jitsi, report);
+        let has_users = jitsi.login == JitsiLogin::Passwords;
+        let request = Request::SetJitsi(Box::new(jitsi));
+        if let Some(fault) = request.fault() {
+            return Err(Failure::Usage(fault.to_string()));
+        }
+        if !self.dry_run {
+            let client = target.client()?;
+            let status = client.status().await?;
+            client.call(&request).await?;
+            outcome.applied = true;
+            outcome.missing = proxy::missing(&status).await;
+        }
+        let answer = Answer::of(output, &outcome, || {
+            outcome.settings(output) + &outcome.verdict(has_users)
+        })?;
+        Ok(Answer {
+            found: !outcome.missing.is_empty(),
+            ..answer
+        })
+    }
+
+    /// The settings that the options name.
+    fn named(&self) -> Result<Jitsi, Failure> {
+        let login = match self.tokens.read()? {
+            Some(tokens) => JitsiLogin::Tokens { tokens, allow_empty: false },
+            None if self.passwords => JitsiLogin::Passwords,
+            None if self.guests => return Err(Failure::Usage("--guests needs --passwords or the keys of tokens; without them everybody may log in".to_owned())),
+            None => JitsiLogin::Anonymous,
+        };
+        let account = |program, password| JitsiAccount {
+            program,
+            user: None,
+            password,
+        };
+        Ok(Jitsi {
+            domain: self.domain.clone().unwrap_or_default(),
+            accounts: vec![
+                account(
+                    JitsiProgram::Jicofo,
+                    password(self.jicofo_password_file.as_deref(), "jicofo")?,
+                ),
+                account(
+                    JitsiProgram::Jvb,
+                    password(self.jvb_password_file.as_deref(), "jvb")?,
+                ),
+            ],
+            login,
+            guests: self.guests,
+            ..Jitsi::default()
+        })
+    }
+}
+
+fn password(file: Option<&Path>, program: &str) -> Result<Secret, Failure> {
+    if file.is_none() && !std::io::stdin().is_terminal() {
+        return Err(Failure::Usage(format!(
+            "the password of {program} is missing: give it by --{program}-password-file"
+        )));
+    }
+    prompt::secret(file, &format!("Password of {program}"))
+}
+
+fn from_file(file: &Path) -> Result<(Jitsi, Report), Failure> {
+    let text = prompt::read_text(file)?;
+    let variables = env_file::parse(&text, &|name| std::env::var(name).ok());
+    let settings = variables
+        .map_err(|fault| vec![fault])
+        .and_then(|it| variables::settings(&it));
+    settings.map_err(|faults| {
+        Failure::Usage(format!(
+            "{}: nothing was changed\n  {}",
+            prompt::name_of(file),
+            faults.join("\n  ")
+        ))
+    })
+}
+
+/// Switches features by the names that they have in the admin API.
+fn switched(
+    features: &JitsiFeatures,
+    on: &[String],
+    off: &[String],
+) -> Result<JitsiFeatures, Failure> {
+    let local = |error: serde_json::Error| Failure::Local(error.to_string());
+    let mut fields = serde_json::to_value(features).map_err(local)?;
+    for (names, value) in [(on, true), (off, false)] {
+        for name in names {
+            if on.contains(name) && off.contains(name) {
+                return Err(Failure::Usage(format!(
+                    "{name} is in both --with and --without"
+                )));
+            }
+            let Some(field) = fields
+                .get_mut(name.replace('-', "_"))
+                .filter(|it| it.is_boolean())
+            else {
+                let known = super::switches(features);
+                let fix = instead(
+                    name,
+                    known.iter().map(|(name, _)| &**name),
+                    "xmpp jitsi setup --dry-run",
+                );
+                return Err(Failure::Usage(format!("no feature is named {name}: {fix}")));
+            };
+            *field = Value::Bool(value);
+        }
+    }
+    serde_json::from_value(fields).map_err(local)
+}
+
+impl Outcome {
+    fn of(jitsi: &Jitsi, variables: Option<Report>) -> Self {
+        let all = jitsi.domains();
+        let address = |it: &JitsiAccount| {
+            let domain = if it.program.is_hidden() {
+                &all.hidden
+            } else {
+                &all.auth
+            };
+            format!(
+                "{}@{domain}",
+                it.user.as_deref().unwrap_or_else(|| it.program.user())
+            )
+        };
+        let relays = jitsi.relays.iter();
+        Self {
+            applied: false,
+            domain: jitsi.domain.clone(),
+            login: match &jitsi.login {
+                JitsiLogin::Anonymous => "everybody".to_owned(),
+                JitsiLogin::Passwords => "users with passwords".to_owned(),
+                JitsiLogin::Tokens {
+                    tokens,
+                    allow_empty: false,
+                } => described(tokens),
+                JitsiLogin::Tokens {
+                    tokens,
+                    allow_empty: true,
+                } => format!("everybody, or {}", described(tokens)),
+            },
+            guest_domain: jitsi.guests.then(|| all.guest.clone()),
+            muc_domain: all.muc.clone(),
+            accounts: jitsi.accounts.iter().map(address).collect(),
+            relays: relays
+                .map(|it| {
+                    format!(
+                        "{} {}:{} ({})",
+                        it.kind.as_str(),
+                        it.host,
+                        it.port,
+                        it.transport.as_str()
+                    )
+                })
+                .collect(),
+            features: jitsi.features.clone(),
+            env: if variables.is_some() {
+                Vec::new()
+            } else {
+                env_lines(jitsi)
+            },
+            variables,
+            missing: Vec::new(),
+        }
+    }
+
+    fn settings(&self, output: Output) -> String {
+        let mut text = String::new();
+        let mut row = |label: &str, value: &str| {
+            if !value.is_empty() {
+                // Writing to a string cannot fail.
+                let _ = writeln!(text, "{label:<10}: {value}");
+            }
+        };
+        row("Domain", &self.domain);
+        row("Log-in", &self.login);
+        row("Guests", self.guest_domain.as_deref().unwrap_or_default());
+        row("Rooms", &self.muc_domain);
+        row("Accounts", &self.accounts.join(", "));
+        row("Relays", &self.relays.join(", "));
+        row("On", &enabled(&self.features, true));
+        row("Off", &enabled(&self.features, false));
+        let Some(report) = &self.variables else {
+            return text;
+        };
+        row("Taken over", &report.taken.join(", "));
+        let mut by_reason = BTreeMap::<&str, Vec<&str>>::new();
+        for unused in &report.without_effect {
+            by_reason
+                .entry(unused.reason)
+                .or_default()
+                .push(&unused.name);
+        }
+        for (reason, names) in by_reason {
+            row("No effect", &format!("{}: {reason}", names.join(", ")));
+        }
+        match (report.others.len(), output) {
+            (0, _) | (_, Output::Wide) => row("Not for us", &report.others.join(", ")),
+            (count, _) => row(
+                "Not for us",
+                &format!("{count} for Jitsi's other containers; -o wide names them"),
+            ),
+        }
+        report.doubts.iter().for_each(|doubt| row("Check", doubt));
+        text
+    }
+
+    fn verdict(&self, has_users: bool) -> String {
+        let mut text = match (self.applied, &self.missing[..]) {
+            (false, _) => {
+                return "Nothing was changed: run it again without --dry-run\n".to_owned();
+            }
+            (true, []) => format!(
+                "Success: the cluster serves Jitsi Meet at {}\n",
+                self.domain
+            ),
+            (true, missing) => format!(
+                "Warning: the cluster has these settings, but Jitsi cannot use every node yet:\n  {}\nFix: {}\n",
+                missing.join("\n  "),
+                proxy::LISTEN
+            ),
+        };
+        if has_users {
+            text += &format!(
+                "\nAdd those who may log in, also if Prosody had them: xmpp user add NAME@{}\n",
+                self.domain
+            );
+        }
+        if !self.env.is_empty() {
+            text += &format!(
+                "\nJitsi's .env needs the same passwords and keys, and these lines:\n{}\n",
+                self.env.join("\n")
+            );
+        }
+        text + WHERE
+    }
+}
+
+/// The variables by which Jitsi's other containers differ from their defaults.
+fn env_lines(jitsi: &Jitsi) -> Vec<String> {
+    let (all, mut lines) = (jitsi.domains(), Vec::new());
+    if jitsi.domain != Jitsi::default().domain {
+        lines.push(format!("XMPP_DOMAIN={}", jitsi.domain));
+        let named = [
+            ("AUTH", all.auth),
+            ("GUEST", all.guest),
+            ("HIDDEN", all.hidden),
+            ("MUC", all.muc),
+            ("INTERNAL_MUC", all.internal_muc),
+        ];
+        lines.extend(named.map(|(name, domain)| format!("XMPP_{name}_DOMAIN={domain}")));
+    }
+    let wanted = [
+        (jitsi.login != JitsiLogin::Anonymous, "ENABLE_AUTH=1"),
+        (
+            matches!(jitsi.login, JitsiLogin::Tokens { .. }),
+            "AUTH_TYPE=jwt",
+        ),
+        (jitsi.guests, "ENABLE_GUESTS=1"),
+    ];
+    lines.extend(
+        wanted
+            .into_iter()
+            .filter(|(is, _)| *is)
+            .map(|(_, line)| line.to_owned()),
+    );
+    lines
+}
+
+const WHERE: &str = "
+Jitsi reaches the cluster through HAProxy, whose configuration `xmpp jitsi haproxy` prints. With the compose.override.yaml of
+deploy/examples/jitsi, HAProxy takes Prosody's place and name. If it runs elsewhere, put its address into Jitsi's .env:
+XMPP_SERVER=ADDRESS
+XMPP_BOSH_URL_BASE=http://ADDRESS:5280
+";

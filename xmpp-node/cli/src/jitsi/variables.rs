@@ -1,0 +1,332 @@
+//! Turns the variables of docker-jitsi-meet into the settings of the cluster, and says what became of each.
+//!
+//! A variable of the Prosody container is taken over, has no effect for a stated reason, or is refused. Whatever could keep
+//! somebody out of a conference and has no counterpart here is refused. Defaults are those of the images, in which no domain
+//! follows from another.
+
+mod lua;
+mod reader;
+mod unused;
+
+use xmpp_node_api::admin::{
+    Jitsi, JitsiAccount, JitsiFeatures, JitsiLogin, JitsiProgram, Relay, RelayLogin, Request,
+    Secret, TokenKeys, Tokens,
+};
+use xmpp_node_api::config::{RelayKind, Transport};
+use xmpp_node_api::dns_name;
+
+use self::lua::Lua;
+use self::reader::Reader;
+pub(super) use self::reader::Report;
+use super::env_file::Variables;
+
+/// The settings that these variables mean.
+///
+/// # Errors
+/// All faults, each with its line and variable.
+pub(super) fn settings(variables: &Variables) -> Result<(Jitsi, Report), Vec<String>> {
+    let mut env = Reader::new(variables);
+    unused::refuse_missing_features(&mut env);
+    let mut features = features(&mut env);
+    let lua = lua::read(&mut env, &mut features);
+    let login = login(&mut env, &lua, &mut features);
+    let hidden = match env.is_set("XMPP_HIDDEN_DOMAIN") {
+        true => "XMPP_HIDDEN_DOMAIN",
+        false => "XMPP_RECORDER_DOMAIN",
+    };
+    let mut domain = |name, default| {
+        env.text(name)
+            .map_or_else(|| String::from(default), dns_name::normal)
+    };
+    let jitsi = Jitsi {
+        domain: domain("XMPP_DOMAIN", "meet.jitsi"),
+        auth_domain: Some(domain("XMPP_AUTH_DOMAIN", "auth.meet.jitsi")),
+        guest_domain: Some(domain("XMPP_GUEST_DOMAIN", "guest.meet.jitsi")),
+        hidden_domain: Some(domain(hidden, "hidden.meet.jitsi")),
+        muc_domain: Some(domain("XMPP_MUC_DOMAIN", "muc.meet.jitsi")),
+        internal_muc_domain: Some(domain(
+            "XMPP_INTERNAL_MUC_DOMAIN",
+            "internal-muc.meet.jitsi",
+        )),
+        accounts: accounts(&mut env),
+        guests: login != JitsiLogin::Anonymous && env.switch("ENABLE_GUESTS", false),
+        relays: relays(&mut env),
+        admins: env.list("PROSODY_ADMINS"),
+        login,
+        features,
+    };
+    let muc = jitsi.domains().muc;
+    if jitsi.features.tenants
+        && muc
+            .split_once('.')
+            .is_none_or(|(_, rest)| rest != jitsi.domain)
+    {
+        let doubt = format!(
+            "is {muc}, but Jitsi's web page looks for rooms one label below {}, unless ENABLE_SUBDOMAINS=0",
+            jitsi.domain
+        );
+        env.doubt("XMPP_MUC_DOMAIN", &doubt);
+    }
+    if env.is_faultless()
+        && let Some(fault) = Request::SetJitsi(Box::new(jitsi.clone())).fault()
+    {
+        let name = source(&fault.key, &jitsi, hidden);
+        env.refuse(name, &fault.reason);
+    }
+    Ok((jitsi, env.finish()?))
+}
+
+fn features(env: &mut Reader<'_>) -> JitsiFeatures {
+    JitsiFeatures {
+        lobby: env.switch("ENABLE_LOBBY", true),
+        breakout_rooms: env.switch("ENABLE_BREAKOUT_ROOMS", true),
+        av_moderation: env.switch("ENABLE_AV_MODERATION", true),
+        end_conference: env.switch("ENABLE_END_CONFERENCE", true),
+        polls: !env.switch("DISABLE_POLLS", false),
+        tenants: env.switch("ENABLE_SUBDOMAINS", true),
+        validate_nicks: env.switch("PROSODY_ENABLE_MUC_RESOURCE_VALIDATE", true),
+        filter_messages: env.switch("PROSODY_ENABLE_FILTER_MESSAGES", false),
+        hosts_are_moderators: !env.switch("WAIT_FOR_HOST_DISABLE_AUTO_OWNERS", false),
+        max_participants: env.number("MAX_PARTICIPANTS", 1..=1000),
+        ..JitsiFeatures::default()
+    }
+}
+
+fn accounts(env: &mut Reader<'_>) -> Vec<JitsiAccount> {
+    let mut accounts = Vec::new();
+    for (program, user, password, switch) in ACCOUNTS {
+        if switch.is_some_and(|switch| !env.switch(switch, false)) {
+            continue;
+        }
+        match env.text(password) {
+            Some(text) => accounts.push(JitsiAccount {
+                program,
+                user: user.and_then(|user| env.text(user)).map(str::to_owned),
+                password: Secret::new(text.to_owned()),
+            }),
+            None if matches!(program, JitsiProgram::Jicofo | JitsiProgram::Jvb) => {
+                env.refuse(
+                    password,
+                    "must be set: gen-passwords.sh of docker-jitsi-meet writes it",
+                );
+            }
+            None if switch.is_some() => env.doubt(
+                password,
+                &format!("is not set, so the {} cannot log in", program.user()),
+            ),
+            None => {}
+        }
+    }
+    accounts
+}
+
+fn login(env: &mut Reader<'_>, lua: &Lua, features: &mut JitsiFeatures) -> JitsiLogin {
+    if !env.switch("ENABLE_AUTH", false) {
+        if env.is_set("AUTH_TYPE") {
+            env.doubt(
+                "ENABLE_AUTH",
+                "is off, so everybody may log in, whatever AUTH_TYPE says",
+            );
+        }
+        return JitsiLogin::Anonymous;
+    }
+    env.only("PROSODY_GUEST_AUTH_TYPE", &["jitsi-anonymous", "anonymous"]);
+    let name = match env.is_set("PROSODY_AUTH_TYPE") {
+        true => "PROSODY_AUTH_TYPE",
+        false => "AUTH_TYPE",
+    };
+    if env.only(name, &["internal", "jwt"]) != Some("jwt") {
+        return JitsiLogin::Passwords;
+    }
+    env.only("JWT_AUTH_TYPE", &["token"]);
+    env.only("JWT_TOKEN_AUTH_MODULE", &["token_verification"]);
+    features.verify_subject = env.switch("JWT_ENABLE_DOMAIN_VERIFICATION", false);
+    let (keys, usual) = if let Some(url) = &lua.keys_url {
+        if env.is_set("JWT_ASAP_KEYSERVER") {
+            env.doubt(
+                "JWT_ASAP_KEYSERVER",
+                "is not asked: tokens need a key from cache_keys_url",
+            );
+        }
+        (TokenKeys::JwksUrl(url.clone()), "RS256")
+    } else if let Some(url) = env.text("JWT_ASAP_KEYSERVER") {
+        (TokenKeys::KeyServer(url.to_owned()), "RS256")
+    } else {
+        let secret = env.lua_secret("JWT_APP_SECRET").unwrap_or_else(|| {
+            env.refuse("JWT_APP_SECRET", "must be set for tokens, or else JWT_ASAP_KEYSERVER, or cache_keys_url in XMPP_CONFIGURATION");
+            Secret::new(String::new())
+        });
+        (TokenKeys::Key(secret), "HS256")
+    };
+    let mut issuers = env.list("JWT_ACCEPTED_ISSUERS");
+    if issuers.is_empty() {
+        match env.text("JWT_APP_ID") {
+            Some(id) => issuers.push(id.to_owned()),
+            None => env.refuse(
+                "JWT_APP_ID",
+                "must be set for tokens, or else JWT_ACCEPTED_ISSUERS",
+            ),
+        }
+    }
+    JitsiLogin::Tokens {
+        tokens: Tokens {
+            keys,
+            algorithm: Some(env.text("JWT_SIGN_TYPE").unwrap_or(usual).to_owned()),
+            issuers,
+            audiences: env.list("JWT_ACCEPTED_AUDIENCES"),
+            room_optional: lua.room_optional,
+        },
+        allow_empty: env.switch("JWT_ALLOW_EMPTY", false),
+    }
+}
+
+fn relays(env: &mut Reader<'_>) -> Vec<Relay> {
+    let mut relays = Vec::new();
+    for (kind, hosts, port) in RELAYS {
+        let hosts = env.list(hosts);
+        if hosts.is_empty() {
+            continue;
+        }
+        let port = env.number(port, 1..=u16::MAX).unwrap_or(443);
+        let (transports, login) = match kind {
+            RelayKind::Stun => (vec![Transport::Udp], None),
+            RelayKind::Turn => (transports(env), relay_login(env)),
+            RelayKind::Turns => (vec![Transport::Tcp], relay_login(env)),
+        };
+        for host in hosts {
+            relays.extend(transports.iter().map(|&transport| Relay {
+                kind,
+                host: dns_name::normal(&host),
+                port,
+                transport,
+                login: login.clone(),
+            }));
+        }
+    }
+    relays
+}
+
+fn transports(env: &mut Reader<'_>) -> Vec<Transport> {
+    let mut transports = Vec::new();
+    for name in env.list("TURN_TRANSPORT") {
+        match name.to_ascii_lowercase().as_str() {
+            "udp" => transports.push(Transport::Udp),
+            "tcp" => transports.push(Transport::Tcp),
+            _ => env.refuse(
+                "TURN_TRANSPORT",
+                "must be udp, tcp, or both with a comma between them",
+            ),
+        }
+    }
+    if transports.is_empty() {
+        transports.push(Transport::Tcp);
+    }
+    transports
+}
+
+fn relay_login(env: &mut Reader<'_>) -> Option<RelayLogin> {
+    if let Some(secret) = env.lua_secret("TURN_CREDENTIALS") {
+        let ttl_seconds = env.number("TURN_TTL", 60..=2_592_000).unwrap_or(86_400);
+        return Some(RelayLogin::Secret {
+            secret,
+            ttl_seconds,
+        });
+    }
+    match (env.text("TURN_USERNAME"), env.lua_secret("TURN_PASSWORD")) {
+        (Some(name), Some(password)) => {
+            return Some(RelayLogin::Password {
+                username: name.to_owned(),
+                password,
+            });
+        }
+        (Some(_), None) => env.refuse("TURN_USERNAME", "needs TURN_PASSWORD"),
+        (None, Some(_)) => env.refuse("TURN_PASSWORD", "needs TURN_USERNAME"),
+        (None, None) => {}
+    }
+    None
+}
+
+/// The variable from which a field of the request comes.
+fn source(field: &str, jitsi: &Jitsi, hidden: &'static str) -> &'static str {
+    let at = field
+        .split(['[', ']'])
+        .nth(1)
+        .and_then(|it| it.parse::<usize>().ok());
+    let account = at.and_then(|at| jitsi.accounts.get(at));
+    let account =
+        account.and_then(|it| ACCOUNTS.iter().find(|(program, ..)| *program == it.program));
+    let relay = at.and_then(|at| jitsi.relays.get(at));
+    let hosts = relay.and_then(|it| RELAYS.iter().find(|(kind, ..)| *kind == it.kind));
+    let has_key_server = matches!(&jitsi.login, JitsiLogin::Tokens { tokens, .. } if matches!(tokens.keys, TokenKeys::KeyServer(_)));
+    match (field.split('[').next().unwrap_or_default(), account, hosts) {
+        ("accounts", Some((_, Some(user), ..)), _) if !field.ends_with("password") => user,
+        ("accounts", Some((_, _, password, _)), _) => password,
+        ("relays", ..) if field.ends_with("secret") => "TURN_CREDENTIALS",
+        ("relays", ..) if field.ends_with("login") => "TURN_PASSWORD",
+        ("relays", _, Some((_, hosts, _))) => hosts,
+        ("relays", ..) => "TURN_HOST",
+        ("auth_domain", ..) => "XMPP_AUTH_DOMAIN",
+        ("guest_domain", ..) => "XMPP_GUEST_DOMAIN",
+        ("hidden_domain", ..) => hidden,
+        ("muc_domain", ..) => "XMPP_MUC_DOMAIN",
+        ("internal_muc_domain", ..) => "XMPP_INTERNAL_MUC_DOMAIN",
+        ("admins", ..) => "PROSODY_ADMINS",
+        ("features.wait_for_host", ..) => "XMPP_MUC_MODULES",
+        ("login.tokens.keys", ..) if has_key_server => "JWT_ASAP_KEYSERVER",
+        ("login.tokens.keys", ..) => "XMPP_CONFIGURATION",
+        ("login.tokens.algorithm", ..) => "JWT_SIGN_TYPE",
+        ("login.tokens.issuers", ..) => "JWT_ACCEPTED_ISSUERS",
+        ("login.tokens.audiences", ..) => "JWT_ACCEPTED_AUDIENCES",
+        _ => "XMPP_DOMAIN",
+    }
+}
+
+/// A program, and the variables with its user, with its password, and that switches it on.
+type Account = (
+    JitsiProgram,
+    Option<&'static str>,
+    &'static str,
+    Option<&'static str>,
+);
+
+const ACCOUNTS: [Account; 6] = [
+    (JitsiProgram::Jicofo, None, "JICOFO_AUTH_PASSWORD", None),
+    (
+        JitsiProgram::Jvb,
+        Some("JVB_AUTH_USER"),
+        "JVB_AUTH_PASSWORD",
+        None,
+    ),
+    (
+        JitsiProgram::Jibri,
+        Some("JIBRI_XMPP_USER"),
+        "JIBRI_XMPP_PASSWORD",
+        None,
+    ),
+    (
+        JitsiProgram::Jigasi,
+        Some("JIGASI_XMPP_USER"),
+        "JIGASI_XMPP_PASSWORD",
+        None,
+    ),
+    (
+        JitsiProgram::Recorder,
+        Some("JIBRI_RECORDER_USER"),
+        "JIBRI_RECORDER_PASSWORD",
+        Some("ENABLE_RECORDING"),
+    ),
+    (
+        JitsiProgram::Transcriber,
+        Some("JIGASI_TRANSCRIBER_USER"),
+        "JIGASI_TRANSCRIBER_PASSWORD",
+        Some("ENABLE_TRANSCRIPTIONS"),
+    ),
+];
+const RELAYS: [(RelayKind, &str, &str); 3] = [
+    (RelayKind::Stun, "STUN_HOST", "STUN_PORT"),
+    (RelayKind::Turn, "TURN_HOST", "TURN_PORT"),
+    (RelayKind::Turns, "TURNS_HOST", "TURNS_PORT"),
+];
+
+#[cfg(test)]
+mod tests;

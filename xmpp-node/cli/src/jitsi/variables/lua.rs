@@ -1,0 +1,173 @@
+//! The variables that add modules and lines of Lua to Prosody. Known ones become settings. All others are refused, since they
+//! may be somebody's access control.
+
+use xmpp_node_api::admin::JitsiFeatures;
+
+use super::reader::Reader;
+use crate::jitsi::env_file::name_length;
+
+/// The options for tokens that have no variable of their own.
+#[derive(Default)]
+pub(super) struct Lua {
+    pub(super) keys_url: Option<String>,
+    pub(super) room_optional: bool,
+}
+
+/// Reads all such variables, also those that only later images have.
+pub(super) fn read(env: &mut Reader<'_>, features: &mut JitsiFeatures) -> Lua {
+    let mut lua = Lua::default();
+    let is_ours = |name: &&str| {
+        ["XMPP_", "GLOBAL_", "PROSODY_"]
+            .iter()
+            .any(|it| name.starts_with(it))
+    };
+    // In this order GLOBAL_CONFIG comes first, which the others overrule.
+    for name in env.names().filter(is_ours) {
+        if name.ends_with("_MODULES") {
+            for module in env.list(name) {
+                self::module(env, name, &module, features);
+            }
+        } else if name.ends_with("_CONFIGURATION") || name == "GLOBAL_CONFIG" {
+            let separator = if name == "GLOBAL_CONFIG" { "\\n" } else { "," };
+            let lines = env
+                .text(name)
+                .unwrap_or_default()
+                .split(separator)
+                .flat_map(str::lines)
+                .map(str::trim);
+            for line in lines.filter(|it| !it.is_empty()) {
+                option(env, name, line, &mut lua, features);
+            }
+        }
+    }
+    if features.all_moderators && env.is_set("JWT_ACCEPTED_ALLOWNER_ISSUERS") {
+        env.refuse(
+            "JWT_ACCEPTED_ALLOWNER_ISSUERS",
+            "muc_allowners cannot be limited to some issuers here",
+        );
+    }
+    lua
+}
+
+fn module(env: &mut Reader<'_>, name: &str, module: &str, features: &mut JitsiFeatures) {
+    let switch = match module {
+        "token_affiliation" => &mut features.token_affiliation,
+        "muc_wait_for_host" => &mut features.wait_for_host,
+        "muc_allowners" => &mut features.all_moderators,
+        "filter_messages" => &mut features.filter_messages,
+        "muc_resource_validate" => &mut features.validate_nicks,
+        "muc_domain_mapper" => &mut features.tenants,
+        "muc_filter_access" if name == "XMPP_INTERNAL_MUC_MODULES" => return,
+        _ if BUILT_IN.split(' ').any(|it| it == module) => return,
+        _ if REPORTING.split(' ').any(|it| it == module) => {
+            return env.skip(
+                format!("{module} in {name}"),
+                "this server lacks the module, which only reports",
+            );
+        }
+        _ => {
+            let shown = if name_length(module) == module.len() {
+                module
+            } else {
+                "with such a name"
+            };
+            return env.refuse(
+                name,
+                &format!("this server has no module {shown}; {REMOVE}"),
+            );
+        }
+    };
+    if name == CONFERENCES {
+        *switch = true;
+    } else if !env.list(CONFERENCES).iter().any(|it| it == module) {
+        env.refuse(
+            name,
+            &format!(
+                "{module} is a rule for whole conferences: name it in {CONFERENCES}, or remove it"
+            ),
+        );
+    }
+}
+
+fn option(
+    env: &mut Reader<'_>,
+    name: &str,
+    line: &str,
+    lua: &mut Lua,
+    features: &mut JitsiFeatures,
+) {
+    let (key, rest) = line.split_at(name_length(line));
+    let Some(value) = rest
+        .trim_start()
+        .strip_prefix('=')
+        .filter(|_| !key.is_empty())
+    else {
+        return env.refuse(
+            name,
+            &format!("has Lua that is not of the form name = value; {REMOVE}"),
+        );
+    };
+    let value = value.trim_end_matches(';').trim();
+    let of_hosts = matches!(name, "XMPP_CONFIGURATION" | "GLOBAL_CONFIG");
+    let of_rooms = matches!(name, "XMPP_MUC_CONFIGURATION" | "GLOBAL_CONFIG");
+    match (key, value.parse::<bool>()) {
+        ("cache_keys_url", _) if of_hosts => match string(value) {
+            Some(url) => lua.keys_url = Some(url),
+            None => env.refuse(name, "cache_keys_url must be a URL in quotes"),
+        },
+        ("asap_require_room_claim", Ok(required)) if of_hosts => lua.room_optional = !required,
+        ("wait_for_host_disable_auto_owners", Ok(off)) if of_rooms => {
+            features.hosts_are_moderators &= !off
+        }
+        ("muc_room_locking" | "muc_room_allow_persistent" | "muc_tombstones", Ok(false))
+        | (
+            "muc_room_default_public_jids" | "consider_bosh_secure" | "consider_websocket_secure",
+            Ok(true),
+        ) => {}
+        ("cross_domain_bosh" | "cross_domain_websocket", Ok(true)) => {
+            env.skip(
+                format!("{key} in {name}"),
+                "clients.websocket_origins decides which pages may connect",
+            );
+        }
+        _ => env.refuse(
+            name,
+            &format!("this server has no counterpart of {key} with that value there; {REMOVE}"),
+        ),
+    }
+}
+
+/// The value of a string in quotes.
+fn string(literal: &str) -> Option<String> {
+    let quote = literal
+        .chars()
+        .next()
+        .filter(|it| matches!(it, '"' | '\''))?;
+    unescaped(literal[1..].strip_suffix(quote)?, quote)
+}
+
+/// What Lua reads between two such quotes; none if the text ends the string, or has a rare escape.
+pub(super) fn unescaped(text: &str, quote: char) -> Option<String> {
+    let (mut value, mut rest) = (String::new(), text.chars());
+    while let Some(next) = rest.next() {
+        value.push(match next {
+            '\\' => match rest.next()? {
+                'n' => '\n',
+                same @ ('\\' | '"' | '\'') => same,
+                _ => return None,
+            },
+            _ if next == quote => return None,
+            _ => next,
+        });
+    }
+    Some(value)
+}
+
+const CONFERENCES: &str = "XMPP_MUC_MODULES";
+const REMOVE: &str = "it may control access, so remove it only if you can do without it";
+/// Modules whose work this server always does, or does by another variable.
+const BUILT_IN: &str = "persistent_lobby presence_identity muc_hide_all muc_meeting_id muc_password_whitelist jitsi_permissions \
+    jitsi_session features_identity conference_duration external_services smacks bosh websocket ping";
+/// Modules that decide nothing.
+const REPORTING: &str = "muc_census muc_size measure_message_count measure_stanza_counts http_openmetrics log_ringbuffer \
+    debug_traceback jibri_session";

@@ -1,0 +1,171 @@
+//! Files of installations, and the settings that they become.
+
+use super::*;
+use crate::jitsi::env_file::parse;
+
+const PASSWORDS: &str = "JICOFO_AUTH_PASSWORD=hunter1\nJVB_AUTH_PASSWORD=hunter2\n";
+const JWT: &str = "ENABLE_AUTH=1\nAUTH_TYPE=jwt\nJWT_APP_ID=app\n";
+
+fn read(lines: &str) -> Result<(Jitsi, Report), Vec<String>> {
+    settings(&parse(&format!("{PASSWORDS}{lines}"), &|_| None).expect("a file"))
+}
+
+fn tokens(lines: &str) -> Tokens {
+    match read(&format!("{JWT}{lines}")).expect(lines).0.login {
+        JitsiLogin::Tokens { tokens, .. } => tokens,
+        other => panic!("{other:?}"),
+    }
+}
+
+#[test]
+fn each_variable_of_a_usual_file_is_accounted_for() {
+    let lines = "HTTP_PORT=8000\nTZ=UTC\nJIBRI_XMPP_PASSWORD=a\nJIBRI_RECORDER_PASSWORD=b\nJIGASI_XMPP_PASSWORD=\nPROSODY_NEW=1";
+    let (jitsi, report) = read(lines).expect("taken");
+    assert_eq!(jitsi.domains(), Jitsi::default().domains());
+    assert_eq!(
+        (&jitsi.login, &jitsi.features),
+        (&JitsiLogin::Anonymous, &JitsiFeatures::default())
+    );
+    assert_eq!(
+        report.taken,
+        [
+            "JIBRI_XMPP_PASSWORD",
+            "JICOFO_AUTH_PASSWORD",
+            "JVB_AUTH_PASSWORD"
+        ]
+    );
+    let unused: Vec<&str> = report.without_effect.iter().map(|it| &*it.name).collect();
+    assert_eq!(unused, ["JIBRI_RECORDER_PASSWORD", "PROSODY_NEW", "TZ"]);
+    assert_eq!(
+        (report.others, report.doubts),
+        (vec!["HTTP_PORT".to_owned()], vec![])
+    );
+}
+
+#[test]
+fn no_domain_follows_from_another_as_in_the_images() {
+    let (jitsi, report) =
+        read("XMPP_DOMAIN=Meet.Example.test\nXMPP_RECORDER_DOMAIN=rec.example.test")
+            .expect("taken");
+    let all = jitsi.domains();
+    assert_eq!(
+        [&*jitsi.domain, &all.auth, &all.hidden],
+        ["meet.example.test", "auth.meet.jitsi", "rec.example.test"]
+    );
+    assert!(report.doubts[0].starts_with("XMPP_MUC_DOMAIN is muc.meet.jitsi"));
+}
+
+#[test]
+fn tokens_have_the_defaults_of_prosody() {
+    let by_secret = tokens("JWT_APP_SECRET=a\\\\b");
+    assert_eq!(
+        by_secret.keys,
+        TokenKeys::Key(Secret::new("a\\b".to_owned()))
+    );
+    assert_eq!(
+        (by_secret.algorithm.as_deref(), by_secret.issuers),
+        (Some("HS256"), vec!["app".to_owned()])
+    );
+    let by_url = tokens(
+        "JWT_APP_SECRET=x\nJWT_ACCEPTED_ISSUERS=a, b\n\
+         XMPP_CONFIGURATION=cache_keys_url = \"https://id.example.test/certs\",asap_require_room_claim=false;",
+    );
+    assert_eq!(
+        by_url.keys,
+        TokenKeys::JwksUrl("https://id.example.test/certs".to_owned())
+    );
+    assert_eq!(
+        (
+            by_url.algorithm.as_deref(),
+            by_url.issuers.len(),
+            by_url.room_optional
+        ),
+        (Some("RS256"), 2, true)
+    );
+}
+
+#[test]
+fn known_modules_become_features() {
+    let lines = "ENABLE_AUTH=true\nENABLE_GUESTS=1\nDISABLE_POLLS=1\nXMPP_MODULES=persistent_lobby,muc_size\n\
+                 XMPP_MUC_MODULES=muc_wait_for_host, token_affiliation,\nXMPP_BREAKOUT_MUC_MODULES=token_affiliation";
+    let (jitsi, report) = read(lines).expect("taken");
+    let features = JitsiFeatures {
+        wait_for_host: true,
+        token_affiliation: true,
+        polls: false,
+        ..JitsiFeatures::default()
+    };
+    assert_eq!(
+        (jitsi.login, jitsi.guests, jitsi.features),
+        (JitsiLogin::Passwords, true, features)
+    );
+    assert_eq!(report.without_effect[0].name, "muc_size in XMPP_MODULES");
+}
+
+#[test]
+fn each_turn_host_is_a_relay_for_each_transport() {
+    let lines = "STUN_HOST=s.test\nTURN_HOST=a.test,b.test\nTURN_TRANSPORT=udp,tcp\nTURN_PORT=3478\nTURNS_HOST=a.test\nTURN_CREDENTIALS=x";
+    let relays = read(lines).expect("taken").0.relays;
+    let shown = |it: &Relay| {
+        format!(
+            "{} {}:{} {} {}",
+            it.kind.as_str(),
+            it.host,
+            it.port,
+            it.transport.as_str(),
+            it.login.is_some()
+        )
+    };
+    assert_eq!(
+        relays.iter().map(shown).collect::<Vec<_>>(),
+        [
+            "stun s.test:443 udp false",
+            "turn a.test:3478 udp true",
+            "turn a.test:3478 tcp true",
+            "turn b.test:3478 udp true",
+            "turn b.test:3478 tcp true",
+            "turns a.test:443 tcp true"
+        ]
+    );
+}
+
+#[test]
+fn a_refusal_names_line_and_variable_and_no_secret() {
+    let with_tokens = |line| format!("{line}\n{JWT}JWT_APP_SECRET=hunter3");
+    for lines in [
+        "XMPP_MUC_MODULES=token_affiliation,our_own_check",
+        "XMPP_MODULES=muc_allowners",
+        "XMPP_FUTURE_MODULES=other",
+        "GLOBAL_CONFIG=api_key = \"hunter3\"",
+        "XMPP_CONFIGURATION=Include \"hunter3\"",
+        "XMPP_CONFIGURATION=asap_require_room_claim = false allow_empty_token = true",
+        "AUTH_TYPE=ldap\nENABLE_AUTH=1",
+        "ENABLE_VISITORS=1",
+        "PROSODY_RESERVATION_ENABLED=true",
+        "ENABLE_AUTH=no",
+        "ENABLE_AUTH=${FROM_THE_SHELL}",
+        "JVB_AUTH_PASSWORD=a$hunter3",
+        "JVB_AUTH_PASSWORD=hunter3\u{200b}",
+        "JVB_AUTH_PASSWORD=",
+        "JVB_AUTH_USER=focus",
+        "MAX_PARTICIPANTS=5000",
+        "XMPP_AUTH_DOMAIN=meet.jitsi",
+        "TURNS_HOST=turn.example.test:443",
+        "XMPP_MUC_MODULES=muc_wait_for_host",
+        &with_tokens("JWT_SIGN_TYPE=none"),
+        &with_tokens("JWT_TOKEN_AUTH_MODULE=ours"),
+        &with_tokens("JWT_ASAP_KEYSERVER=https://me:hunter3@keys.example.test"),
+    ] {
+        let faults = read(lines).expect_err(lines);
+        let name = lines.split('=').next().unwrap_or_default();
+        assert!(
+            faults.len() == 1 && faults[0].starts_with(&format!("line 3: {name}: ")),
+            "{faults:?}"
+        );
+        assert!(!faults[0].contains("hunter"), "{faults:?}");
+    }
+    assert!(
+        read("AUTH_TYPE=ldap\nCONFIG=$UNSET/jitsi").is_ok(),
+        "neither has an effect"
+    );
+}

@@ -1,0 +1,112 @@
+//! The variables of the Prosody container that become no setting: why they have no effect, or are refused.
+
+use super::reader::Reader;
+
+/// Refuses the features that this server does not have.
+pub(super) fn refuse_missing_features(env: &mut Reader<'_>) {
+    env.only("PROSODY_MODE", &["client"]);
+    for (name, feature) in MISSING {
+        if env.switch(name, false) {
+            env.refuse(
+                name,
+                &format!("this server has no {feature}; set it to 0 if you can do without"),
+            );
+        }
+    }
+    if env.switch("ENABLE_JVB_XMPP_SERVER", false) {
+        env.doubt("ENABLE_JVB_XMPP_SERVER", "keeps the videobridges at another XMPP server, so the cluster will report them as missing");
+    }
+}
+
+/// Why a variable that was not read has no effect; none if it is for another container.
+pub(super) fn reason(name: &str) -> Option<&'static str> {
+    let fits = |pattern: &str| {
+        pattern
+            .strip_suffix('*')
+            .map_or(pattern == name, |prefix| name.starts_with(prefix))
+    };
+    let found = REASONS
+        .iter()
+        .find(|(patterns, _)| patterns.split(' ').any(fits));
+    found.map(|(_, reason)| *reason)
+}
+
+const MISSING: [(&str, &str); 6] = [
+    ("ENABLE_VISITORS", "visitors"),
+    ("PROSODY_RESERVATION_ENABLED", "reservations"),
+    ("ENABLE_JAAS_COMPONENTS", "components of JaaS"),
+    ("ENABLE_AUDIO_TRANSLATION", "audio translation"),
+    ("PROSODY_ENABLE_S2S", "connections to other servers"),
+    (
+        "PROSODY_MUC_RESOURCE_VALIDATE_ANONYMOUS_STRICT",
+        "rule that ties the nick of a guest to its address",
+    ),
+];
+
+/// Names, or their beginnings with `*`. The first row that fits counts.
+const REASONS: [(&str, &str); 19] = [
+    (
+        "JIBRI_RECORDER_USER JIBRI_RECORDER_PASSWORD",
+        "the recorder needs ENABLE_RECORDING=1 and its password",
+    ),
+    (
+        "JIGASI_TRANSCRIBER_USER JIGASI_TRANSCRIBER_PASSWORD",
+        "the transcriber needs ENABLE_TRANSCRIPTIONS=1 and its password",
+    ),
+    (
+        "JIBRI_XMPP_USER JIGASI_XMPP_USER",
+        "the account has no password",
+    ),
+    (
+        "AUTH_TYPE PROSODY_AUTH_TYPE PROSODY_GUEST_AUTH_TYPE ENABLE_GUESTS JWT_* LDAP_* MATRIX_*",
+        "the chosen way to log in does not use it",
+    ),
+    ("STUN_PORT TURN_* TURNS_*", "no relay uses it"),
+    ("XMPP_RECORDER_DOMAIN", "XMPP_HIDDEN_DOMAIN replaces it"),
+    (
+        "XMPP_PORT PROSODY_HTTP_PORT",
+        "HAProxy listens there, and the nodes keep their ports",
+    ),
+    (
+        "ENABLE_IPV6 PROSODY_TRUSTED_PROXIES",
+        "`xmpp listen` and `xmpp jitsi listen` set the addresses of nodes and proxies",
+    ),
+    (
+        "ENABLE_XMPP_WEBSOCKET",
+        "the nodes serve both WebSocket and BOSH",
+    ),
+    (
+        "PROSODY_C2S_REQUIRE_ENCRYPTION",
+        "port 5222 always requires TLS",
+    ),
+    (
+        "PROSODY_C2S_LIMIT PROSODY_DISABLE_C2S_LIMIT PROSODY_ENABLE_RATE_LIMITS PROSODY_RATE_LIMIT_*",
+        "each node has its own limits, such as clients.bytes_per_second and clients.anonymous_per_address",
+    ),
+    (
+        "LOG_LEVEL PROSODY_LOG_CONFIG TZ",
+        "each node has its own log",
+    ),
+    (
+        "PROSODY_ENABLE_METRICS PROSODY_METRICS_* PROSODY_ENABLE_STANZA_COUNTS",
+        "each node has its own metrics",
+    ),
+    ("GC_*", "this server has no garbage collector"),
+    (
+        "PROSODY_ENABLE_RECORDING_METADATA",
+        "this server adds nothing to the requests for recordings",
+    ),
+    (
+        "JICOFO_COMPONENT_SECRET JIBRI_SIP_BREWERY_MUC PUBLIC_URL",
+        "this server does not need it",
+    ),
+    (
+        "ENABLE_S2S PROSODY_S2S_* PROSODY_DISABLE_S2S_LIMIT XMPP_SERVER_S2S_PORT PROSODY_VISITOR* VISITORS_*",
+        "there are no visitors, and no connections to other servers",
+    ),
+    (
+        "PROSODY_RESERVATION_* PROSODY_MUC_RESOURCE_VALIDATE_ANON_METHODS",
+        "its feature is off",
+    ),
+    ("PROSODY_*", "this release does not know it"),
+];
