@@ -1,4 +1,4 @@
-"""Stand-ins for jicofo and a videobridge speak their part of a conference, in their order, at rooms as docs/jitsi.md sets them up.
+"""Stand-ins for jicofo and a videobridge speak their part of a conference, in their order, at the rooms of `xmpp room serve`.
 
 Neither program is in a package registry. So this shows that the server answers what their source code asks, and not that they work.
 """
