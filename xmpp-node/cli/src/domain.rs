@@ -1,3 +1,349 @@
 //! `xmpp domain list`, `add`, `set` and `remove`: the domains of users, and how clients log in at each.
 
 pub(super) mod tokens;
+
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+use xmpp_node_api::admin::{
+    Certificate, Domain, DomainPart, DomainStatus, Request, Response, Secret,
+};
+use xmpp_node_client::admin::AdminClient;
+use xmpp_node_client::nearest::instead;
+
+use self::tokens::{TokenOptions, described};
+use super::setup::FirstDomain;
+use super::target::Target;
+use super::terminal::inline;
+use super::{Answer, Failure, Output, done, managed, odd, prompt, typed_name};
+
+/// Arguments of `xmpp domain`.
+// With `args_conflicts_with_subcommands`, `xmpp domain --node DIR list` would set the domain `list`.
+#[derive(Debug, Args)]
+#[command(
+    subcommand_negates_reqs = true,
+    override_usage = "xmpp domain [OPTIONS] <DOMAIN>\n       xmpp domain [OPTIONS] <COMMAND>"
+)]
+pub(super) struct DomainCommand {
+    /// The first domain, which is that of bridges, and of users who are named without one.
+    #[arg(required = true, value_parser = typed_name)]
+    domain: Option<String>,
+    /// Name of this node, unique in the cluster [default: its present name, or that of the host].
+    #[arg(long, value_parser = typed_name)]
+    name: Option<String>,
+    #[command(subcommand)]
+    command: Option<Further>,
+}
+
+#[derive(Debug, Subcommand)]
+enum Further {
+    /// List the domains of users in the running cluster.
+    List,
+    /// Add a domain of users to the running cluster.
+    Add(Box<Change>),
+    /// Change a domain. What is not named stays, but the options for tokens replace all rules for tokens.
+    Set(Box<Change>),
+    /// Remove a domain, and end the sessions there. The first domain gets the settings of the nodes' files back.
+    Remove {
+        /// The domain.
+        #[arg(value_parser = typed_name)]
+        domain: String,
+        /// Remove its users too, with their contacts and waiting messages [default: refuse if it has any].
+        #[arg(long)]
+        users: bool,
+        /// Do not ask for confirmation of --users.
+        #[arg(long)]
+        yes: bool,
+    },
+}
+
+#[derive(Debug, Args)]
+struct Change {
+    /// The domain.
+    #[arg(value_parser = typed_name)]
+    domain: String,
+    /// Let its users log in with their passwords [new domain: true, unless another way is named].
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    passwords: Option<bool>,
+    /// Let anybody log in without password and token.
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    anonymous: Option<bool>,
+    /// Resources that a user may have at once, or 0 for `clients.resources` of the nodes.
+    #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u32).range(0..=1000))]
+    resources: Option<u32>,
+    /// PEM file with the certificate that its clients are shown, followed by intermediates.
+    // `--certificate` and `--key` are for the admin port.
+    #[arg(long, value_name = "FILE", requires = "key_file")]
+    certificate_file: Option<PathBuf>,
+    /// PEM file with the private key of that certificate.
+    #[arg(long, value_name = "FILE", requires = "certificate_file")]
+    key_file: Option<PathBuf>,
+    /// Show its clients the certificate of the node.
+    #[arg(long, conflicts_with = "certificate_file")]
+    no_certificate: bool,
+    /// Accept no tokens.
+    #[arg(long, conflicts_with = "keys")]
+    no_tokens: bool,
+    #[command(flatten)]
+    tokens: TokenOptions,
+}
+
+impl DomainCommand {
+    pub(super) async fn execute(self, target: &Target, output: Output) -> Result<Answer, Failure> {
+        match (self.domain, self.name, self.command) {
+            (None, None, Some(command)) => command.execute(&target.client()?, output).await,
+            (Some(domain), name, None) => {
+                managed::refuse("the domain")?;
+                FirstDomain { domain, name }.execute(&target.home()?, output)
+            }
+            _ => Err(Failure::Usage(
+                "the domain comes after list, add, set or remove, and these take no --name"
+                    .to_owned(),
+            )),
+        }
+    }
+}
+
+impl Further {
+    async fn execute(self, client: &AdminClient, output: Output) -> Result<Answer, Failure> {
+        let all = list(client).await?;
+        let known = |name: &str| {
+            all.iter().find(|it| it.name == name).ok_or_else(|| {
+                let fix = instead(name, all.iter().map(|it| &*it.name), "xmpp domain list");
+                Failure::refused(format!("no domain is named {name}"), fix)
+            })
+        };
+        let (request, text) = match self {
+            Self::List => return Answer::of(output, &all, || all.iter().map(render).collect()),
+            Self::Add(change) if known(&change.domain).is_ok() => {
+                let name = &change.domain;
+                return Err(Failure::refused(
+                    format!("the domain {name} exists"),
+                    format!("`xmpp domain set {name}` changes it"),
+                ));
+            }
+            Self::Add(change) => change.request(None)?,
+            Self::Set(change) => change.request(Some(known(&change.domain)?))?,
+            Self::Remove { domain, users, yes } => {
+                let text = match known(&domain)?.first {
+                    true => format!("{domain} has the settings of the nodes' files"),
+                    false => format!("the domain {domain} is removed"),
+                };
+                if users && !yes {
+                    let warning = format!(
+                        "All users of {domain} are removed, with their contacts and waiting messages"
+                    );
+                    prompt::confirmed(&warning, "remove", "--yes")?;
+                }
+                (
+                    Request::RemoveDomain {
+                        name: domain,
+                        users,
+                    },
+                    text,
+                )
+            }
+        };
+        done(client, output, &request, &text).await
+    }
+}
+
+impl Change {
+    /// The request for a new domain or for an existing one, and what to say after it.
+    fn request(&self, before: Option<&DomainStatus>) -> Result<(Request, String), Failure> {
+        let tokens = self.tokens.read()?;
+        let certificate = match (&self.certificate_file, &self.key_file) {
+            (Some(chain), Some(key)) => Some(Certificate {
+                chain: prompt::read_text(chain)?.to_string(),
+                key: Secret::new(prompt::read_text(key)?.to_string()),
+            }),
+            _ => None,
+        };
+        let (keeps_tokens, keeps_certificate) = (
+            tokens.is_none() && !self.no_tokens,
+            certificate.is_none() && !self.no_certificate,
+        );
+        let mut keep = Vec::new();
+        if let Some(before) = before {
+            if keeps_tokens
+                && keeps_certificate
+                && (self.passwords, self.anonymous, self.resources) == (None, None, None)
+            {
+                return Err(Failure::Usage(
+                    "nothing to change is named: `xmpp domain set --help` lists the options"
+                        .to_owned(),
+                ));
+            }
+            if keeps_tokens && before.tokens.is_some() && !before.replicated {
+                let message = format!(
+                    "the tokens of {} are set in the nodes' files, which would no longer count",
+                    before.name
+                );
+                return Err(Failure::refused(
+                    message,
+                    "name their keys and rules in this command too, or give --no-tokens",
+                ));
+            }
+            keep.extend((keeps_tokens && before.tokens.is_some()).then_some(DomainPart::Tokens));
+            keep.extend(keeps_certificate.then_some(DomainPart::Certificate));
+            keep.push(DomainPart::Relays);
+        }
+        let anonymous = self
+            .anonymous
+            .unwrap_or_else(|| before.is_some_and(|it| it.anonymous));
+        let is_only_way = !anonymous && tokens.is_none();
+        let domain = Domain {
+            name: self.domain.clone(),
+            passwords: self
+                .passwords
+                .or_else(|| before.map(|it| it.passwords))
+                .unwrap_or(is_only_way),
+            anonymous,
+            tokens,
+            certificate,
+            relays: Vec::new(),
+            resources: self
+                .resources
+                .or_else(|| before.and_then(|it| it.resources))
+                .filter(|it| *it > 0),
+        };
+        let kept = before
+            .and_then(|it| it.tokens.clone())
+            .filter(|_| keeps_tokens);
+        let tokens = domain
+            .tokens
+            .as_ref()
+            .map(described)
+            .or_else(|| kept.map(|keys| format!("tokens ({keys})")));
+        let text = format!(
+            "{} admits {}",
+            domain.name,
+            ways(domain.passwords, anonymous, tokens)
+        );
+        Ok((
+            Request::PutDomain {
+                domain: Box::new(domain),
+                keep,
+            },
+            text,
+        ))
+    }
+}
+
+pub(super) async fn list(client: &AdminClient) -> Result<Vec<DomainStatus>, Failure> {
+    match client.call(&Request::ListDomains {}).await? {
+        Response::Domains(domains) => Ok(domains),
+        other => Err(odd(&other)),
+    }
+}
+
+fn ways(passwords: bool, anonymous: bool, tokens: Option<String>) -> String {
+    let simple = [
+        (passwords, "users with passwords"),
+        (anonymous, "everybody without a password"),
+    ];
+    let simple = simple
+        .into_iter()
+        .filter(|(is, _)| *is)
+        .map(|(_, way)| way.to_owned());
+    simple.chain(tokens).collect::<Vec<_>>().join("; ")
+}
+
+fn render(domain: &DomainStatus) -> String {
+    let kind = match (domain.first, domain.replicated) {
+        (true, false) => " (the first, as this node's file sets it)",
+        (true, true) => " (the first)",
+        (false, _) => "",
+    };
+    let tokens = domain
+        .tokens
+        .as_ref()
+        .map(|keys| format!("tokens ({keys})"));
+    let rows = [
+        ("Domain", Some(format!("{}{kind}", domain.name))),
+        (
+            "Admits",
+            Some(ways(domain.passwords, domain.anonymous, tokens)),
+        ),
+        ("Keys fail", domain.keys_fault.clone()),
+        (
+            "Certificate",
+            domain
+                .certificate_expires
+                .map(|at| format!("its own, until {}", at.shown())),
+        ),
+        (
+            "Relays",
+            (domain.relays > 0).then(|| format!("{} of its own", domain.relays)),
+        ),
+        (
+            "Resources",
+            domain.resources.map(|most| format!("{most} for each user")),
+        ),
+    ];
+    let rows = rows
+        .into_iter()
+        .filter_map(|(label, value)| Some(format!("{label:<11}: {}\n", inline(&value?))));
+    format!("***\n{}", rows.collect::<String>())
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::Parser as _;
+
+    use super::*;
+    use crate::{Cli, Command};
+
+    fn parsed(line: &str) -> DomainCommand {
+        match Cli::try_parse_from(line.split(' ')).expect(line).command {
+            Some(Command::Domain(command)) => command,
+            other => panic!("{other:?}"),
+        }
+    }
+
+    #[test]
+    fn an_option_before_the_command_does_not_make_it_a_domain() {
+        let list = parsed("xmpp domain --node /x list");
+        assert!(matches!(
+            (list.domain, list.command),
+            (None, Some(Further::List))
+        ));
+        assert_eq!(
+            parsed("xmpp domain example.test --name a")
+                .domain
+                .as_deref(),
+            Some("example.test")
+        );
+    }
+
+    #[test]
+    fn a_change_keeps_what_it_does_not_name() {
+        let Some(Further::Set(change)) = parsed("xmpp domain set a.test --passwords=false").command
+        else {
+            panic!("another command");
+        };
+        let mut before = DomainStatus {
+            replicated: true,
+            tokens: Some("a key".to_owned()),
+            resources: Some(3),
+            ..DomainStatus::default()
+        };
+        let Ok((Request::PutDomain { domain, keep }, _)) = change.request(Some(&before)) else {
+            panic!("no request");
+        };
+        assert_eq!((domain.passwords, domain.resources), (false, Some(3)));
+        assert_eq!(
+            keep,
+            [
+                DomainPart::Tokens,
+                DomainPart::Certificate,
+                DomainPart::Relays
+            ]
+        );
+        before.replicated = false;
+        assert!(
+            change.request(Some(&before)).is_err(),
+            "the tokens of the nodes' files would be lost"
+        );
+    }
+}

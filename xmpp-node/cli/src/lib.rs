@@ -65,13 +65,14 @@ use self::backup::restore::RestoreCommand;
 use self::callbridge::CallbridgeCommand;
 use self::cluster::ClusterCommand;
 use self::doctor::DoctorCommand;
+use self::domain::DomainCommand;
 pub(crate) use self::home::give;
 use self::import::ImportCommand;
 use self::jitsi::JitsiCommand;
 use self::rescue::RescueCommand;
 use self::reset::ResetCommand;
 use self::room::RoomCommand;
-use self::setup::{CertsCommand, DomainCommand, ListenCommand};
+use self::setup::{CertsCommand, ListenCommand};
 use self::support_bundle::BundleCommand;
 use self::target::Target;
 use self::user::UserCommand;
@@ -108,7 +109,7 @@ pub(crate) enum Output {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Set the XMPP domain. This begins the configuration of a node.
+    /// Set the XMPP domain, which begins the configuration of a node, or manage further domains.
     Domain(DomainCommand),
     /// Set the interface for bridges, clients and other nodes.
     Listen(ListenCommand),
@@ -256,7 +257,7 @@ impl Cli {
             return overview::overview(target, output).await;
         };
         match command {
-            Command::Domain(command) => command.execute(&home("the domain")?, output),
+            Command::Domain(command) => command.execute(target, output).await,
             Command::Listen(command) => command.execute(&home("where the node listens")?, output),
             Command::Certs(command) => command.execute(&home("the certificate")?, output),
             Command::Enable => enable::enable(&home("whether the node runs")?, output).await,

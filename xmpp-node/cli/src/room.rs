@@ -1,6 +1,7 @@
 //! `xmpp room`: where the chat rooms are, and who is in them.
 
 mod change;
+mod service;
 
 use std::fmt::Write as _;
 
@@ -9,6 +10,7 @@ use xmpp_node_api::admin::{Request, Response, Room, RoomDetails, RoomSettings, R
 use xmpp_node_client::admin::AdminClient;
 
 use self::change::Change;
+use self::service::ServiceCommand;
 use super::terminal::inline;
 use super::{Answer, Failure, Output, done, odd, prompt, typed_name};
 
@@ -25,27 +27,30 @@ pub(super) enum RoomCommand {
         /// Address that owns all rooms; can be given several times.
         #[arg(long, value_name = "ADDRESS", conflicts_with = "off")]
         owner: Vec<String>,
-        /// End all rooms, and offer none any more.
+        /// End the default service and all its rooms.
         #[arg(long)]
         off: bool,
         /// Do not ask for confirmation if rooms end.
         #[arg(long)]
         yes: bool,
     },
+    /// Manage room services: further domains of rooms, and their rules.
+    #[command(subcommand)]
+    Service(ServiceCommand),
     /// Create a persistent room.
     Create(Box<Change>),
     /// Change the settings and affiliations of a room. What is not named stays; `--SWITCH=false` turns a switch off.
     Set(Box<Change>),
-    /// List the rooms.
+    /// List the rooms of all services.
     List,
     /// Show a room, with those who are in it.
     Show {
-        /// Name of the room, the part of the address before `@`.
+        /// Name of the room, or its whole address if it is not in the default service.
         name: String,
     },
     /// Destroy a room.
     Destroy {
-        /// Name of the room, the part of the address before `@`.
+        /// Name of the room, or its whole address if it is not in the default service.
         name: String,
     },
 }
@@ -58,14 +63,19 @@ impl RoomCommand {
     ) -> Result<Answer, Failure> {
         match self {
             Self::Serve { off: true, yes, .. } => {
-                consent(&list(client).await?, yes)?;
-                done(
-                    client,
-                    output,
-                    &Request::StopRooms {},
-                    "there are no chat rooms any more",
-                )
-                .await
+                let before = of_default_service(list(client).await?);
+                consent(&before, yes)?;
+                let stays = before
+                    .services
+                    .iter()
+                    .any(|it| Some(&it.domain) != before.domain.as_ref());
+                let text = match stays {
+                    true => {
+                        "there is no default room service any more; `xmpp room service list` shows the others"
+                    }
+                    false => "there are no chat rooms any more",
+                };
+                done(client, output, &Request::StopRooms {}, text).await
             }
             Self::Serve {
                 domain,
@@ -74,7 +84,7 @@ impl RoomCommand {
                 off: false,
                 yes,
             } => {
-                let before = list(client).await?;
+                let before = of_default_service(list(client).await?);
                 if moves(&before, domain.as_deref(), client).await? {
                     consent(&before, yes)?;
                 }
@@ -90,6 +100,7 @@ impl RoomCommand {
                     format!("Success: chat rooms are at {domain}\n")
                 })
             }
+            Self::Service(command) => command.execute(client, output).await,
             Self::Create(change) => {
                 let (name, (settings, affiliations)) = (change.name.clone(), change.read()?);
                 let text = format!("the room {name} exists");
@@ -142,6 +153,20 @@ impl RoomCommand {
     }
 }
 
+/// Leaves out the rooms of further services, which `xmpp room serve` does not end.
+fn of_default_service(mut rooms: Rooms) -> Rooms {
+    let further = || {
+        rooms
+            .services
+            .iter()
+            .filter(|it| Some(&it.domain) != rooms.domain.as_ref())
+    };
+    rooms
+        .rooms
+        .retain(|room| !further().any(|it| service::has(it, &room.jid)));
+    rooms
+}
+
 /// Asks before rooms end.
 fn consent(rooms: &Rooms, yes: bool) -> Result<(), Failure> {
     match warning(rooms) {
@@ -187,18 +212,30 @@ async fn list(client: &AdminClient) -> Result<Rooms, Failure> {
 }
 
 fn render_all(rooms: &Rooms) -> String {
-    let Some(domain) = &rooms.domain else {
-        return "Domain    : none, `xmpp room serve` switches chat rooms on\n".to_owned();
-    };
     let some = |addresses: &[String], none: &str| match addresses {
         [] => none.to_owned(),
         some => some.join(", "),
     };
-    let mut text = format!(
-        "Domain    : {domain}\nCreators  : {}\nOwners    : {}\n",
-        some(&rooms.creators, "everybody"),
-        some(&rooms.owners, "none of all rooms")
-    );
+    let mut text = match &rooms.domain {
+        Some(domain) => format!(
+            "Domain    : {domain}\nCreators  : {}\nOwners    : {}\n",
+            some(&rooms.creators, "everybody"),
+            some(&rooms.owners, "none of all rooms")
+        ),
+        None if rooms.services.is_empty() => {
+            "Domain    : none, `xmpp room serve` switches chat rooms on\n".to_owned()
+        }
+        None => String::new(),
+    };
+    let further = rooms
+        .services
+        .iter()
+        .map(|it| it.domain.clone())
+        .filter(|it| Some(it) != rooms.domain.as_ref());
+    let further: Vec<String> = further.collect();
+    if !further.is_empty() {
+        text += &format!("Services  : {}\n", further.join(", "));
+    }
     rooms.rooms.iter().for_each(|room| text += &summary(room));
     text
 }

@@ -15,19 +15,16 @@ use xmpp_node_api::config::{name_fault, served_domain_fault};
 use super::home::interfaces::{self, Named};
 use super::home::node_file::NodeFile;
 use super::home::{Home, local, process};
-use super::{Answer, Failure, Output, typed_name};
+use super::{Answer, Failure, Output};
 use crate::pki::doubts;
 use xmpp_node::tls::{self, ComponentFiles};
 
-/// Arguments of `xmpp domain`.
-#[derive(Debug, Args)]
-pub(super) struct DomainCommand {
-    /// The XMPP domain of bridges and users.
-    #[arg(value_parser = typed_name)]
-    domain: String,
-    /// Name of this node, unique in the cluster [default: its present name, or that of the host].
-    #[arg(long, value_parser = typed_name)]
-    name: Option<String>,
+/// Arguments of `xmpp domain <domain>`.
+#[derive(Debug)]
+pub(super) struct FirstDomain {
+    pub(super) domain: String,
+    /// Name of the node.
+    pub(super) name: Option<String>,
 }
 
 /// Arguments of `xmpp listen`.
@@ -60,7 +57,7 @@ pub(super) struct CertsCommand {
     bundle: Option<PathBuf>,
 }
 
-impl DomainCommand {
+impl FirstDomain {
     pub(super) fn execute(self, home: &Home, output: Output) -> Result<Answer, Failure> {
         let faulty = |what: &str, rule: &str| Failure::Usage(format!("{what} {rule}"));
         if let Some(rule) = served_domain_fault(&self.domain) {
@@ -93,7 +90,7 @@ impl DomainCommand {
         if changes && let Some(cluster) = home.cluster_id() {
             return Err(Failure::refused(
                 format!("this node belongs to cluster {cluster}, whose domain stays"),
-                "xmpp rescue <file> saves its stanzas, then xmpp reset makes it a new node",
+                "`xmpp domain add <domain>` adds a further one; or xmpp rescue <file> saves its stanzas, then xmpp reset makes it a new node",
             ));
         }
         if let Some(name) = &self.name {

@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 use clap::Subcommand;
 use xmpp_core::jid::Jid;
 use xmpp_node_api::admin::{Request, Response, Secret, User};
+use xmpp_node_api::dns_name;
 use xmpp_node_client::admin::AdminClient;
 
 mod import;
@@ -24,7 +25,7 @@ use xmpp_node_client::nearest::instead;
 pub(super) enum UserCommand {
     /// Add a user.
     Add {
-        /// Name of the user, the part of the address before `@`.
+        /// Name of the user, or the whole address if it is not in the first domain.
         #[arg(value_parser = typed_user)]
         name: String,
         /// File with the password, `-` for standard input [default: a prompt, or standard input].
@@ -33,14 +34,14 @@ pub(super) enum UserCommand {
     },
     /// Give a user a new password.
     Password {
-        /// Name of the user.
+        /// Name or address of the user.
         #[arg(value_parser = typed_user)]
         name: String,
         /// File with the password, `-` for standard input [default: a prompt, or standard input].
         #[arg(long, value_name = "FILE")]
         password_file: Option<PathBuf>,
     },
-    /// Add the users of a file with lines `name:password`. One faulty line prevents the whole import.
+    /// Add the users of a file with lines `name:password` or `name@domain:password`. One faulty line prevents the whole import.
     Import {
         /// The file, `-` for standard input.
         file: PathBuf,
@@ -52,7 +53,7 @@ pub(super) enum UserCommand {
     List,
     /// Remove a user and close the user's connections.
     Remove {
-        /// Name of the user.
+        /// Name or address of the user.
         #[arg(value_parser = typed_user)]
         name: String,
     },
@@ -78,7 +79,10 @@ impl UserCommand {
                 password_file,
             } => {
                 let users = list(client).await?;
-                if !users.iter().any(|user| user.name == name) {
+                if !users
+                    .iter()
+                    .any(|user| user.name == name || user.jid == name)
+                {
                     let known = users.iter().map(|user| &*user.name);
                     let fix = instead(&name, known, "xmpp user list");
                     return Err(Failure::refused(format!("no user is named {name}"), fix));
@@ -102,7 +106,19 @@ impl UserCommand {
 
 /// Reads the name of a user, as it is in addresses: capitals make no other user. The node says what is wrong with a name.
 fn typed_user(text: &str) -> Result<String, Infallible> {
-    Ok(Jid::localpart(text).map_or_else(|_| text.to_owned(), Cow::into_owned))
+    Ok(normal(text).unwrap_or_else(|| text.to_owned()))
+}
+
+/// A name or an address as the cluster stores it; none if no address may have such a name.
+fn normal(text: &str) -> Option<String> {
+    match text.split_once('@') {
+        Some((name, domain)) => Some(format!(
+            "{}@{}",
+            Jid::localpart(name).ok()?,
+            dns_name::normal(domain)
+        )),
+        None => Jid::localpart(text).ok().map(Cow::into_owned),
+    }
 }
 
 async fn list(client: &AdminClient) -> Result<Vec<User>, Failure> {
@@ -157,6 +173,7 @@ mod tests {
             ("Romeo", "romeo"),
             ("M\u{dc}LLER", "m\u{fc}ller"),
             ("a b", "a b"),
+            ("Romeo@Other.Test", "romeo@other.test"),
         ] {
             assert_eq!(typed_user(typed), Ok(name.to_owned()));
         }

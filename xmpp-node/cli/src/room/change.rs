@@ -10,7 +10,7 @@ use crate::{Failure, prompt};
 
 #[derive(Debug, Args)]
 pub(crate) struct Change {
-    /// Name of the room, the part of the address before `@`.
+    /// Name of the room, or its whole address if it is not in the default service.
     pub(super) name: String,
     /// Make this address an owner. This option and the next four can be given several times.
     #[arg(long, value_name = "ADDRESS")]
@@ -28,22 +28,29 @@ pub(crate) struct Change {
     /// Take the affiliation of this address away.
     #[arg(long, value_name = "ADDRESS")]
     unaffiliate: Vec<String>,
-    /// Name of the room for people.
-    #[arg(long, value_name = "TEXT")]
-    title: Option<String>,
-    /// What the room is for.
-    #[arg(long, value_name = "TEXT")]
-    description: Option<String>,
     /// File with the password that is needed to enter, `-` for standard input.
     #[arg(long, value_name = "FILE")]
     password_file: Option<PathBuf>,
     /// Ask for no password.
     #[arg(long, conflicts_with = "password_file")]
     no_password: bool,
+    #[command(flatten)]
+    settings: Settings,
+}
+
+/// The settings that a room service can give as defaults too.
+#[derive(Debug, Args)]
+pub(super) struct Settings {
+    /// Name of the room for people.
+    #[arg(long, value_name = "TEXT")]
+    title: Option<String>,
+    /// What the room is for.
+    #[arg(long, value_name = "TEXT")]
+    description: Option<String>,
     /// The most occupants [new room: 1000].
     #[arg(long, value_name = "NUMBER")]
     max_occupants: Option<u32>,
-    /// Keep the room when it is empty [new room: true].
+    /// Keep the room when it is empty [`room create`: true].
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     persistent: Option<bool>,
     /// Show the room in the list of rooms [new room: true].
@@ -102,9 +109,19 @@ impl Change {
             .map(prompt::read_secret)
             .transpose()?;
         let settings = RoomSettings {
+            password: password.or_else(|| self.no_password.then(|| Secret::new(String::new()))),
+            ..self.settings.read()
+        };
+        Ok((settings, affiliations))
+    }
+}
+
+impl Settings {
+    pub(super) fn read(self) -> RoomSettings {
+        RoomSettings {
             title: self.title,
             description: self.description,
-            password: password.or_else(|| self.no_password.then(|| Secret::new(String::new()))),
+            password: None,
             max_occupants: self.max_occupants,
             persistent: self.persistent,
             public: self.public,
@@ -116,8 +133,7 @@ impl Change {
             logged: self.logged,
             private_messages: self.private_messages,
             broadcast_presence: self.broadcast_presence,
-        };
-        Ok((settings, affiliations))
+        }
     }
 }
 

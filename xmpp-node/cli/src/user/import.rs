@@ -1,4 +1,4 @@
-//! `xmpp user import` adds users from a file with lines `name:password`.
+//! `xmpp user import` adds users from a file with lines `name:password` or `name@domain:password`.
 //!
 //! It checks the whole file first, so a fault in it adds no user. Bounds: [`MAX_BYTES`] for the file, [`MAX_LINE`] for
 //! a line.
@@ -11,9 +11,8 @@ use std::io::Read as _;
 use std::path::Path;
 
 use serde::Serialize;
-use xmpp_core::jid::Jid;
 use xmpp_files::text::{TextFault, decode, is_unseen, lines};
-use xmpp_node_api::admin::{ErrorCode, Request, Secret};
+use xmpp_node_api::admin::{DomainStatus, ErrorCode, Request, Secret};
 use xmpp_node_client::admin::{AdminClient, ClientError};
 use xmpp_node_client::progress::{say, step};
 use zeroize::Zeroizing;
@@ -55,7 +54,20 @@ pub(super) async fn import(
     file: &Path,
     replace: bool,
 ) -> Result<Answer, Failure> {
-    let (users, doubts) = users(file, &text(file)?)?;
+    let text = text(file)?;
+    // Only a file with addresses needs the domains, for which older releases have no request.
+    let has_address = |line: &str| {
+        !line.starts_with('#')
+            && line
+                .split(':')
+                .next()
+                .is_some_and(|name| name.contains('@'))
+    };
+    let domains = match lines(&text).any(has_address) {
+        true => crate::domain::list(client).await?,
+        false => Vec::new(),
+    };
+    let (users, doubts) = users(file, &text, &domains)?;
     let mut imported = Imported {
         added: 0,
         replaced: 0,
@@ -146,14 +158,14 @@ fn text(file: &Path) -> Result<Zeroizing<String>, Failure> {
 }
 
 /// Reads the names and passwords. Empty lines and lines that begin with `#` are skipped.
-fn users(file: &Path, text: &str) -> Result<Users, Failure> {
+fn users(file: &Path, text: &str, domains: &[DomainStatus]) -> Result<Users, Failure> {
     let mut doubts = Vec::new();
     let (mut users, mut faults, mut names) = (Vec::new(), Vec::new(), HashSet::new());
     for (at, line) in lines(text).enumerate() {
         if line.trim().is_empty() || line.starts_with('#') {
             continue;
         }
-        match user(line) {
+        match user(line).and_then(|(name, password)| Ok((placed(name, domains)?, password))) {
             Err(fault) => faults.push(format!("line {}: {fault}", at + 1)),
             Ok((name, _)) if !names.insert(name.clone()) => {
                 faults.push(format!("line {}: the name is there twice", at + 1));
@@ -176,6 +188,20 @@ fn users(file: &Path, text: &str) -> Result<Users, Failure> {
         "{}: nobody was added\n  {faults}",
         file.display()
     )))
+}
+
+/// Checks the domain of an address. A user of the first domain gets the short name, so that each user has only one.
+fn placed(name: String, domains: &[DomainStatus]) -> Result<String, Cow<'static, str>> {
+    let Some((short, domain)) = name.split_once('@') else {
+        return Ok(name);
+    };
+    match domains.iter().find(|it| it.name == domain) {
+        Some(found) if found.first => Ok(short.to_owned()),
+        Some(_) => Ok(name),
+        None => {
+            Err("the cluster has no such domain: `xmpp domain list` shows those that it has".into())
+        }
+    }
 }
 
 /// The first [`TOLD`] of these lines.
@@ -205,8 +231,8 @@ fn user(line: &str) -> Result<(String, Zeroizing<String>), Cow<'static, str>> {
     if let Some(fault) = request(name, password, false).fault() {
         return Err(format!("the {} {}", fault.key, fault.reason).into());
     }
-    let name = Jid::localpart(name)
-        .map_err(|_| "the name has characters that no address may have, such as a blank")?;
+    let name = super::normal(name)
+        .ok_or("the name has characters that no address may have, such as a blank")?;
     // The invisible characters that RFC 4013 allows do no harm, since it removes them.
     if prepared(password).is_none() {
         return Err(match password.chars().find(|c| is_unseen(*c)) {
@@ -214,7 +240,7 @@ fn user(line: &str) -> Result<(String, Zeroizing<String>), Cow<'static, str>> {
             None => "the password has characters that no password may have (RFC 4013)".into(),
         });
     }
-    Ok((name.into_owned(), Zeroizing::new(password.to_owned())))
+    Ok((name, Zeroizing::new(password.to_owned())))
 }
 
 #[cfg(test)]
@@ -222,7 +248,16 @@ mod tests {
     use super::*;
 
     fn read(text: &str) -> Result<Vec<(String, String)>, String> {
-        match users(Path::new("users"), text) {
+        let domain = |name: &str, first| DomainStatus {
+            name: name.to_owned(),
+            first,
+            ..DomainStatus::default()
+        };
+        match users(
+            Path::new("users"),
+            text,
+            &[domain("first.test", true), domain("other.test", false)],
+        ) {
             Ok((users, _)) => Ok(users
                 .into_iter()
                 .map(|(name, password)| (name, password.to_string()))
@@ -273,7 +308,9 @@ mod tests {
             (&name, "the name must have 1 to 1023 bytes"),
             ("User Name:Password", "is a heading"),
             (":x", "the name must have 1 to 1023 bytes"),
-            ("a@b:x", "the name must have 1 to 1023 bytes"),
+            ("a@b@c:x", "the name must have 1 to 1023 bytes"),
+            ("a@third.test:x", "the cluster has no such domain"),
+            ("okone@First.test:x", "the name is there twice"),
         ] {
             let told = read(&format!("okone:x\noktwo:x\n{line}\nlast:x\n")).expect_err(rule);
             let wanted = format!("users: nobody was added\n  line 3: {rule}");

@@ -1,0 +1,235 @@
+//! `xmpp room service`: the domains of chat rooms, and the rules for all rooms at each.
+
+use std::fmt::Write as _;
+
+use clap::{Args, Subcommand};
+use serde_json::Value;
+use xmpp_node_api::admin::{Request, RoomService, RoomSettings, Rooms};
+use xmpp_node_client::admin::AdminClient;
+use xmpp_node_client::nearest::instead;
+
+use super::change::Settings;
+use super::{consent, list};
+use crate::{Answer, Failure, Output, done, typed_name};
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum ServiceCommand {
+    /// List the room services.
+    List,
+    /// Offer chat rooms at a further domain.
+    Add(Box<Rules>),
+    /// Change a room service. What is not named stays, a named list replaces the old one, and existing rooms keep their settings.
+    Set(Box<Rules>),
+    /// End a room service and all its rooms.
+    Remove {
+        /// Domain of the rooms.
+        #[arg(value_parser = typed_name)]
+        domain: String,
+        /// Do not ask for confirmation if rooms end.
+        #[arg(long)]
+        yes: bool,
+    },
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct Rules {
+    /// Domain of the rooms.
+    #[arg(value_parser = typed_name)]
+    domain: String,
+    /// Address, or domain of users, that may create rooms. This option and the next two can be given several times [new service: everybody may].
+    #[arg(long, value_name = "ADDRESS")]
+    creator: Vec<String>,
+    /// Address that owns all rooms.
+    #[arg(long, value_name = "ADDRESS")]
+    owner: Vec<String>,
+    /// Address or domain that may use the service, beside these owners [new service: everybody may].
+    #[arg(long, value_name = "ADDRESS")]
+    sender: Vec<String>,
+    /// Fields of the owners' form that they cannot change, such as persistentroom, with commas between them.
+    #[arg(long, value_name = "FIELDS", value_delimiter = ',')]
+    fixed: Vec<String>,
+    /// Open a new room before its owner has configured it.
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    unlocked: Option<bool>,
+    /// Domains of tenants, each with rooms of its own, such as 'conference.*.example.test'.
+    #[arg(long, value_name = "DOMAIN", value_parser = typed_name)]
+    wildcard: Option<String>,
+    /// Begin these anew, with commas between them.
+    #[arg(long, value_name = "PARTS", value_delimiter = ',', value_parser = ["creators", "owners", "senders", "fixed", "wildcard", "defaults"])]
+    clear: Vec<String>,
+    #[command(flatten, next_help_heading = "Defaults of new rooms")]
+    defaults: Settings,
+}
+
+impl ServiceCommand {
+    pub(super) async fn execute(
+        self,
+        client: &AdminClient,
+        output: Output,
+    ) -> Result<Answer, Failure> {
+        let rooms = list(client).await?;
+        let all = &rooms.services;
+        let known = |domain: &str| {
+            all.iter().find(|it| it.domain == domain).ok_or_else(|| {
+                let fix = instead(
+                    domain,
+                    all.iter().map(|it| &*it.domain),
+                    "xmpp room service list",
+                );
+                Failure::refused(format!("no room service is at {domain}"), fix)
+            })
+        };
+        let service = match self {
+            Self::List if all.is_empty() => {
+                return Answer::of(output, all, || {
+                    "There is no room service: `xmpp room serve` adds the first\n".to_owned()
+                });
+            }
+            Self::List => {
+                return Answer::of(output, all, || {
+                    all.iter().map(|it| render(it, &rooms)).collect()
+                });
+            }
+            Self::Add(rules) if known(&rules.domain).is_ok() => {
+                let domain = &rules.domain;
+                return Err(Failure::refused(
+                    format!("a room service is at {domain}"),
+                    format!("`xmpp room service set {domain}` changes it"),
+                ));
+            }
+            Self::Add(rules) => rules.applied(RoomService::default())?,
+            Self::Set(rules) => {
+                let before = known(&rules.domain)?.clone();
+                rules.applied(before)?
+            }
+            Self::Remove { domain, yes } => {
+                let service = known(&domain)?;
+                let own = rooms.rooms.iter().filter(|room| has(service, &room.jid));
+                consent(
+                    &Rooms {
+                        domain: Some(domain.clone()),
+                        rooms: own.cloned().collect(),
+                        ..Rooms::default()
+                    },
+                    yes,
+                )?;
+                let text = format!("there are no chat rooms at {domain} any more");
+                return done(
+                    client,
+                    output,
+                    &Request::RemoveRoomService { domain },
+                    &text,
+                )
+                .await;
+            }
+        };
+        let text = format!(
+            "chat rooms are at {}, with these rules\n{}",
+            service.domain,
+            render(&service, &rooms).trim_end()
+        );
+        done(
+            client,
+            output,
+            &Request::PutRoomService(Box::new(service)),
+            &text,
+        )
+        .await
+    }
+}
+
+impl Rules {
+    fn applied(self, before: RoomService) -> Result<RoomService, Failure> {
+        let keeps = |part: &str| !self.clear.iter().any(|it| it == part);
+        let list = |part, named: Vec<String>, old| {
+            if named.is_empty() && keeps(part) {
+                old
+            } else {
+                named
+            }
+        };
+        let mut defaults = if keeps("defaults") {
+            fields(&before.defaults)
+        } else {
+            serde_json::Map::new()
+        };
+        defaults.extend(fields(&self.defaults.read()));
+        Ok(RoomService {
+            domain: self.domain,
+            creators: list("creators", self.creator, before.creators),
+            owners: list("owners", self.owner, before.owners),
+            senders: list("senders", self.sender, before.senders),
+            defaults: serde_json::from_value(defaults.into())
+                .map_err(|error| Failure::Local(error.to_string()))?,
+            fixed: list("fixed", self.fixed, before.fixed),
+            unlocked: self.unlocked.unwrap_or(before.unlocked),
+            wildcard: self
+                .wildcard
+                .or_else(|| before.wildcard.filter(|_| keeps("wildcard"))),
+        })
+    }
+}
+
+/// The settings that are present.
+fn fields(settings: &RoomSettings) -> serde_json::Map<String, Value> {
+    match serde_json::to_value(settings) {
+        Ok(Value::Object(fields)) => fields
+            .into_iter()
+            .filter(|(_, value)| !value.is_null())
+            .collect(),
+        _ => serde_json::Map::new(),
+    }
+}
+
+/// Whether a room is one of a service, or of its tenants.
+pub(super) fn has(service: &RoomService, room: &str) -> bool {
+    let domain = room.rsplit('@').next().unwrap_or_default();
+    let fits = |wildcard: &String| {
+        let labels = || wildcard.split('.');
+        labels().count() == domain.split('.').count()
+            && labels()
+                .zip(domain.split('.'))
+                .all(|(one, other)| one == "*" || one == other)
+    };
+    service.domain == domain || service.wildcard.as_ref().is_some_and(fits)
+}
+
+fn render(service: &RoomService, rooms: &Rooms) -> String {
+    let some = |values: &[String], none: &str| {
+        if values.is_empty() {
+            none.to_owned()
+        } else {
+            values.join(", ")
+        }
+    };
+    let mut text = format!(
+        "***\nDomain    : {}{}\nCreators  : {}\nOwners    : {}\nSenders   : {}\nNew rooms : {}\nRooms     : {}\n",
+        service.domain,
+        service
+            .wildcard
+            .as_ref()
+            .map(|it| format!(", for tenants {it}"))
+            .unwrap_or_default(),
+        some(&service.creators, "everybody"),
+        some(&service.owners, "none of all rooms"),
+        some(&service.senders, "everybody"),
+        if service.unlocked {
+            "open at once"
+        } else {
+            "locked until their owners have configured them"
+        },
+        rooms
+            .rooms
+            .iter()
+            .filter(|room| has(service, &room.jid))
+            .count()
+    );
+    // Writing to a string cannot fail.
+    for (name, value) in fields(&service.defaults) {
+        let _ = writeln!(text, "Default   : {} = {value}", name.replace('_', "-"));
+    }
+    if !service.fixed.is_empty() {
+        let _ = writeln!(text, "Fixed     : {}", service.fixed.join(", "));
+    }
+    text
+}
