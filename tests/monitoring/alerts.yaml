@@ -230,6 +230,33 @@ tests:
               summary: The XMPP node a has stopped because its state differs, and may hold the only copy of accepted stanzas.
               runbook_url: monitoring.md#xmppstatediffers
 
+  # jicofo leaves, and comes back to no videobridge. The member b is cut off, and still knows both.
+  - interval: 1m
+    input_series:
+      - {series: 'xmpp_ready{namespace="calls", xmpp_cluster="xmpp", instance="a"}', values: 1x30}
+      - {series: 'xmpp_jitsi_focus_connected{namespace="calls", xmpp_cluster="xmpp", instance="a"}', values: 1x9 0x9 1x10}
+      - {series: 'xmpp_jitsi_videobridges_seen{namespace="calls", xmpp_cluster="xmpp", instance="a"}', values: 1x9 0x20}
+      - {series: 'xmpp_ready{namespace="calls", xmpp_cluster="xmpp", instance="b"}', values: 0x30}
+      - {series: 'xmpp_jitsi_focus_connected{namespace="calls", xmpp_cluster="xmpp", instance="b"}', values: 1x30}
+      - {series: 'xmpp_jitsi_videobridges_seen{namespace="calls", xmpp_cluster="xmpp", instance="b"}', values: 1x30}
+    alert_rule_test:
+      - {eval_time: 11m, alertname: XmppJicofoMissing}
+      - {eval_time: 15m, alertname: XmppVideobridgeMissing}
+      - eval_time: 15m
+        alertname: XmppJicofoMissing
+        exp_alerts:
+          - exp_labels: {namespace: calls, xmpp_cluster: xmpp, severity: critical}
+            exp_annotations:
+              summary: jicofo is not connected to the XMPP cluster xmpp, so no conference can begin.
+              runbook_url: monitoring.md#xmppjicofomissing
+      - eval_time: 25m
+        alertname: XmppVideobridgeMissing
+        exp_alerts:
+          - exp_labels: {namespace: calls, xmpp_cluster: xmpp, severity: critical}
+            exp_annotations:
+              summary: jicofo sees no videobridge in the XMPP cluster xmpp, so conferences have no picture and sound.
+              runbook_url: monitoring.md#xmppvideobridgemissing
+
   # The replica that acts changes; then none does.
   - interval: 1m
     input_series:

@@ -29,6 +29,8 @@ DASHBOARD = json.loads((FILES / "dashboard.json").read_text())
 ALL = {"$__rate_interval": "10s", "$namespace": ".*", "$cluster": ".*", "$operator": ".*"}
 #: Series that a cluster has only after a fault: their queries must be right, but may find nothing.
 RARE = {"xmpp_rejects_total"}
+#: Jitsi is set up in the demo, and none of its programs runs.
+FIRING = {"XmppJicofoMissing"}
 #: Ceiling of the start of demo and Prometheus, seconds.
 START = 120
 
@@ -83,6 +85,14 @@ def wait_for(condition: Callable[[], object], process: subprocess.Popen) -> obje
         time.sleep(0.2)
 
 
+def set_up_jitsi(demo: Path) -> bool:
+    """Whether the cluster has taken the settings. The command itself fails, since the demo has no port for Jitsi's proxy."""
+    node = json.loads((demo / "demo.json").read_text())["nodes"][0]
+    command = [Path(os.environ["XMPP_BIN"]) / "xmpp", "--socket", node["socket"], "-o", "json", "jitsi", "setup", "--env", "-"]
+    done = subprocess.run(command, input="JICOFO_AUTH_PASSWORD=one\nJVB_AUTH_PASSWORD=two\n", capture_output=True, text=True)
+    return json.loads(done.stdout)["applied"]
+
+
 @pytest.fixture(scope="module")
 def ask(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[[str], list[dict]]]:
     """Asks a Prometheus that scrapes a demo cluster; the answer is the list of series."""
@@ -94,6 +104,7 @@ def ask(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[[str], li
     threading.Thread(target=server.serve_forever, daemon=True).start()
     try:
         nodes = wait_for(lambda: re.findall(r'"metrics": "(.+)"', (folder / "demo/demo.json").read_text()), started[0])
+        wait_for(lambda: set_up_jitsi(folder / "demo"), started[0])
         member = {"namespace": "calls", "xmpp_cluster": "xmpp"}
         jobs = [
             {"job_name": "members", "static_configs": [{"targets": nodes, "labels": member}]},
@@ -146,7 +157,7 @@ def test_each_query_of_the_dashboard_finds_something(ask: Callable[[str], list[d
 def test_each_alert_asks_for_metrics_that_there_are_and_is_silent(ask: Callable[[str], list[dict]], alert: str, expression: str) -> None:
     for name in set(re.findall(r"xmpp_[a-z_]+(?=[ )\[{]|$)", expression)) - {"xmpp_cluster"}:
         assert ask(name), name
-    assert ask(expression) == []
+    assert bool(ask(expression)) == (alert in FIRING)
 
 
 def lua(value: object) -> str:

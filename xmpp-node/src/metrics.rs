@@ -7,6 +7,7 @@
 //! Length: one field for each metric.
 
 mod health;
+mod jitsi;
 mod labels;
 mod register;
 mod syncs;
@@ -27,6 +28,7 @@ use xmpp_node_api::config::{Clients, Limits};
 use xmpp_node_api::status::{ClientRefusalCause, Ledger, MemberRole, NodeRole, NodeStatus};
 
 use self::health::HealthMetrics;
+use self::jitsi::JitsiMetrics;
 use self::web::WebMetrics;
 use labels::{
     BRIDGE_STATES, BridgeLabel, CauseLabel, Certificate, Condition, KindLabel, OutcomeLabel, Peer,
@@ -96,6 +98,7 @@ pub struct Metrics {
     ledger: LedgerMetrics,
     raft: RaftMetrics,
     health: HealthMetrics,
+    jitsi: JitsiMetrics,
     sessions: SessionMetrics,
     reload_failures: Counter,
     certificate_expiry: Family<Certificate, Gauge>,
@@ -185,6 +188,7 @@ impl Metrics {
             ledger: LedgerMetrics::default(),
             raft: RaftMetrics::default(),
             health: HealthMetrics::default(),
+            jitsi: JitsiMetrics::default(),
             sessions: SessionMetrics::default(),
             reload_failures: Counter::default(),
             certificate_expiry: Family::default(),
@@ -214,6 +218,7 @@ impl Metrics {
         self.observe_ledger(&status.ledger);
         self.observe_group(status);
         self.health.observe(status);
+        self.jitsi.observe(status.jitsi.as_ref());
         self.observe_sessions(status);
         let level = status.level.as_ref().map_or(0, |level| level.current);
         self.level.set(level.into());

@@ -6,6 +6,7 @@
 //!
 //! Bounds are those of [`xmpp_web`]; `traffic` keeps five minutes.
 
+mod jitsi;
 mod picture;
 mod status;
 mod traffic;
@@ -85,7 +86,8 @@ impl Pages {
 
     fn parts(&self) -> String {
         let status = self.node.status();
-        status::parts(&status, &self.traffic(), now(), Instant::now()).into_string()
+        let jitsi = self.node.jitsi_details();
+        status::parts(&status, &jitsi, &self.traffic(), now(), Instant::now()).into_string()
     }
 
     fn traffic(&self) -> MutexGuard<'_, Traffic> {
@@ -99,7 +101,8 @@ async fn page(
     Extension(visitor): Extension<Visitor>,
 ) -> Response {
     let status = pages.node.status();
-    let main = status::main(&status, &pages.traffic(), now(), Instant::now());
+    let jitsi = pages.node.jitsi_details();
+    let main = status::main(&status, &jitsi, &pages.traffic(), now(), Instant::now());
     site.page(&visitor, "Status", "/status", Some("/events"), main)
 }
 

@@ -100,6 +100,20 @@ groups:
         annotations:
           summary: The XMPP node {{ $labels.instance }} has {{ $value }} accepted stanzas without an outcome, which is a defect.
           runbook_url: monitoring.md#xmppstanzaunaccounted
+      - alert: XmppJicofoMissing
+        expr: max by (namespace, xmpp_cluster) (xmpp_jitsi_focus_connected and xmpp_ready == 1) == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: jicofo is not connected to the XMPP cluster {{ $labels.xmpp_cluster }}, so no conference can begin.
+          runbook_url: monitoring.md#xmppjicofomissing
+      - alert: XmppVideobridgeMissing
+        expr: max by (namespace, xmpp_cluster) (xmpp_jitsi_videobridges_seen and xmpp_jitsi_focus_connected == 1 and xmpp_ready == 1) == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: jicofo sees no videobridge in the XMPP cluster {{ $labels.xmpp_cluster }}, so conferences have no picture and sound.
+          runbook_url: monitoring.md#xmppvideobridgemissing
   - name: xmpp-operator
     rules:
       - alert: XmppOperatorIdle

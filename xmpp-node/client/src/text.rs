@@ -127,6 +127,21 @@ pub fn node_status(status: &NodeStatus) -> String {
             row("Other version", format!("{version} on {}", peer.name));
         }
     }
+    if let Some(jitsi) = &status.jitsi {
+        let focus = if jitsi.focus_connected {
+            "connected"
+        } else {
+            "not connected"
+        };
+        let bridges = jitsi.videobridges.iter().filter(|it| it.connected).count();
+        row(
+            "Jitsi Meet",
+            format!(
+                "{}, jicofo {focus}, videobridges: {bridges}, conferences: {}, participants: {}",
+                jitsi.domain, jitsi.conferences, jitsi.participants
+            ),
+        );
+    }
     for bridge in &status.bridges {
         row("Callbridge", bridge_text(bridge));
     }

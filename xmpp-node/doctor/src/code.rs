@@ -67,7 +67,7 @@ codes! {
     UnknownBridge = "unknown_bridge", "A name that no bridge has is refused.";
     TooManyFailures = "too_many_failures", "A bridge has to wait, since too many attempts from its address failed.";
     StreamRefused = "stream_refused", "A server ends a bridge's stream before the secret was asked for.";
-    ClientsRefused = "clients_refused", "A node has kept connections out in the last 15 minutes, for another cause than a wrong password.";
+    ClientsRefused = "clients_refused", "A node has kept connections out in the last 15 minutes, for another cause than a wrong password of a user.";
     NoFailover = "no_failover", "A bridge knows only one server, so it cannot fail over.";
     Conflict = "conflict", "Two programs want to be the same bridge.";
     BridgeDetached = "bridge_detached", "A bridge lost its connection, and its queue waits for it.";
@@ -92,6 +92,11 @@ codes! {
     LevelTooLow = "level_too_low", "The level of the cluster does not allow yet what the configuration asks for.";
     RelayUnreachable = "relay_unreachable", "A STUN or TURN server that clients are told of does not answer.";
     RelayWithoutPassword = "relay_without_password", "Clients are told of a TURN server, and get no password for it.";
+    TokenKeysUnavailable = "token_keys_unavailable", "A node cannot fetch the keys for the tokens of a domain.";
+    JitsiPortMissing = "jitsi_port_missing", "Jitsi Meet is set up, and a node has no port for its programs or for browsers.";
+    JicofoMissing = "jicofo_missing", "Jitsi Meet is set up, and jicofo is not connected.";
+    VideobridgeMissing = "videobridge_missing", "Jitsi Meet is set up, and no videobridge is connected.";
+    VideobridgeUnseen = "videobridge_unseen", "A videobridge announces itself in a room in which jicofo is not.";
     TwoClusters = "two_clusters", "Nodes of different clusters serve one domain.";
     VersionSkew = "version_skew", "Nodes run different versions.";
     ClockSkew = "clock_skew", "Clocks differ by more than two seconds.";

@@ -6,6 +6,8 @@ mod clients;
 mod disk;
 mod distance;
 pub(crate) mod divergence;
+mod domains;
+mod jitsi;
 mod readiness;
 
 use xmpp_node_api::status::{LinkCause, NodeStatus, PeerStatus};
@@ -25,6 +27,8 @@ pub fn findings(status: &NodeStatus, now: Timestamp) -> Vec<Finding> {
     found.extend(bridges::findings(status, now));
     found.extend(budgets::findings(status));
     found.extend(clients::findings(status));
+    found.extend(domains::keys(status));
+    found.extend(jitsi::findings(status));
     found.extend(disk::findings(status));
     found.extend(distance::findings(status));
     found.extend(expiry(status, now));
@@ -181,7 +185,7 @@ pub(crate) fn expiry(status: &NodeStatus, now: Timestamp) -> impl Iterator<Item 
         ("component", &status.certificate),
         ("peer", &status.peer_certificate),
     ];
-    known.into_iter().filter_map(move |(which, known)| {
+    let own = known.into_iter().filter_map(move |(which, known)| {
         let left = known.not_after.unix_ms().saturating_sub(now.unix_ms());
         (left < EXPIRES_SOON_MS).then(|| Finding {
             code: Code::CertificateExpiry.text().to_owned(),
@@ -195,7 +199,8 @@ pub(crate) fn expiry(status: &NodeStatus, now: Timestamp) -> impl Iterator<Item 
             fix: "put a renewed certificate into that file; it is taken within ten seconds, or at once by `xmpp reload`".to_owned(),
             since: (left == 0).then_some(known.not_after),
         })
-    })
+    });
+    own.chain(domains::expiry(status, now))
 }
 
 pub(crate) const DAY_MS: u64 = 86_400_000;

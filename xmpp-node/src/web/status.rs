@@ -1,4 +1,4 @@
-//! The status page of a node: overview, faults, members, bridges, traffic, recent warnings. All functions are pure.
+//! The status page of a node: overview, faults, members, Jitsi, bridges, traffic, recent warnings. All functions are pure.
 //!
 //! Each part has an id, by which an open page replaces it.
 
@@ -7,6 +7,7 @@ use std::time::Instant;
 use maud::{Markup, html};
 use tracing::Level;
 use xmpp_doctor::{Finding, Severity, status::findings};
+use xmpp_node_api::admin::JitsiDetails;
 use xmpp_node_api::status::{
     BridgeState, BridgeStatus, MemberRole, NodeRole, NodeStatus, PeerStatus,
 };
@@ -22,16 +23,18 @@ use xmpp_node_client::text::{age, milliseconds};
 /// The page.
 pub(super) fn main(
     status: &NodeStatus,
+    jitsi: &JitsiDetails,
     traffic: &Traffic,
     now: Timestamp,
     instant: Instant,
 ) -> Markup {
-    html! { h1 { "Status" } (parts(status, traffic, now, instant)) }
+    html! { h1 { "Status" } (parts(status, jitsi, traffic, now, instant)) }
 }
 
 /// The parts that an open page replaces.
 pub(super) fn parts(
     status: &NodeStatus,
+    jitsi: &JitsiDetails,
     traffic: &Traffic,
     now: Timestamp,
     instant: Instant,
@@ -54,6 +57,7 @@ pub(super) fn parts(
                 @if !many { (members) }
             }
         }
+        (super::jitsi::part(jitsi))
         (card("bridges", "Call Bridges", bridges(status, &found)))
         (card("traffic", "Traffic and gaps", traffic.show(instant)))
         (card("warnings", "Recent errors and warnings", warnings()))
@@ -361,6 +365,7 @@ mod tests {
     fn shown(status: &NodeStatus) -> String {
         main(
             status,
+            &JitsiDetails::default(),
             &Traffic::default(),
             Timestamp::from_unix_ms(1_577_837_278_000),
             Instant::now(),

@@ -1,0 +1,68 @@
+//! Findings about the certificates of domains, and about the keys of their tokens.
+
+use xmpp_node_api::status::NodeStatus;
+use xmpp_node_api::time::Timestamp;
+
+use super::{DAY_MS, EXPIRES_SOON_MS};
+use crate::code::Code;
+use crate::finding::{Finding, Severity};
+
+/// A warning, since the keys that the node got earlier may still serve.
+pub(super) fn keys(status: &NodeStatus) -> impl Iterator<Item = Finding> {
+    status.domains.iter().filter_map(|domain| {
+        let (name, fault) = (&domain.name, domain.keys_fault.as_ref()?);
+        let what = format!("the keys for the tokens of {name} cannot be fetched, so tokens with a new key are refused");
+        let finding = Finding::new(Code::TokenKeysUnavailable, Severity::Warning, format!("domain {name}"), what);
+        Some(finding.seen(fault).mended_by("let every node reach that URL and trust its certificate, or correct the URL; `xmpp domain list` shows it"))
+    })
+}
+
+pub(super) fn expiry(status: &NodeStatus, now: Timestamp) -> impl Iterator<Item = Finding> {
+    status.domains.iter().filter_map(move |domain| {
+        let (name, end) = (&domain.name, domain.certificate_expires?);
+        let left = end.unix_ms().saturating_sub(now.unix_ms());
+        let (severity, what) = match left {
+            0 => (Severity::Fault, format!("the certificate of {name} has expired")),
+            1..EXPIRES_SOON_MS => (Severity::Warning, format!("the certificate of {name} expires in {} days", left / DAY_MS)),
+            _ => return None,
+        };
+        let finding = Finding::new(Code::CertificateExpiry, severity, format!("domain {name}"), what)
+            .seen(format!("valid until {}", end.shown()))
+            .mended_by(format!("give it a renewed one: xmpp domain set {name} --certificate-file <file> --key-file <file>"));
+        Some(Finding { since: (left == 0).then_some(end), ..finding })
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use xmpp_node_api::admin::DomainStatus;
+    use xmpp_node_api::testing::{NOW, sample};
+
+    use super::*;
+
+    #[test]
+    fn a_certificate_is_named_in_time_and_so_are_missing_keys() {
+        let mut status = sample(2);
+        for (name, days) in [("old", 0), ("soon", 5), ("fresh", 60)] {
+            status.domains.push(DomainStatus {
+                name: name.to_owned(),
+                certificate_expires: Some(Timestamp::from_unix_ms(NOW.unix_ms() + days * DAY_MS)),
+                keys_fault: (name == "fresh").then(|| "HTTP 404".to_owned()),
+                ..DomainStatus::default()
+            });
+        }
+        let found = crate::status::findings(&status, NOW)
+            .into_iter()
+            .filter(|it| it.object.starts_with("domain "));
+        assert_eq!(
+            found
+                .map(|it| format!("{} {} {:?}", it.object, it.code, it.severity))
+                .collect::<Vec<_>>(),
+            [
+                "domain old certificate_expiry Fault",
+                "domain fresh token_keys_unavailable Warning",
+                "domain soon certificate_expiry Warning"
+            ]
+        );
+    }
+}

@@ -1,0 +1,144 @@
+//! Findings about Jitsi Meet: no conference works without jicofo, a videobridge that jicofo sees, and ports for both and for browsers.
+
+use xmpp_node_api::admin::{JitsiStatus, Videobridge};
+use xmpp_node_api::status::NodeStatus;
+
+use crate::code::Code;
+use crate::finding::{Finding, Severity};
+
+pub(super) fn findings(status: &NodeStatus) -> Vec<Finding> {
+    let Some(jitsi) = &status.jitsi else {
+        return Vec::new();
+    };
+    let mut found: Vec<Finding> = ports(status).into_iter().collect();
+    // A node that is not ready may not know who has come since.
+    if status.ready.ok {
+        found.extend(focus(jitsi));
+        found.extend(videobridges(jitsi));
+    }
+    found
+}
+
+fn ports(status: &NodeStatus) -> Option<Finding> {
+    let serves = status.serves.as_ref()?;
+    let has_websocket = status
+        .web_apps
+        .as_ref()
+        .is_some_and(|it| it.websocket.is_some());
+    let missing = [
+        (
+            serves.client.is_none(),
+            "clients.listen is off, where jicofo and the videobridges connect",
+        ),
+        (
+            serves.http.is_none() && !has_websocket,
+            "clients.http_listen and clients.websocket_listen are off, where browsers connect",
+        ),
+    ];
+    let missing: Vec<String> = missing
+        .into_iter()
+        .filter(|(is, _)| *is)
+        .map(|(_, what)| what.to_owned())
+        .collect();
+    let name = &status.name;
+    (!missing.is_empty()).then(|| {
+        Finding::new(
+            Code::JitsiPortMissing,
+            Severity::Warning,
+            format!("node {name}"),
+            format!("Jitsi cannot use {name}"),
+        )
+        .all_seen(missing)
+        .mended_by(format!(
+            "on {name}: xmpp jitsi listen <address of Jitsi's host>, xmpp disable, xmpp enable"
+        ))
+    })
+}
+
+fn focus(jitsi: &JitsiStatus) -> Option<Finding> {
+    (!jitsi.focus_connected).then(|| {
+        Finding::new(
+            Code::JicofoMissing,
+            Severity::Fault,
+            format!("user {}", jitsi.focus),
+            "jicofo is not connected, so no conference can begin",
+        )
+        .seen(format!("{} has no stream at any node", jitsi.focus))
+        .mended_by(format!("start jicofo; {CONNECT}"))
+    })
+}
+
+fn videobridges(jitsi: &JitsiStatus) -> Vec<Finding> {
+    let connected = || jitsi.videobridges.iter().filter(|it| it.connected);
+    if connected().next().is_none() {
+        let what = "no videobridge is connected, so conferences of more than two have no picture and sound";
+        let user = &jitsi.videobridge_user;
+        let finding = Finding::new(
+            Code::VideobridgeMissing,
+            Severity::Fault,
+            format!("user {user}"),
+            what,
+        );
+        return vec![
+            finding
+                .seen(format!("no stream of {user} has announced a videobridge"))
+                .mended_by(format!("start a videobridge; {CONNECT}")),
+        ];
+    }
+    let severity = match connected().any(|it| it.seen_by_focus) {
+        true => Severity::Warning,
+        false => Severity::Fault,
+    };
+    let unseen = |bridge: &Videobridge| {
+        let what =
+            "jicofo is not in the room where a videobridge announces itself, and does not use it";
+        Finding::new(Code::VideobridgeUnseen, severity, format!("videobridge {}", bridge.name), what)
+            .seen(format!("the videobridge is in {}", bridge.brewery))
+            .mended_by("give both the same JVB_BREWERY_MUC and XMPP_INTERNAL_MUC_DOMAIN; if they have, restart jicofo")
+    };
+    // Without jicofo, that finding says it all.
+    connected()
+        .filter(|it| jitsi.focus_connected && !it.seen_by_focus)
+        .map(unseen)
+        .collect()
+}
+
+const CONNECT: &str = "if it runs, its log says why it cannot log in: XMPP_SERVER must lead to port 5222 of the nodes, and XMPP_AUTH_DOMAIN and the password must be those of the cluster";
+
+#[cfg(test)]
+mod tests {
+    use xmpp_node_api::testing::sample;
+
+    use super::*;
+
+    #[test]
+    fn a_conference_needs_jicofo_and_a_videobridge_that_it_sees() {
+        let found = |focus_connected, bridges: &[(bool, bool)]| {
+            let mut status = sample(2);
+            let bridge = |&(connected, seen_by_focus)| Videobridge {
+                connected,
+                seen_by_focus,
+                ..Videobridge::default()
+            };
+            status.jitsi = Some(JitsiStatus {
+                focus_connected,
+                videobridges: bridges.iter().map(bridge).collect(),
+                ..JitsiStatus::default()
+            });
+            status.serves = None;
+            findings(&status)
+                .iter()
+                .map(|it| format!("{} {:?}", it.code, it.severity))
+                .collect::<Vec<_>>()
+                .join(", ")
+        };
+        assert_eq!(found(true, &[(true, true), (false, true)]), "");
+        assert_eq!(found(false, &[(true, false)]), "jicofo_missing Fault");
+        assert_eq!(found(true, &[(false, true)]), "videobridge_missing Fault");
+        assert_eq!(found(true, &[(true, false)]), "videobridge_unseen Fault");
+        assert_eq!(
+            found(true, &[(true, false), (true, true)]),
+            "videobridge_unseen Warning"
+        );
+    }
+}

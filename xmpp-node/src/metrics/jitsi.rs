@@ -1,0 +1,63 @@
+//! The metrics of Jitsi Meet. A cluster without it has none of them, so that its alerts stay silent there.
+
+use std::fmt;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use prometheus_client::collector::Collector;
+use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric as _};
+use prometheus_client::metrics::gauge::ConstGauge;
+use xmpp_node_api::admin::JitsiStatus;
+
+use super::signed;
+
+/// See the module documentation.
+#[derive(Clone, Debug, Default)]
+pub(super) struct JitsiMetrics(Arc<Mutex<Option<JitsiStatus>>>);
+
+impl JitsiMetrics {
+    /// Sets all of them.
+    pub(super) fn observe(&self, status: Option<&JitsiStatus>) {
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = status.cloned();
+    }
+}
+
+impl Collector for JitsiMetrics {
+    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
+        let Some(status) = &*self.0.lock().unwrap_or_else(PoisonError::into_inner) else {
+            return Ok(());
+        };
+        let connected = || status.videobridges.iter().filter(|it| it.connected);
+        for (name, help, value) in [
+            ("jitsi_conferences", "Conferences.", status.conferences),
+            (
+                "jitsi_participants",
+                "Participants of all conferences and their breakout rooms.",
+                status.participants,
+            ),
+            (
+                "jitsi_waiting",
+                "People who wait in lobbies.",
+                status.waiting,
+            ),
+            (
+                "jitsi_focus_connected",
+                "1 if jicofo has a stream.",
+                status.focus_connected.into(),
+            ),
+            (
+                "jitsi_videobridges",
+                "Videobridges that have a stream.",
+                connected().count() as u64,
+            ),
+            (
+                "jitsi_videobridges_seen",
+                "Those of them that jicofo sees.",
+                connected().filter(|it| it.seen_by_focus).count() as u64,
+            ),
+        ] {
+            let gauge = ConstGauge::new(signed(value));
+            gauge.encode(encoder.encode_descriptor(name, help, None, gauge.metric_type())?)?;
+        }
+        Ok(())
+    }
+}
