@@ -29,8 +29,8 @@ def maven(artifact):
     return re.search(rf"<artifactId>{artifact}</artifactId>\s*<version>([^<]+)", (HERE / "smack/pom.xml").read_text())[1]
 
 
-def jitsi():
-    return re.search(r'VERSION = "([^"]+)"', (HERE / "test_jitsi.py").read_text())[1]
+def jitsi(test="test_jitsi.py"):
+    return re.search(r'VERSION = "([^"]+)"', (HERE / test).read_text())[1]
 
 
 def slidge():
@@ -60,7 +60,10 @@ JUDGES = {
     "sslscan": (lambda: debian("sslscan"), "", "versions and ciphers of TLS"),
     "xmpp-dns": (lambda: debian("xmpp-dns"), "Go", "SRV records of clients, and a connection to each node both ways"),
     "Converse.js": (lambda: npm("converse.js", "converse"), "JavaScript", "two people in a chat room; the node of one is killed"),
-    "lib-jitsi-meet": (jitsi, "JavaScript", "a call of two browsers through a room; the node of one is killed"),
+    "lib-jitsi-meet": (jitsi, "JavaScript", "a call of two browsers; lobby, moderation, breakout rooms, statistics; nodes are killed"),
+    "lib-jitsi-meet of 2022": (
+        lambda: jitsi("test_jitsi_library.py"), "JavaScript", "lobby, moderation, breakout rooms and statistics; the leader is killed"
+    ),
     "strophe.js": (lambda: npm("strophe.js", "strophejs"), "JavaScript", "an occupant by WebSocket whose node is killed under it"),
     "strophe.js and Converse.js by BOSH": (lambda: "", "JavaScript", "in a room, behind a proxy that rotates; each node is killed in turn"),
     "inspect-jitsi": (lambda: python("inspect-jitsi"), "Python", "joins a conference as a guest, and counts its people"),
