@@ -149,6 +149,12 @@ impl Served {
         }
     }
 
+    /// Whether somebody may be logged in without a password who could not log in with the `other` settings. New keys end no session.
+    pub(crate) fn admits_more_than(&self, other: &Self) -> bool {
+        !other.settings.anonymous
+            && (self.settings.anonymous || self.tokens.is_some() && other.tokens.is_none())
+    }
+
     pub(crate) fn status(&self, router: &Router) -> DomainStatus {
         let Domain {
             name,

@@ -399,9 +399,14 @@ impl Router {
                 expected,
             } => configured(self.configure(cluster, domain, limits, expected), context),
             Command::SetLimits(ref change) => configured(self.set_limits(change), context),
-            Command::PutDomain { name, ref settings } => {
-                configured(self.put_domain(name, settings.as_ref(), context), context)
-            }
+            Command::PutDomain {
+                name,
+                ref settings,
+                ends_anonymous,
+            } => configured(
+                self.put_domain(name, settings.as_ref(), ends_anonymous, context),
+                context,
+            ),
             Command::Authorize {
                 session,
                 stream,

@@ -77,14 +77,32 @@ impl Router {
         &mut self,
         name: &str,
         settings: Option<&Domain>,
+        ends_anonymous: bool,
         context: &mut Context,
     ) -> Result<(), ConfigureError> {
         if self.level.is_legacy() {
             return Err(ConfigureError::LevelTooLow);
         }
-        let Some(settings) = settings else {
-            return self.remove_domain(name, context);
-        };
+        match settings {
+            Some(settings) => self.set_domain(name, settings)?,
+            None => self.check_removal(name)?,
+        }
+        if ends_anonymous || settings.is_none() && name != self.domain {
+            let anonymous = self.users.at(name).filter(|(_, user)| user.is_temporary());
+            for session in anonymous
+                .flat_map(|(_, user)| user.sessions.values().copied())
+                .collect::<Vec<_>>()
+            {
+                self.end_client(session, context);
+            }
+        }
+        if settings.is_none() {
+            self.domains.remove(name);
+        }
+        Ok(())
+    }
+
+    fn set_domain(&mut self, name: &str, settings: &Domain) -> Result<(), ConfigureError> {
         if !self.is_local(name) && self.is_domain_taken(name) {
             return Err(ConfigureError::Exists);
         }
@@ -96,23 +114,16 @@ impl Router {
     }
 
     /// Each user with a password must be removed before, by a command of its own: removing thousands at once would stop the cluster.
-    fn remove_domain(&mut self, name: &str, context: &mut Context) -> Result<(), ConfigureError> {
+    fn check_removal(&self, name: &str) -> Result<(), ConfigureError> {
         if !self.domains.contains_key(name) {
             return Err(ConfigureError::Unknown);
         }
-        if name != self.domain {
-            let users = || self.users.at(name).map(|(_, user)| user);
-            if !users().all(super::User::is_temporary) {
-                return Err(ConfigureError::InUse);
-            }
-            for session in users()
-                .flat_map(|user| user.sessions.values().copied())
-                .collect::<Vec<_>>()
-            {
-                self.end_client(session, context);
-            }
+        let is_used =
+            name != self.domain && self.users.at(name).any(|(_, user)| !user.is_temporary());
+        if is_used {
+            Err(ConfigureError::InUse)
+        } else {
+            Ok(())
         }
-        self.domains.remove(name);
-        Ok(())
     }
 }

@@ -95,8 +95,18 @@ impl Node {
             new.seal(&key)
                 .map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))?,
         );
+        let ends_anonymous = self
+            .served(name)
+            .is_some_and(|old| old.admits_more_than(&new));
         let done = self
-            .configure_at_level(&Command::PutDomain { name, settings }, Level::V0_3)
+            .configure_at_level(
+                &Command::PutDomain {
+                    name,
+                    settings,
+                    ends_anonymous,
+                },
+                Level::V0_3,
+            )
             .await;
         done.map_err(|error| match error {
             ConsensusError::Refused(ConfigureError::Exists) => taken("name", name),
@@ -136,6 +146,9 @@ impl Node {
             Err(ConsensusError::Refused(ConfigureError::Unknown)) => Ok(()),
             other => other,
         };
+        let ends_anonymous = self
+            .served(name)
+            .is_some_and(|old| old.admits_more_than(&self.streams.domains.first()));
         let removed = stream::iter(users)
             .map(Ok)
             .try_for_each_concurrent(REMOVALS, |name| remove(name))
@@ -146,6 +159,7 @@ impl Node {
                 &Command::PutDomain {
                     name,
                     settings: None,
+                    ends_anonymous,
                 },
                 Level::V0_3,
             )

@@ -135,6 +135,22 @@ fn add(
     Ok(())
 }
 
+/// Forgets the breakout rooms of all conferences, when their service has ended.
+pub(super) fn remove_all(cx: &mut Effects<'_>) {
+    let all = cx
+        .state(THIS)
+        .iter()
+        .filter(|(_, it)| !it.breakouts.is_empty())
+        .map(|(main, _)| main.to_jid());
+    for main in all.collect::<Vec<_>>().iter().filter_map(Jid::entity) {
+        let rooms = change(cx, main, |it| std::mem::take(&mut it.breakouts)).unwrap_or_default();
+        cx.change_state(THIS, |all| {
+            rooms.keys().for_each(|it| drop(all.parents.remove(it)))
+        });
+        announce(cx, main);
+    }
+}
+
 /// Creates a reserved room for the focus, and lets it in.
 pub(super) fn create(cx: &mut Effects<'_>, request: &Request<'_>, room: BareJid<'_>) -> Outcome {
     let main = main_room(cx, room);

@@ -250,6 +250,9 @@ pub(super) fn set(cx: &mut Effects<'_>, new: Option<Box<Site>>) -> Result<(), Co
         return Err(ConfigureError::InUse);
     }
     new.salt = old.map_or(new.salt, |it| it.salt);
+    if !new.features.breakout_rooms {
+        super::breakout::remove_all(cx);
+    }
     let mut site = Shared::<Site>::default();
     *site.to_mut() = *new;
     cx.change_state(THIS, |all| all.site = Some(site));

@@ -277,6 +277,8 @@ pub enum Command<'a> {
         name: &'a str,
         /// Its settings; `None` removes it.
         settings: Option<Domain>,
+        /// Whether its anonymous users end, because the way in which they have logged in is closed.
+        ends_anonymous: bool,
     },
     /// The stream of an anonymous user has shown a token. Needs level 5.
     Authorize {

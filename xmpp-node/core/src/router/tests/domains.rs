@@ -41,6 +41,7 @@ impl Clients {
 
     fn put_domain(&mut self, name: &str) -> Result<(), ConfigureError> {
         self.configure(&Command::PutDomain {
+            ends_anonymous: false,
             name,
             settings: Some(Domain { sealed: vec![1] }),
         })
@@ -178,6 +179,7 @@ fn users_of_two_domains_write_to_each_other_until_one_domain_is_removed() {
     );
 
     let remove = Command::PutDomain {
+        ends_anonymous: false,
         name: "other.test",
         settings: None,
     };

@@ -67,6 +67,7 @@ impl Twins {
                 Command::Configure { domain, .. } if *domain == DOMAIN => {
                     *domain = first;
                     more.push(Command::PutDomain {
+                        ends_anonymous: false,
                         name: second,
                         settings: Some(Domain { sealed: Vec::new() }),
                     });

@@ -179,3 +179,18 @@ fn the_main_room_stays_while_anybody_is_in_a_breakout_room() {
         (0, 0)
     );
 }
+
+#[test]
+fn breakout_rooms_end_with_their_feature() {
+    let mut meet = Meet::with(&[]);
+    add(&mut meet);
+    let mut site = jitsi::site(&meet.harness.router).expect("set up").clone();
+    site.features.breakout_rooms = false;
+    meet.configure(&crate::modules::muc::Command::RemoveService(site.breakout_rooms()).into())
+        .expect("there");
+    meet.configure(&jitsi::Command::Set(Some(site.into())).into())
+        .expect("changed");
+    meet.wait(1);
+    let update = meet.notices("ann").pop().expect("an update");
+    assert_eq!(update["rooms"].as_object().expect("rooms").len(), 1);
+}
