@@ -12,9 +12,10 @@ use crate::cluster::Cluster;
 use crate::crd::{HttpRouteSpec, IngressSpec, WebSocketSpec};
 use crate::dns::ExternalAddress;
 
-/// Paths that browsers ask for: the stream, and where it is (XEP-0156).
-const PATHS: [&str; 3] = [
+/// Paths that browsers ask for: the stream by WebSocket and by BOSH, and where it is (XEP-0156).
+const PATHS: [&str; 4] = [
     "/xmpp-websocket",
+    "/http-bind",
     "/.well-known/host-meta",
     "/.well-known/host-meta.json",
 ];

@@ -92,7 +92,7 @@ def test_browsers_find_the_stream_and_there_are_rooms(bed, cluster):
     rule = bed.read("ingress", "xmpp-websocket", **where)["spec"]["rules"][0]
     paths = {path["path"]: path["backend"]["service"] for path in rule["http"]["paths"]}
     service = paths["/xmpp-websocket"]
-    assert rule["host"] == DOMAIN and "/.well-known/host-meta" in paths
+    assert rule["host"] == DOMAIN and "/.well-known/host-meta" in paths and paths["/http-bind"] == service
     assert bed.read("service", service["name"], **where)["spec"]["ports"][0]["port"] == service["port"]["number"]
 
     upgrade = {"Connection": "Upgrade", "Upgrade": "websocket", "Sec-WebSocket-Version": "13"}

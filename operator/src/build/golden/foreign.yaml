@@ -38,6 +38,13 @@ spec:
             name: xmpp-websocket
             port:
               number: 5443
+        path: /http-bind
+        pathType: Exact
+      - backend:
+          service:
+            name: xmpp-websocket
+            port:
+              number: 5443
         path: /.well-known/host-meta
         pathType: ImplementationSpecific
       - backend:
@@ -83,6 +90,9 @@ spec:
     - path:
         type: Exact
         value: /xmpp-websocket
+    - path:
+        type: Exact
+        value: /http-bind
     - path:
         type: Exact
         value: /.well-known/host-meta
