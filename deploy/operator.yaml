@@ -394,7 +394,7 @@ spec:
                         type: boolean
                       users:
                         description: Most such clients that one member adds to the
-                          cluster. Default 1000.
+                          cluster. Default 1000, and 10000 with `spec.jitsi`.
                         format: int64
                         maximum: 100000
                         minimum: 1
@@ -629,8 +629,8 @@ spec:
                         pattern: ^[-./_a-zA-Z0-9]+$
                         type: string
                       enabled:
-                        description: Lets browsers connect by WebSocket, inside TLS.
-                          The path is `/xmpp-websocket`.
+                        description: Lets browsers connect by WebSocket (`/xmpp-websocket`)
+                          and BOSH (`/http-bind`), inside TLS.
                         type: boolean
                       httpRoute:
                         description: Makes an HTTPRoute of the Gateway API that leads
@@ -769,6 +769,191 @@ spec:
                 - message: 'domain must not have an internationalised label (xn--bcher-kva):
                     such addresses are not served'
                   rule: '!self.matches(''(^|[.])xn--'')'
+              domains:
+                description: |-
+                  Further domains of users, at most 32. A change replaces no pod. Deleting an entry removes the domain, if the operator created it
+                  and it has no users.
+                items:
+                  description: A domain of users.
+                  properties:
+                    anonymous:
+                      description: Lets anybody log in without password and token.
+                        Default false.
+                      type: boolean
+                    name:
+                      description: Its name, a DNS name in lower case. An entry for
+                        `spec.domain` replaces `clients.anonymous` and `clients.token`.
+                      maxLength: 253
+                      minLength: 1
+                      pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
+                      type: string
+                    passwords:
+                      description: Lets its users log in with their passwords. Default
+                        true.
+                      nullable: true
+                      type: boolean
+                    resources:
+                      description: Most clients that one of its users may have at
+                        once. Default 16.
+                      format: int32
+                      maximum: 1000
+                      minimum: 1
+                      nullable: true
+                      type: integer
+                    tls:
+                      description: 'The certificate that its clients are shown. Default:
+                        that of `spec.tls`.'
+                      nullable: true
+                      properties:
+                        secretRef:
+                          description: A Secret with `tls.crt` and `tls.key`. Members
+                            use a renewed certificate at once.
+                          properties:
+                            name:
+                              description: Name of the Secret.
+                              maxLength: 253
+                              minLength: 1
+                              pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                              type: string
+                          required:
+                          - name
+                          type: object
+                      required:
+                      - secretRef
+                      type: object
+                    tokens:
+                      description: 'Lets clients log in with a JSON Web Token. Default:
+                        they cannot.'
+                      nullable: true
+                      properties:
+                        algorithm:
+                          description: 'The only algorithm that is accepted, such
+                            as `RS256`. Default: all that fit the key.'
+                          maxLength: 5
+                          nullable: true
+                          pattern: ^((HS|RS|PS)(256|384|512)|ES256|ES384|EdDSA)$
+                          type: string
+                        audiences:
+                          description: 'Accepted audiences (`aud`), at most 100. Default:
+                            any.'
+                          items:
+                            maxLength: 256
+                            minLength: 1
+                            type: string
+                          maxItems: 100
+                          type: array
+                        issuers:
+                          description: 'Accepted issuers (`iss`), at most 100. Default:
+                            any.'
+                          items:
+                            maxLength: 256
+                            minLength: 1
+                            type: string
+                          maxItems: 100
+                          type: array
+                        jwksRef:
+                          description: A JSON Web Key Set.
+                          nullable: true
+                          properties:
+                            key:
+                              description: Key in the Secret. Its value may have at
+                                most 65 536 bytes.
+                              maxLength: 253
+                              minLength: 1
+                              pattern: ^[-._a-zA-Z0-9]+$
+                              type: string
+                            name:
+                              description: Name of the Secret.
+                              maxLength: 253
+                              minLength: 1
+                              pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                              type: string
+                          required:
+                          - key
+                          - name
+                          type: object
+                        jwksUrl:
+                          description: URL of a JSON Web Key Set. The members' NetworkPolicy
+                            lets them connect to its port.
+                          maxLength: 2048
+                          nullable: true
+                          pattern: ^https?://[^/@ ]+(/[!-~]*)?$
+                          type: string
+                        keyRef:
+                          description: A secret for HMAC, or a public key in PEM.
+                          nullable: true
+                          properties:
+                            key:
+                              description: Key in the Secret. Its value may have at
+                                most 65 536 bytes.
+                              maxLength: 253
+                              minLength: 1
+                              pattern: ^[-._a-zA-Z0-9]+$
+                              type: string
+                            name:
+                              description: Name of the Secret.
+                              maxLength: 253
+                              minLength: 1
+                              pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                              type: string
+                          required:
+                          - key
+                          - name
+                          type: object
+                        keyServer:
+                          description: |-
+                            URL of a key server, which has each public key at `<URL>/<SHA-256 of its kid>.pem`. The members' NetworkPolicy lets them connect
+                            to its port.
+                          maxLength: 2048
+                          nullable: true
+                          pattern: ^https?://[^/@ ]+(/[!-~]*)?$
+                          type: string
+                        roomOptional:
+                          description: A token without the claim `room` is valid,
+                            for all rooms. Default false.
+                          type: boolean
+                      type: object
+                      x-kubernetes-validations:
+                      - message: tokens must have exactly one of keyRef, jwksRef,
+                          jwksUrl and keyServer
+                        rule: '[has(self.keyRef), has(self.jwksRef), has(self.jwksUrl),
+                          has(self.keyServer)].exists_one(given, given)'
+                    usersFrom:
+                      description: The source of its users and their passwords. Without
+                        it the operator changes no users there.
+                      nullable: true
+                      properties:
+                        secretRef:
+                          description: |-
+                            A Secret with at most 1000 users. Each key is the name of a user, and its value is the password. Deleting a key
+                            removes that user, if the operator created it. A user that already existed takes its password from the Secret but is never
+                            removed.
+                          properties:
+                            name:
+                              description: Name of the Secret.
+                              maxLength: 253
+                              minLength: 1
+                              pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                              type: string
+                          required:
+                          - name
+                          type: object
+                      required:
+                      - secretRef
+                      type: object
+                  required:
+                  - name
+                  type: object
+                  x-kubernetes-validations:
+                  - message: 'nobody could log in at this domain: allow passwords,
+                      anonymous or tokens'
+                    rule: '!has(self.passwords) || self.passwords || (has(self.anonymous)
+                      && self.anonymous) || has(self.tokens)'
+                maxItems: 32
+                type: array
+                x-kubernetes-list-map-keys:
+                - name
+                x-kubernetes-list-type: map
               drainSeconds:
                 description: |-
                   Seconds between taking a pod out of the Services and stopping it, at most 600: as long as name servers keep its address. Default
@@ -850,6 +1035,461 @@ spec:
                 - Never
                 nullable: true
                 type: string
+              jitsi:
+                description: |-
+                  Serves Jitsi Meet in place of Prosody, and with it clients. Adding or removing this field replaces the pods, one after the other;
+                  a change inside it does not. Removing it ends all conferences.
+                nullable: true
+                properties:
+                  admins:
+                    description: Further addresses that own all rooms, at most 90.
+                    items:
+                      maxLength: 1023
+                      minLength: 1
+                      type: string
+                    maxItems: 90
+                    type: array
+                  allowEmptyToken:
+                    description: 'With `login: Tokens`, lets participants without
+                      a token log in at the same domain (`JWT_ALLOW_EMPTY`). Default
+                      false.'
+                    type: boolean
+                  authDomain:
+                    description: Domain of Jitsi's programs. Default `auth.<domain>`.
+                    maxLength: 253
+                    minLength: 1
+                    nullable: true
+                    pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
+                    type: string
+                  domain:
+                    description: Domain of participants (`xmpp.domain` of the chart).
+                      It may be `spec.domain`. Default `meet.jitsi`.
+                    maxLength: 200
+                    minLength: 1
+                    nullable: true
+                    pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
+                    type: string
+                  features:
+                    description: The rules of conferences.
+                    nullable: true
+                    properties:
+                      allModerators:
+                        description: Everybody is a moderator. Default false.
+                        nullable: true
+                        type: boolean
+                      avModeration:
+                        description: Moderators can decide who may switch on microphone
+                          and camera. Default true.
+                        nullable: true
+                        type: boolean
+                      breakoutRooms:
+                        description: Moderators can open breakout rooms. Default true.
+                        nullable: true
+                        type: boolean
+                      endConference:
+                        description: Moderators can end a conference for all. Default
+                          true.
+                        nullable: true
+                        type: boolean
+                      fileSharing:
+                        description: Conferences keep lists of shared files. Default
+                          false.
+                        nullable: true
+                        type: boolean
+                      filterMessages:
+                        description: While moderators restrict the chat, members refuse
+                          the messages of others. Default false.
+                        nullable: true
+                        type: boolean
+                      hostsAreModerators:
+                        description: With `waitForHost`, each such host is a moderator.
+                          Default true.
+                        nullable: true
+                        type: boolean
+                      lobby:
+                        description: Moderators can let newcomers wait in a lobby.
+                          Default true.
+                        nullable: true
+                        type: boolean
+                      maxParticipants:
+                        description: Most participants of a conference, without Jitsi's
+                          programs. Default 1000.
+                        format: int32
+                        maximum: 1000
+                        minimum: 1
+                        nullable: true
+                        type: integer
+                      polls:
+                        description: Participants can make polls. Default true.
+                        nullable: true
+                        type: boolean
+                      tenants:
+                        description: URLs of the form `/tenant/room` work. Default
+                          true.
+                        nullable: true
+                        type: boolean
+                      tokenAffiliation:
+                        description: A token says whether its owner is a moderator.
+                          Default false.
+                        nullable: true
+                        type: boolean
+                      validateNicks:
+                        description: A nick consists of ASCII letters, digits and
+                          `_`, and cannot change. Default true.
+                        nullable: true
+                        type: boolean
+                      verifySubject:
+                        description: The claim `sub` of a token must be `*`, the tenant,
+                          or without one the domain. Default false.
+                        nullable: true
+                        type: boolean
+                      waitForHost:
+                        description: Guests wait in the lobby until somebody with
+                          a token or password has come. Default false.
+                        nullable: true
+                        type: boolean
+                    type: object
+                  fullname:
+                    description: |-
+                      What the names of the chart's objects begin with, if its values have `fullnameOverride` or `nameOverride`. Default:
+                      `<release>-jitsi-meet`, or the release if its name contains `jitsi-meet`.
+                    maxLength: 63
+                    minLength: 1
+                    nullable: true
+                    pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                    type: string
+                  guestDomain:
+                    description: Domain of guests. Default `guest.<domain>`.
+                    maxLength: 253
+                    minLength: 1
+                    nullable: true
+                    pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
+                    type: string
+                  guests:
+                    description: Lets participants without password or token log in
+                      at the domain of guests (`enableGuests` of the chart). Default
+                      false.
+                    type: boolean
+                  hiddenDomain:
+                    description: Domain of recorder and transcriber. Default `hidden.<domain>`.
+                    maxLength: 253
+                    minLength: 1
+                    nullable: true
+                    pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
+                    type: string
+                  internalMucDomain:
+                    description: Domain of the rooms in which videobridges announce
+                      themselves. Default `internal-muc.<domain>`.
+                    maxLength: 253
+                    minLength: 1
+                    nullable: true
+                    pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
+                    type: string
+                  login:
+                    description: How participants log in.
+                    enum:
+                    - Anonymous
+                    - Passwords
+                    - Tokens
+                    nullable: true
+                    type: string
+                  mucDomain:
+                    description: Domain of conferences. Default `muc.<domain>`.
+                    maxLength: 253
+                    minLength: 1
+                    nullable: true
+                    pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
+                    type: string
+                  proxy:
+                    description: The HAProxy on each Node, through which Jitsi's pods
+                      reach the members.
+                    nullable: true
+                    properties:
+                      image:
+                        description: An image with the program `haproxy`, version
+                          2.6 or later. Default `docker.io/library/haproxy:3.2-alpine`.
+                        maxLength: 512
+                        minLength: 1
+                        nullable: true
+                        type: string
+                      podTemplate:
+                        description: |-
+                          Additions to its pods, whose container is `haproxy`. They must run on every Node that has a pod of Jitsi. Default: they run on all
+                          Nodes, whatever taints these have.
+                        nullable: true
+                        properties:
+                          metadata:
+                            description: Labels and annotations of the pods.
+                            nullable: true
+                            properties:
+                              annotations:
+                                additionalProperties:
+                                  type: string
+                                description: Annotations, except those of the operator.
+                                maxProperties: 32
+                                type: object
+                              labels:
+                                additionalProperties:
+                                  type: string
+                                description: Labels, except those of the operator.
+                                maxProperties: 32
+                                type: object
+                            type: object
+                          spec:
+                            description: Fields of a pod's `spec`, such as `affinity`,
+                              `tolerations`, `imagePullSecrets` or `containers`.
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                        type: object
+                    type: object
+                  relays:
+                    description: |-
+                      STUN and TURN servers, at most 16. Their Secrets may have the chart's key `TURN_CREDENTIALS` in place of `secret`. Default: those
+                      of `clients.relays`.
+                    items:
+                      description: A STUN or TURN server of which clients are told
+                        (XEP-0215), so that calls get through firewalls.
+                      properties:
+                        host:
+                          description: Its DNS name or IP address.
+                          maxLength: 253
+                          minLength: 1
+                          pattern: ^[a-zA-Z0-9:]([-a-zA-Z0-9.:]*[a-zA-Z0-9:])?$
+                          type: string
+                        port:
+                          description: 'Its port. Default: 3478, and 5349 for `turns`.'
+                          format: int32
+                          maximum: 65535
+                          minimum: 1
+                          nullable: true
+                          type: integer
+                        secretName:
+                          description: |-
+                            Name of a Secret whose key `secret` is shared with the TURN server (`static-auth-secret` of coturn). Clients get passwords that are
+                            made of it and end after `ttl`.
+                          maxLength: 253
+                          minLength: 1
+                          nullable: true
+                          pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                          type: string
+                        transport:
+                          description: How a relay is reached.
+                          enum:
+                          - udp
+                          - tcp
+                          nullable: true
+                          type: string
+                        ttl:
+                          description: How long a password is valid, such as `90m`,
+                            at most `720h`. Default `24h`.
+                          maxLength: 8
+                          minLength: 2
+                          nullable: true
+                          pattern: ^([1-9][0-9]{0,3}m|([1-9][0-9]?|[1-6][0-9]{2}|7[01][0-9]|720)h)$
+                          type: string
+                        type:
+                          description: Type of the server.
+                          enum:
+                          - stun
+                          - turn
+                          - turns
+                          type: string
+                      required:
+                      - host
+                      - type
+                      type: object
+                      x-kubernetes-validations:
+                      - message: a relay of type turn or turns must have a secretName,
+                          and one of type stun must not
+                        rule: (self.type == 'stun') != has(self.secretName)
+                    maxItems: 16
+                    type: array
+                  release:
+                    description: Name of the release of Jitsi's Helm chart. The operator
+                      takes the accounts of Jitsi's programs from the Secrets of that
+                      release.
+                    maxLength: 53
+                    minLength: 1
+                    nullable: true
+                    pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                    type: string
+                  secrets:
+                    description: Secrets that take the place of those of the release,
+                      as `existingSecretName` does in the chart.
+                    nullable: true
+                    properties:
+                      jibri:
+                        description: Secret with the keys `JIBRI_XMPP_USER` and `JIBRI_XMPP_PASSWORD`.
+                        maxLength: 253
+                        minLength: 1
+                        nullable: true
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                        type: string
+                      jicofo:
+                        description: Secret with the key `JICOFO_AUTH_PASSWORD`.
+                        maxLength: 253
+                        minLength: 1
+                        nullable: true
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                        type: string
+                      jigasi:
+                        description: Secret with the keys `JIGASI_XMPP_USER` and `JIGASI_XMPP_PASSWORD`.
+                        maxLength: 253
+                        minLength: 1
+                        nullable: true
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                        type: string
+                      jvb:
+                        description: Secret with the keys `JVB_AUTH_USER` and `JVB_AUTH_PASSWORD`.
+                        maxLength: 253
+                        minLength: 1
+                        nullable: true
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                        type: string
+                      recorder:
+                        description: Secret with the keys `JIBRI_RECORDER_USER` and
+                          `JIBRI_RECORDER_PASSWORD`.
+                        maxLength: 253
+                        minLength: 1
+                        nullable: true
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                        type: string
+                      transcriber:
+                        description: Secret with the keys `JIGASI_TRANSCRIBER_USER`
+                          and `JIGASI_TRANSCRIBER_PASSWORD`.
+                        maxLength: 253
+                        minLength: 1
+                        nullable: true
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                        type: string
+                    type: object
+                  tokens:
+                    description: 'The tokens that are accepted with `login: Tokens`.'
+                    nullable: true
+                    properties:
+                      algorithm:
+                        description: 'The only algorithm that is accepted, such as
+                          `RS256`. Default: all that fit the key.'
+                        maxLength: 5
+                        nullable: true
+                        pattern: ^((HS|RS|PS)(256|384|512)|ES256|ES384|EdDSA)$
+                        type: string
+                      audiences:
+                        description: 'Accepted audiences (`aud`), at most 100. Default:
+                          any.'
+                        items:
+                          maxLength: 256
+                          minLength: 1
+                          type: string
+                        maxItems: 100
+                        type: array
+                      issuers:
+                        description: 'Accepted issuers (`iss`), at most 100. Default:
+                          any.'
+                        items:
+                          maxLength: 256
+                          minLength: 1
+                          type: string
+                        maxItems: 100
+                        type: array
+                      jwksRef:
+                        description: A JSON Web Key Set.
+                        nullable: true
+                        properties:
+                          key:
+                            description: Key in the Secret. Its value may have at
+                              most 65 536 bytes.
+                            maxLength: 253
+                            minLength: 1
+                            pattern: ^[-._a-zA-Z0-9]+$
+                            type: string
+                          name:
+                            description: Name of the Secret.
+                            maxLength: 253
+                            minLength: 1
+                            pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                            type: string
+                        required:
+                        - key
+                        - name
+                        type: object
+                      jwksUrl:
+                        description: URL of a JSON Web Key Set. The members' NetworkPolicy
+                          lets them connect to its port.
+                        maxLength: 2048
+                        nullable: true
+                        pattern: ^https?://[^/@ ]+(/[!-~]*)?$
+                        type: string
+                      keyRef:
+                        description: A secret for HMAC, or a public key in PEM.
+                        nullable: true
+                        properties:
+                          key:
+                            description: Key in the Secret. Its value may have at
+                              most 65 536 bytes.
+                            maxLength: 253
+                            minLength: 1
+                            pattern: ^[-._a-zA-Z0-9]+$
+                            type: string
+                          name:
+                            description: Name of the Secret.
+                            maxLength: 253
+                            minLength: 1
+                            pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                            type: string
+                        required:
+                        - key
+                        - name
+                        type: object
+                      keyServer:
+                        description: |-
+                          URL of a key server, which has each public key at `<URL>/<SHA-256 of its kid>.pem`. The members' NetworkPolicy lets them connect
+                          to its port.
+                        maxLength: 2048
+                        nullable: true
+                        pattern: ^https?://[^/@ ]+(/[!-~]*)?$
+                        type: string
+                      roomOptional:
+                        description: A token without the claim `room` is valid, for
+                          all rooms. Default false.
+                        type: boolean
+                    type: object
+                    x-kubernetes-validations:
+                    - message: tokens must have exactly one of keyRef, jwksRef, jwksUrl
+                        and keyServer
+                      rule: '[has(self.keyRef), has(self.jwksRef), has(self.jwksUrl),
+                        has(self.keyServer)].exists_one(given, given)'
+                  usersFrom:
+                    description: 'The source of participants and their passwords,
+                      for `login: Passwords`.'
+                    nullable: true
+                    properties:
+                      secretRef:
+                        description: |-
+                          A Secret with at most 1000 users. Each key is the name of a user, and its value is the password. Deleting a key
+                          removes that user, if the operator created it. A user that already existed takes its password from the Secret but is never
+                          removed.
+                        properties:
+                          name:
+                            description: Name of the Secret.
+                            maxLength: 253
+                            minLength: 1
+                            pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                            type: string
+                        required:
+                        - name
+                        type: object
+                    required:
+                    - secretRef
+                    type: object
+                type: object
+                x-kubernetes-validations:
+                - message: jitsi must have release, or fullname, or both secrets.jicofo
+                    and secrets.jvb
+                  rule: has(self.release) || has(self.fullname) || (has(self.secrets)
+                    && has(self.secrets.jicofo) && has(self.secrets.jvb))
+                - message: jitsi.login Tokens and jitsi.tokens need each other
+                  rule: (has(self.login) && self.login == 'Tokens') == has(self.tokens)
               limits:
                 description: Limits of stanzas, connections and queues, the same for
                   all members.
@@ -905,9 +1545,9 @@ spec:
                   false.
                 type: boolean
               podTemplate:
-                description: 'Additions to the members'' pods: where they run, and
-                  what else runs in them. A change replaces the pods, one after the
-                  other.'
+                description: |-
+                  Additions to the members' pods: where they run, and what else runs in them. The member's own container is `xmpp-node`. A change
+                  replaces the pods, one after the other.
                 nullable: true
                 properties:
                   metadata:
@@ -928,9 +1568,8 @@ spec:
                         type: object
                     type: object
                   spec:
-                    description: |-
-                      Fields of a pod's `spec`, such as `affinity`, `tolerations`, `imagePullSecrets` or `containers`. The member's own container is
-                      `xmpp-node`.
+                    description: Fields of a pod's `spec`, such as `affinity`, `tolerations`,
+                      `imagePullSecrets` or `containers`.
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                 type: object
@@ -1176,6 +1815,123 @@ spec:
                 - message: restoreFrom must have exactly one of identityRef and passphraseRef,
                     which opens the backup
                   rule: has(self.identityRef) != has(self.passphraseRef)
+              roomServices:
+                description: |-
+                  Further domains of chat rooms, at most 32. A change replaces no pod. Deleting an entry ends all its rooms, if the operator
+                  created the service.
+                items:
+                  description: A domain of chat rooms, and the rules for all rooms
+                    there.
+                  properties:
+                    creators:
+                      description: 'Addresses, and domains of users, that may create
+                        rooms, at most 100. Default: everybody may.'
+                      items:
+                        maxLength: 1023
+                        minLength: 1
+                        type: string
+                      maxItems: 100
+                      type: array
+                    defaults:
+                      description: Settings of new rooms that differ from the usual
+                        ones. Existing rooms keep theirs.
+                      nullable: true
+                      properties:
+                        allowInvites:
+                          description: All occupants of a members-only room may invite
+                            others.
+                          nullable: true
+                          type: boolean
+                        changeSubject:
+                          description: All who may speak may change the subject.
+                          nullable: true
+                          type: boolean
+                        logged:
+                          description: Occupants are told that somebody logs the room.
+                          nullable: true
+                          type: boolean
+                        maxOccupants:
+                          description: Most occupants.
+                          format: int32
+                          maximum: 1000
+                          minimum: 1
+                          nullable: true
+                          type: integer
+                        membersOnly:
+                          description: Only members may enter.
+                          nullable: true
+                          type: boolean
+                        moderated:
+                          description: Only members may speak, and others whom a moderator
+                            lets speak.
+                          nullable: true
+                          type: boolean
+                        nonAnonymous:
+                          description: All occupants see real addresses, and not only
+                            moderators.
+                          nullable: true
+                          type: boolean
+                        persistent:
+                          description: The room stays when it is empty.
+                          nullable: true
+                          type: boolean
+                        public:
+                          description: It is in the list that everybody can read.
+                          nullable: true
+                          type: boolean
+                      type: object
+                    domain:
+                      description: Domain of the rooms.
+                      maxLength: 253
+                      minLength: 1
+                      pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
+                      type: string
+                    fixed:
+                      description: Fields of the owners' form that owners cannot change,
+                        each without `muc#roomconfig_`, such as `persistentroom`.
+                      items:
+                        maxLength: 32
+                        minLength: 1
+                        type: string
+                      maxItems: 32
+                      type: array
+                    owners:
+                      description: Addresses that own all rooms, at most 100.
+                      items:
+                        maxLength: 1023
+                        minLength: 1
+                        type: string
+                      maxItems: 100
+                      type: array
+                    senders:
+                      description: 'Addresses and domains that may use the service
+                        beside these owners, at most 100. Default: everybody may.'
+                      items:
+                        maxLength: 1023
+                        minLength: 1
+                        type: string
+                      maxItems: 100
+                      type: array
+                    unlocked:
+                      description: A new room is open before its owner has configured
+                        it. Default false.
+                      type: boolean
+                    wildcard:
+                      description: 'Domains of tenants, with `*` for one inner label:
+                        `conference.*.example.test`. Each tenant has rooms of its
+                        own.'
+                      maxLength: 253
+                      nullable: true
+                      pattern: ^[-a-z0-9.]+\.\*\.[-a-z0-9.]+$
+                      type: string
+                  required:
+                  - domain
+                  type: object
+                maxItems: 32
+                type: array
+                x-kubernetes-list-map-keys:
+                - domain
+                x-kubernetes-list-type: map
               rooms:
                 description: Chat rooms. Without this field, the operator leaves them
                   as they are.
@@ -1428,6 +2184,12 @@ spec:
               rule: 'quantity(has(self.storage) && has(self.storage.size) ? self.storage.size
                 : ''1Gi'').compareTo(quantity(has(oldSelf.storage) && has(oldSelf.storage.size)
                 ? oldSelf.storage.size : ''1Gi'')) >= 0'
+            - message: 'jitsi needs clients: set clients.enabled to true, or remove
+                clients'
+              rule: '!has(self.jitsi) || !has(self.clients) || self.clients.enabled'
+            - message: 'domains need clients: set clients.enabled to true'
+              rule: '!has(self.domains) || size(self.domains) == 0 || has(self.jitsi)
+                || (has(self.clients) && self.clients.enabled)'
           status:
             default:
               conditions:
@@ -1570,6 +2332,29 @@ spec:
                     items:
                       type: string
                     type: array
+                type: object
+              jitsi:
+                description: Jitsi Meet, if `spec.jitsi` is set and the cluster serves
+                  it.
+                nullable: true
+                properties:
+                  domain:
+                    default: ""
+                    description: Domain of participants.
+                    type: string
+                  jicofo:
+                    default: false
+                    description: Whether jicofo is connected.
+                    type: boolean
+                  server:
+                    default: ""
+                    description: Host to which Jitsi's pods connect (`XMPP_SERVER`).
+                    type: string
+                  videobridges:
+                    default: 0
+                    description: Number of videobridges that are connected.
+                    format: int32
+                    type: integer
                 type: object
               leader:
                 description: Name of the leader's pod. Absent if there is no leader.
@@ -1793,7 +2578,10 @@ rules:
   - apiGroups: ["events.k8s.io"]
     resources: ["events"]
     verbs: ["create", "list", "patch"]
-  # Only if a cluster asks for them: ways in for browsers, certificates of cert-manager, records of ExternalDNS.
+  # Only if a cluster asks for them: ways in for browsers, certificates of cert-manager, records of ExternalDNS, the proxy for Jitsi.
+  - apiGroups: ["apps"]
+    resources: ["daemonsets"]
+    verbs: ["create", "delete", "get", "patch"]
   - apiGroups: ["networking.k8s.io"]
     resources: ["ingresses"]
     verbs: ["create", "delete", "get", "patch"]

@@ -1,4 +1,5 @@
 # Every field there is, but for those of `clients` that concern browsers: they are in browsers.yaml.
+# Of `jitsi` and of a room service's `defaults` there are only some: docs/crd.md has all.
 apiVersion: xmppcluster.dev/v1alpha1
 kind: XmppCluster
 metadata:
@@ -74,6 +75,53 @@ spec:
       - juliet@calls.example.test
     owners:
       - admin@calls.example.test
+  # Further domains of users. Each allows passwords, anonymous users, tokens, or several of these.
+  domains:
+    - name: staff.example.test
+      tls:
+        secretRef:
+          name: staff-tls
+      usersFrom:
+        secretRef:
+          name: staff
+      resources: 4
+    - name: web.example.test
+      passwords: false
+      anonymous: false
+      # Exactly one of keyRef, jwksRef, jwksUrl and keyServer.
+      tokens:
+        keyRef:
+          name: web-tokens
+          key: public.pem
+        algorithm: RS256
+        issuers: [portal]
+        audiences: [xmpp]
+        roomOptional: true
+  # Further domains of chat rooms.
+  roomServices:
+    - domain: rooms.staff.example.test
+      creators: [staff.example.test]
+      owners: [nurse@staff.example.test]
+      senders: [staff.example.test, web.example.test]
+      defaults:
+        persistent: true
+      fixed: [persistentroom]
+      unlocked: true
+      wildcard: rooms.*.staff.example.test
+  # Jitsi Meet in the same namespace; jitsi/kubernetes has a whole example.
+  jitsi:
+    release: jitsi
+    secrets:
+      jvb: my-videobridges
+    login: Passwords
+    usersFrom:
+      secretRef:
+        name: hosts
+    guests: true
+    features:
+      waitForHost: true
+    proxy:
+      image: registry.example.test/haproxy:3.2
   resources:
     requests:
       cpu: 250m

@@ -9,6 +9,7 @@ mod integrations;
 mod network;
 mod overrides;
 mod pods;
+mod proxy;
 mod services;
 mod template;
 
@@ -24,6 +25,7 @@ use crate::release::Release;
 pub use self::config::{BRIDGES_CA, CLIENTS_CA};
 pub use self::integrations::{Integration, integrations};
 pub use self::pods::{ClaimTemplate, container_security, pod_security};
+pub use self::proxy::jitsi_proxy;
 pub use self::services::zone_lines;
 
 /// The input of [`objects`] beside the cluster itself.
@@ -100,6 +102,7 @@ fn known(cluster: &Cluster, release: Option<Release>) -> Option<Cluster> {
     newer_field(cluster, release)?;
     let mut known = cluster.clone();
     known.spec.config = None;
+    known.spec.jitsi = None;
     let Some(clients) = &mut known.spec.clients else {
         return Some(known);
     };
@@ -130,6 +133,7 @@ pub(crate) fn newer_field(
     let field = match spec.web_socket() {
         _ if spec.config.is_some() => "spec.config",
         Some(browsers) if browsers.plain_http => "spec.clients.webSocket.plainHttp",
+        _ if spec.jitsi.is_some() => "spec.jitsi",
         _ => return None,
     };
     Some((field.to_owned(), Release::PROXIES))

@@ -7,7 +7,8 @@ use serde_json::{Value, json};
 
 use crate::crd::{Retention, SecretRef, XmppCluster, XmppClusterSpec};
 use crate::names::{
-    CLIENT_PORTS, COMPONENT_PORT, COMPONENT_PORT_NAME, NOT_PRUNED, Names, WEB_SOCKET_PORT_NAME,
+    CLIENT_PORTS, COMPONENT_PORT, COMPONENT_PORT_NAME, JITSI_HTTP_PORT, NOT_PRUNED, Names,
+    WEB_SOCKET_PORT_NAME,
 };
 
 /// Settings from the operator's command line that all clusters share.
@@ -58,6 +59,10 @@ impl Cluster {
             let name = names.issued();
             tls.secret_ref = Some(SecretRef { name });
         }
+        if spec.jitsi.is_some() {
+            // Jitsi's programs and participants are clients.
+            spec.clients.get_or_insert_default().enabled = true;
+        }
         Self {
             names,
             uid: meta.uid.clone().unwrap_or_default(),
@@ -85,6 +90,17 @@ impl Cluster {
         let browsers = self.spec.web_socket();
         ports.extend(browsers.map(|asked| (WEB_SOCKET_PORT_NAME, asked.port())));
         ports
+    }
+
+    /// The port at which members speak plain HTTP to the proxy for Jitsi, if they serve Jitsi. A member has only one such port.
+    #[must_use]
+    pub fn jitsi_port(&self) -> Option<u16> {
+        self.spec.jitsi.as_ref()?;
+        Some(match self.spec.web_socket() {
+            Some(asked) if asked.plain_http => asked.port(),
+            Some(asked) if asked.port() == JITSI_HTTP_PORT => JITSI_HTTP_PORT + 1,
+            _ => JITSI_HTTP_PORT,
+        })
     }
 
     /// Image of the members.

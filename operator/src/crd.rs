@@ -8,7 +8,9 @@ mod backups;
 mod bounds;
 mod browsers;
 mod clients;
+mod domains;
 mod expose;
+mod jitsi;
 pub mod status;
 mod template;
 mod tls;
@@ -25,7 +27,13 @@ pub use self::browsers::{
     RoomsSpec, TokenSpec, WebSocketSpec,
 };
 pub use self::clients::{CaKeyRef, CaRef, ClientsSpec, UsersFrom};
+pub use self::domains::{
+    DomainSpec, DomainTls, RoomDefaults, RoomServiceSpec, TokenKeyRef, TokensSpec, UserSource,
+};
 pub use self::expose::{Expose, ExposeSpec, ExposedMember};
+pub use self::jitsi::{
+    AccountSource, JitsiFeaturesSpec, JitsiLoginKind, JitsiProxy, JitsiSecrets, JitsiSpec,
+};
 
 pub use self::status::XmppClusterStatus;
 pub use self::template::{PodTemplate, ServiceTemplate, TemplateMetadata};
@@ -79,7 +87,9 @@ pub use self::updates::{UpdatePolicy, UpdateWindow};
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(
     validation = Rule::new("!has(self.storage) || !has(self.storage.storageClassName) || (has(oldSelf.storage) && has(oldSelf.storage.storageClassName) && self.storage.storageClassName == oldSelf.storage.storageClassName)").message("storage.storageClassName is immutable, and cannot be added later: volumes do not move between classes").field_path(".storage"),
-    validation = Rule::new("quantity(has(self.storage) && has(self.storage.size) ? self.storage.size : '1Gi').compareTo(quantity(has(oldSelf.storage) && has(oldSelf.storage.size) ? oldSelf.storage.size : '1Gi')) >= 0").message("storage.size must not shrink: volumes only grow").field_path(".storage")
+    validation = Rule::new("quantity(has(self.storage) && has(self.storage.size) ? self.storage.size : '1Gi').compareTo(quantity(has(oldSelf.storage) && has(oldSelf.storage.size) ? oldSelf.storage.size : '1Gi')) >= 0").message("storage.size must not shrink: volumes only grow").field_path(".storage"),
+    validation = Rule::new("!has(self.jitsi) || !has(self.clients) || self.clients.enabled").message("jitsi needs clients: set clients.enabled to true, or remove clients"),
+    validation = Rule::new("!has(self.domains) || size(self.domains) == 0 || has(self.jitsi) || (has(self.clients) && self.clients.enabled)").message("domains need clients: set clients.enabled to true")
 )]
 pub struct XmppClusterSpec {
     /// The XMPP domain, a DNS name in lower case and ASCII form. The address of a bridge is `<bridge>.<domain>`. Immutable.
@@ -128,11 +138,31 @@ pub struct XmppClusterSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rooms: Option<RoomsSpec>,
 
+    /// Further domains of users, at most 32. A change replaces no pod. Deleting an entry removes the domain, if the operator created it
+    /// and it has no users.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 32))]
+    #[x_kube(merge_strategy = ListMerge::Map(vec!["name".into()]))]
+    pub domains: Vec<DomainSpec>,
+
+    /// Further domains of chat rooms, at most 32. A change replaces no pod. Deleting an entry ends all its rooms, if the operator
+    /// created the service.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 32))]
+    #[x_kube(merge_strategy = ListMerge::Map(vec!["domain".into()]))]
+    pub room_services: Vec<RoomServiceSpec>,
+
+    /// Serves Jitsi Meet in place of Prosody, and with it clients. Adding or removing this field replaces the pods, one after the other;
+    /// a change inside it does not. Removing it ends all conferences.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub jitsi: Option<JitsiSpec>,
+
     /// CPU and memory of a member. Default: requests of 100m and 128Mi, and a memory limit of 1Gi.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resources: Option<ResourcesSpec>,
 
-    /// Additions to the members' pods: where they run, and what else runs in them. A change replaces the pods, one after the other.
+    /// Additions to the members' pods: where they run, and what else runs in them. The member's own container is `xmpp-node`. A change
+    /// replaces the pods, one after the other.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pod_template: Option<PodTemplate>,
 
@@ -309,30 +339,27 @@ impl XmppClusterSpec {
         clients.client_ca.as_ref()
     }
 
-    /// The Secret of users and passwords, if there is one.
-    #[must_use]
-    pub fn users_secret(&self) -> Option<&str> {
-        let from = self.clients.as_ref()?.users_from.as_ref()?;
-        Some(&from.secret_ref.name)
-    }
-
     /// The Secrets that the resource names, each by its name, some perhaps twice.
-    pub fn given_secrets(&self) -> impl Iterator<Item = &str> {
+    pub fn given_secrets(&self) -> impl Iterator<Item = String> {
         let bridges = self.bridges.iter();
         let of_bridges =
             bridges.filter_map(|bridge| Some(bridge.secret_ref.as_ref()?.name.as_str()));
         of_bridges
             .chain(self.tls_secret())
-            .chain(self.users_secret())
+            .chain(self.given_for_domains())
             .chain(self.given_cas("Secret"))
             .chain(self.given_for_browsers())
             .chain(self.given_for_backups("Secret"))
+            .map(str::to_owned)
+            .chain(self.jitsi.iter().flat_map(JitsiSpec::given_secrets))
     }
 
     /// The ConfigMaps that the resource names.
-    pub fn given_maps(&self) -> impl Iterator<Item = &str> {
+    pub fn given_maps(&self) -> impl Iterator<Item = String> {
         self.given_cas("ConfigMap")
             .chain(self.given_for_backups("ConfigMap"))
+            .map(str::to_owned)
+            .chain(self.jitsi.iter().filter_map(JitsiSpec::common_settings))
     }
 
     fn given_cas(&self, wanted: &'static str) -> impl Iterator<Item = &str> {

@@ -8,7 +8,7 @@
 //! | `<cluster>-certificate` | likewise; with `tls.secretRef` it is a copy of the last good certificate there | the certificate for bridges and clients |
 //! | `<cluster>-backup-certificate` | likewise, if the resource has `backup` or `restoreFrom` | the certificate by which Jobs ask members for backups |
 //! | `<cluster>-client-keys` | when one of them changes | a copy of the last good keys for `clients.token` and `clients.relays` |
-//! | `<cluster>-user-record` | created with `clients.usersFrom`, updated with each change of a user | the operator's record of users, see `users` |
+//! | `<cluster>-user-record` | created with a field `usersFrom`, updated with each change of a user | the operator's record of users, see `users` |
 //! | `<cluster>-bridge-<name>` | once, unless the bridge has a `secretRef` | everything that a bridge needs to connect, in the form of servicebinding.io |
 //!
 //! A Secret that is written once is created and never applied, so that no mistake in reading can overwrite it. A CA that cannot be
@@ -121,7 +121,7 @@ pub fn missing(
             }
         }
     }
-    if cluster.spec.users_secret().is_some() && !secrets.own.contains_key(&names.user_record()) {
+    if cluster.spec.manages_users() && !secrets.own.contains_key(&names.user_record()) {
         made.push(users::new_record(cluster)?);
     }
     for bridge in &cluster.spec.bridges {
@@ -389,9 +389,11 @@ mod given;
 mod tests;
 mod users;
 
+pub(crate) use self::browsers::content;
 pub use self::browsers::{ClientKeys, client_keys, relay_file, token_file};
 pub use self::cas::{Ca, Cas, ca_fault, cas};
 pub use self::given::{
-    NOT_ISSUED, certificate_ends, certificate_fault, is_other_ca, secret_name, wanted_secret,
+    NOT_ISSUED, certificate_ends, certificate_fault, domain_certificate, is_other_ca, secret_name,
+    wanted_secret,
 };
 pub use self::users::{WantedUsers, record_secret, user_record, wanted_users};

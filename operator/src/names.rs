@@ -22,6 +22,9 @@ pub const CLIENT_PORTS: [(&str, u16); 2] = [("xmpp-client", 5222), ("xmpps-clien
 /// Name of the port for browsers.
 pub const WEB_SOCKET_PORT_NAME: &str = "xmpp-websocket";
 
+/// Port of the proxy at which Jitsi's web server forwards BOSH and WebSocket by plain HTTP, and usually of the members behind it.
+pub const JITSI_HTTP_PORT: u16 = 5280;
+
 /// Name of the member's own container. Its pod may have others.
 pub const CONTAINER: &str = "xmpp-node";
 
@@ -55,6 +58,8 @@ pub const NOT_PRUNED: (&str, &str) = (
 );
 /// Value of the label `app.kubernetes.io/name` of pods that make or restore backups.
 pub const BACKUP: &str = "xmpp-backup";
+/// Value of the label `app.kubernetes.io/name` of the proxy for Jitsi.
+const PROXY: &str = "xmpp-jitsi-proxy";
 /// Label of a Secret: the name of the bridge that reads it.
 pub const BRIDGE: &str = "xmppcluster.dev/bridge";
 /// Largest number of members in a cluster.
@@ -152,6 +157,24 @@ impl Names {
     #[must_use]
     pub fn web_socket(&self) -> String {
         format!("{}-websocket", self.cluster)
+    }
+
+    /// The Service to which Jitsi's pods connect, and the ConfigMap that tells them so.
+    #[must_use]
+    pub fn jitsi(&self) -> String {
+        format!("{}-jitsi", self.cluster)
+    }
+
+    /// The full DNS name of that Service.
+    #[must_use]
+    pub fn jitsi_host(&self) -> String {
+        format!("{}.{}.svc.{}", self.jitsi(), self.namespace, self.zone)
+    }
+
+    /// The DaemonSet behind that Service, its ConfigMap and its NetworkPolicy.
+    #[must_use]
+    pub fn jitsi_proxy(&self) -> String {
+        format!("{}-jitsi-proxy", self.cluster)
     }
 
     /// The Secret into which cert-manager writes the certificate for bridges and clients.
@@ -255,8 +278,24 @@ impl Names {
     /// Labels that select the members' pods. They never change, since a StatefulSet's selector is immutable.
     #[must_use]
     pub fn selector(&self) -> BTreeMap<String, String> {
+        self.selector_of("xmpp-node")
+    }
+
+    /// Labels that select the pods of the proxy for Jitsi.
+    #[must_use]
+    pub fn proxy_selector(&self) -> BTreeMap<String, String> {
+        self.selector_of(PROXY)
+    }
+
+    /// Labels of that proxy's objects.
+    #[must_use]
+    pub fn proxy_labels(&self) -> BTreeMap<String, String> {
+        self.labels_of(PROXY, "proxy")
+    }
+
+    fn selector_of(&self, name: &str) -> BTreeMap<String, String> {
         [
-            ("app.kubernetes.io/name", "xmpp-node"),
+            ("app.kubernetes.io/name", name),
             ("app.kubernetes.io/instance", &self.cluster),
         ]
         .into_iter()
@@ -275,7 +314,7 @@ impl Names {
         terms.join(",")
     }
 
-    /// Labels of every object of the cluster, except for those that make and restore backups.
+    /// Labels of every object of the cluster, except for those of backups and of the proxy for Jitsi.
     #[must_use]
     pub fn labels(&self) -> BTreeMap<String, String> {
         self.labels_of("xmpp-node", "member")

@@ -3,6 +3,7 @@
 //! All of it comes from the API server's quorum and not from a cache, since a step may follow that cannot be undone.
 
 use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 use std::time::Duration;
 
 use base64::Engine as _;
@@ -66,16 +67,15 @@ pub async fn observe(access: &Access, cluster: &Cluster) -> Result<Observed, Api
             .insert(secret.name().to_owned(), content(secret));
     }
     for name in cluster.spec.given_secrets() {
-        if !observed.secrets.given.contains_key(name) {
-            let found = access.find("Secret", namespace, name).await?;
-            let found = found.as_ref().map(content);
-            observed.secrets.given.insert(name.to_owned(), found);
+        if let Entry::Vacant(place) = observed.secrets.given.entry(name) {
+            let found = access.find("Secret", namespace, place.key()).await?;
+            place.insert(found.as_ref().map(content));
         }
     }
     for name in cluster.spec.given_maps() {
-        let found = access.find("ConfigMap", namespace, name).await?;
+        let found = access.find("ConfigMap", namespace, &name).await?;
         let found = found.as_ref().map(texts);
-        observed.secrets.maps.insert(name.to_owned(), found);
+        observed.secrets.maps.insert(name, found);
     }
     let lists = [maps, secrets, services, sets, budgets, policies];
     for object in lists.into_iter().flatten() {

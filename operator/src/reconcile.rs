@@ -13,7 +13,7 @@
 //! | 7 | retain | `retention` | *writes* owners of objects that must last, and records the cluster's id, domain, image and level | `Observed` | |
 //! | 8 | apply | `apply`, `trust` | *writes* these objects, **the StatefulSet included** | objects | [`Done`] |
 //! | 9 | grow | `volumes` | *writes* the size of PVCs | `Observed` | `Done` |
-//! | 10 | reconcile | `bridges`, `users`, `rooms`, `backups`, `integrations` | *writes* bridges, users and rooms, to the leader; the schedule of backups; and objects for other controllers | `Observed`, `View` | `Done` |
+//! | 10 | reconcile | `bridges`, `domains`, `users`, `rooms`, `backups`, `integrations`, `proxy` | *writes* bridges, domains, Jitsi, users and rooms, to the leader; the schedule of backups; objects for other controllers; and the proxy for Jitsi | `Observed`, `View` | `Done` |
 //! | 11 | take | `step` | *writes* one change of the membership, the leadership or a pod | `Plan` | `Plan`, `Done` |
 //! | 12 | look up | [`crate::dns`] | *reads* the SRV records, if nothing else is to be done | `Cluster` | `DnsFinding` |
 //! | 13 | conclude | `conclude` | *pure*: everything that is wrong | all of the above | [`Findings`] |
@@ -33,7 +33,7 @@ use xmpp_node_api::admin::{Request, Response};
 use xmpp_node_api::status::NodeStatus;
 
 use crate::api::Access;
-use crate::backup::{self, BackupJobs, recovery, restoring};
+use crate::backup::{self, BackupJobs, Told, recovery, restoring};
 use crate::cluster::Cluster;
 use crate::crd::XmppCluster;
 use crate::dns::Dns;
@@ -43,7 +43,7 @@ use crate::metrics::Metrics;
 use crate::model::{Plan, Record, Step, Waiting};
 use crate::observe::{Observed, observe};
 use crate::plan::plan;
-use crate::report::Findings;
+use crate::report::{Findings, SERVED};
 use crate::update::Update;
 use crate::view::{View, judge};
 
@@ -54,10 +54,12 @@ mod build;
 mod conclude;
 mod conflicts;
 mod create;
+mod domains;
 mod error;
 mod fingerprint;
 mod integrations;
 mod memory;
+mod proxy;
 mod report;
 mod retention;
 mod rooms;
@@ -75,6 +77,7 @@ use self::backups::Refusal;
 use self::bridges::BridgesResult;
 use self::conclude::conclude;
 use self::conflicts::stands_back;
+use self::domains::DomainsResult;
 pub use self::error::ReconcileError;
 pub use self::fingerprint::fingerprint;
 use self::integrations::IntegrationsResult;
@@ -120,9 +123,12 @@ struct Done {
     /// A claim that the API server does not let grow.
     volumes: Option<VolumeFault>,
     bridges: BridgesResult,
+    domains: DomainsResult,
     users: UsersResult,
     rooms: RoomsResult,
     integrations: IntegrationsResult,
+    /// The condition of the proxy for Jitsi.
+    proxy: Option<Told>,
     /// What the API server refused of the objects for backups.
     backups: Option<Refusal>,
     /// The plan's step was taken.
@@ -264,6 +270,8 @@ impl Reconciler {
         done.note(self.correct_trust(ctx).await)?;
         done.volumes = self.grow_volumes(ctx).await?;
         done.bridges = self.reconcile_bridges(ctx).await?;
+        let domains = done.note(self.reconcile_domains(ctx).await)?;
+        done.domains = domains.unwrap_or_default();
         done.users = match self.reconcile_users(ctx).await {
             Err(ReconcileError::Api(error)) if error.is_refusal() => UsersResult::refused(&error),
             other => other?,
@@ -274,6 +282,7 @@ impl Reconciler {
             done.backups = refusal.flatten();
         }
         done.integrations = self.reconcile_integrations(ctx).await?;
+        done.proxy = self.reconcile_proxy(ctx).await?;
         done.refused = done.refused.take().or(built.refused);
         if done.applied.changed {
             return Ok(plan.after_changes());
@@ -328,6 +337,7 @@ impl Done {
         self.applied.changed
             || self.step
             || self.bridges.changed
+            || self.domains.changed
             || self.users.changed
             || self.rooms.changed
     }
@@ -351,6 +361,10 @@ fn requeue(found: &Findings<'_>, changed: bool, complete: bool) -> Requeue {
     let starting = pods().any(|pod| pod.running && pod.node.is_none());
     let ending = pods().any(|pod| pod.terminating);
     let dns = found.dns.as_ref();
+    // The operator watches neither routes, whose kind may be missing, nor DaemonSets, nor the users of a domain.
+    let is_unwatched = |it: &Told| {
+        it.kind == route::KIND || (SERVED.contains(&it.kind) && it.holds == Some(false))
+    };
     match &found.plan.step {
         _ if changed => Requeue::Soon,
         _ if found.refused_object.is_some() || !found.conflicts.is_empty() => Requeue::Slowly,
@@ -362,16 +376,7 @@ fn requeue(found: &Findings<'_>, changed: bool, complete: bool) -> Requeue {
         Step::Rest if found.waits_for_time() => Requeue::Slowly,
         Step::Rest if !found.rotating.is_empty() || !complete => Requeue::Later,
         Step::Rest if dns.is_some_and(|dns| dns.holds != Some(true)) => Requeue::Slowly,
-        // The operator does not watch routes, whose kind may be missing.
-        Step::Rest
-            if found
-                .backup_findings
-                .told
-                .iter()
-                .any(|it| it.kind == route::KIND) =>
-        {
-            Requeue::Slowly
-        }
+        Step::Rest if found.backup_findings.told.iter().any(is_unwatched) => Requeue::Slowly,
         Step::Rest => Requeue::Rest,
         Step::Wait(Waiting::Drain | Waiting::Controllers) => Requeue::Soon,
         Step::Wait(_) if starting => Requeue::Soon,

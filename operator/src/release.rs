@@ -19,7 +19,7 @@ impl Release {
     pub const BROWSERS: Self = Self::new(0, 2, 0);
     /// The first release that lets the sessions of a failed node wait longer, unless its configuration sets a time.
     pub const LONGER_WAIT: Self = Self::new(0, 3, 0);
-    /// The first release that knows trusted proxies and plain HTTP, and every key that this operator accepts in `spec.config`.
+    /// The first release that knows trusted proxies, plain HTTP and Jitsi, and every key that this operator accepts in `spec.config`.
     pub const PROXIES: Self = Self::new(0, 3, 0);
 
     const fn new(major: u32, minor: u32, patch: u32) -> Self {

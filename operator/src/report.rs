@@ -11,7 +11,7 @@ use crate::backup::Told;
 use crate::build::zone_lines;
 use crate::cluster::Cluster;
 use crate::crd::status::{
-    BackupStatus, BridgeStatus, DnsStatus, MemberStatus, PlanStatus, XmppClusterStatus,
+    BackupStatus, BridgeStatus, DnsStatus, JitsiStatus, MemberStatus, PlanStatus, XmppClusterStatus,
 };
 use crate::dns::{DnsFinding, ExternalAddress};
 use crate::keyring;
@@ -19,6 +19,14 @@ use crate::model::{Conflict, Plan};
 use crate::refusals::Refused;
 use crate::update::{Update, Waits};
 use crate::view::{Group, Pod, View};
+
+/// The conditions that `Ready` needs, if the spec asks for what they are about.
+pub(crate) const SERVED: [&str; 4] = [
+    "JitsiReady",
+    "DomainsReady",
+    "RoomServicesReady",
+    "JitsiProxyReady",
+];
 
 /// The findings of a reconciliation. A fault is a pair of a reason in one word and a message.
 #[derive(Clone, Debug)]
@@ -67,6 +75,17 @@ impl Findings<'_> {
         update.is_some_and(|update| matches!(update.waits, Waits::Time(_)))
     }
 
+    /// The first condition by which a domain, a room service or Jitsi is not as the spec says. A key server or a Node that fails
+    /// is no fault of the cluster.
+    #[must_use]
+    pub fn unserved(&self) -> Option<&Told> {
+        self.backup_findings.told.iter().find(|told| {
+            SERVED.contains(&told.kind)
+                && told.holds == Some(false)
+                && !["KeysUnavailable", "NodesWithoutProxy"].contains(&told.reason.as_str())
+        })
+    }
+
     /// Why there is no leader, in one word and in a sentence.
     fn leaderless(&self) -> (&'static str, &'static str) {
         match self.cluster.spec.hibernated {
@@ -85,7 +104,7 @@ pub struct BackupFindings {
     pub told: Vec<Told>,
 }
 
-/// The state of the users in the Secret that `clients.usersFrom` names.
+/// The state of the users in the Secrets that the fields `usersFrom` name.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum UsersState {
     /// The resource names no Secret.
@@ -102,7 +121,7 @@ pub enum UsersState {
     },
     /// The cluster has exactly these users.
     Settled {
-        /// Name of the Secret.
+        /// Names of the Secrets.
         secret: String,
         /// Number of users.
         count: usize,
@@ -149,6 +168,7 @@ pub fn status(found: &Findings<'_>, before: Option<&XmppClusterStatus>) -> XmppC
             message: found.plan.why.clone(),
         }),
         backup: found.backup_findings.last.clone(),
+        jitsi: jitsi(found),
         members,
         bridges,
         dns: DnsStatus {
@@ -175,6 +195,18 @@ pub fn failed(
     });
     status.conditions = conditions::of_failure(cluster.generation, now, reason, message, before);
     status
+}
+
+fn jitsi(found: &Findings<'_>) -> Option<JitsiStatus> {
+    found.cluster.spec.jitsi.as_ref()?;
+    let jitsi = found.view.leader()?.jitsi.as_ref()?;
+    let connected = jitsi.videobridges.iter().filter(|it| it.connected);
+    Some(JitsiStatus {
+        domain: jitsi.domain.clone(),
+        server: found.cluster.names.jitsi_host(),
+        jicofo: jitsi.focus_connected,
+        videobridges: connected.count().try_into().unwrap_or(i32::MAX),
+    })
 }
 
 fn votes(role: &str) -> bool {

@@ -276,9 +276,14 @@ fn concerns_pods(spec: &XmppClusterSpec) -> Value {
             "updateWindow",
             "hibernated",
             "rooms",
+            "domains",
+            "roomServices",
         ] {
             fields.remove(other);
         }
+    }
+    if let Some(jitsi) = spec.get_mut("jitsi") {
+        *jitsi = true.into();
     }
     let browsers = spec.pointer_mut("/clients/webSocket");
     if let Some(browsers) = browsers.and_then(Value::as_object_mut) {

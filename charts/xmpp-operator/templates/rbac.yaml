@@ -51,7 +51,10 @@ rules:
   - apiGroups: ["events.k8s.io"]
     resources: ["events"]
     verbs: ["create", "list", "patch"]
-  # Only if a cluster asks for them: ways in for browsers, certificates of cert-manager, records of ExternalDNS.
+  # Only if a cluster asks for them: ways in for browsers, certificates of cert-manager, records of ExternalDNS, the proxy for Jitsi.
+  - apiGroups: ["apps"]
+    resources: ["daemonsets"]
+    verbs: ["create", "delete", "get", "patch"]
   - apiGroups: ["networking.k8s.io"]
     resources: ["ingresses"]
     verbs: ["create", "delete", "get", "patch"]

@@ -6,7 +6,7 @@ pub type Right = (&'static str, &'static str, &'static [&'static str]);
 /// Verbs for the objects that a cluster consists of. Some are never deleted, but on OpenShift only who may delete an object may change
 /// its owners.
 const OWNED: &[&str] = &["create", "delete", "get", "list", "patch", "watch"];
-/// Verbs for the objects for other controllers.
+/// Verbs for the objects for other controllers, and for the proxy of Jitsi.
 const INTEGRATION: &[&str] = &["create", "delete", "get", "patch"];
 
 /// Permissions in the namespaces of the clusters.
@@ -25,6 +25,7 @@ pub const RIGHTS: &[Right] = &[
     ("batch", "cronjobs", OWNED),
     ("batch", "jobs", &["create", "delete", "list", "watch"]),
     ("apps", "statefulsets", OWNED),
+    ("apps", "daemonsets", INTEGRATION),
     ("policy", "poddisruptionbudgets", OWNED),
     ("networking.k8s.io", "networkpolicies", OWNED),
     ("events.k8s.io", "events", &["create", "list", "patch"]),
@@ -54,6 +55,7 @@ pub const KINDS: &[(&str, &str, &str, &str)] = &[
     ("Service", "", "v1", "services"),
     ("PersistentVolumeClaim", "", "v1", "persistentvolumeclaims"),
     ("StatefulSet", "apps", "v1", "statefulsets"),
+    ("DaemonSet", "apps", "v1", "daemonsets"),
     ("CronJob", "batch", "v1", "cronjobs"),
     ("Job", "batch", "v1", "jobs"),
     (

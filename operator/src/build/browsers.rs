@@ -19,6 +19,9 @@ const PRIVATE_NETWORKS: [&str; 5] = [
     "fc00::/7",
 ];
 
+/// Anonymous users of a cluster that serves Jitsi, where most participants are such users: as many as one member has connections.
+const JITSI_PARTICIPANTS: i64 = 10_000;
+
 /// The configuration as a text. Only keys that the spec asks for are in it, since a node refuses those that it does not know.
 pub(super) fn written(
     cluster: &Cluster,
@@ -29,7 +32,8 @@ pub(super) fn written(
     let mut clients = Table::new();
     let is_proxied = spec
         .web_socket()
-        .is_some_and(|it: &WebSocketSpec| it.is_proxied() || it.plain_http);
+        .is_some_and(|it: &WebSocketSpec| it.is_proxied() || it.plain_http)
+        || spec.jitsi.is_some();
     let knows_proxies = release.is_none_or(|it| it >= Release::PROXIES);
     if is_proxied && knows_proxies {
         clients.insert(
@@ -40,6 +44,14 @@ pub(super) fn written(
     if let Some(asked) = spec.web_socket().filter(|asked| !asked.origins.is_empty()) {
         let origins = Value::try_from(&asked.origins)?;
         clients.insert("websocket_origins".to_owned(), origins);
+    }
+    if spec.jitsi.is_some() {
+        let asked = spec
+            .clients
+            .iter()
+            .find_map(|it| it.anonymous.as_ref()?.users);
+        let users = asked.unwrap_or(JITSI_PARTICIPANTS);
+        clients.insert("anonymous_users".to_owned(), users.into());
     }
     if let Some(asked) = spec.anonymous() {
         clients.insert("anonymous".to_owned(), true.into());

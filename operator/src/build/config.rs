@@ -148,7 +148,7 @@ fn clients(cluster: &Cluster) -> Option<Clients> {
     };
     Some(Clients {
         websocket_listen: for_browsers(false),
-        http_listen: for_browsers(true),
+        http_listen: for_browsers(true).or_else(|| cluster.jitsi_port().map(listen)),
         plain: asked.plain,
         idle_timeout: time(asked.idle_timeout_seconds),
         detach_timeout: time(asked.detach_timeout_seconds),

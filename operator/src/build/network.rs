@@ -1,9 +1,12 @@
 //! Builds the NetworkPolicy of the members' pods.
 //!
 //! Incoming connections are allowed to the ports for bridges, clients and metrics from everywhere, to the peer port from other members,
-//! and to the admin port from the operator and from Jobs for backups. Outgoing connections are allowed to other members and to DNS.
+//! to the admin port from the operator and from Jobs for backups, and to the port for Jitsi's web server from its proxy. Outgoing
+//! connections are allowed to other members, to DNS, and to the ports of the URLs with keys of tokens.
 //!
 //! The policy has an effect only if the network plugin enforces policies. The two internal ports require mutual TLS in any case.
+
+use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
@@ -33,11 +36,26 @@ pub(super) fn policy(cluster: &Cluster) -> Value {
         .into_iter()
         .map(|(_, number)| port(number))
         .collect();
-    let dns = DNS_PORTS.into_iter().flat_map(|number| {
-        let udp = json!({ "protocol": "UDP", "port": number });
-        [port(number), udp]
-    });
-    let dns: Vec<Value> = dns.collect();
+    let mut ingress = vec![
+        json!({ "ports": public }),
+        json!({ "ports": [port(METRICS_PORT)] }),
+        json!({ "ports": [port(PEER_PORT)], "from": members }),
+        json!({ "ports": [port(ADMIN_PORT)], "from": administrators }),
+    ];
+    ingress.extend(cluster.jitsi_port().map(|number| {
+        let proxies = json!({ "podSelector": { "matchLabels": cluster.names.proxy_selector() } });
+        json!({ "ports": [port(number)], "from": [proxies] })
+    }));
+    let mut egress = vec![
+        json!({ "ports": [port(PEER_PORT)], "to": members }),
+        json!({ "ports": dns_ports() }),
+    ];
+    let of_keys: BTreeSet<u16> = cluster.spec.key_urls().filter_map(port_of).collect();
+    egress.extend(
+        of_keys
+            .into_iter()
+            .map(|number| json!({ "ports": [port(number)] })),
+    );
     json!({
         "apiVersion": "networking.k8s.io/v1",
         "kind": "NetworkPolicy",
@@ -45,20 +63,30 @@ pub(super) fn policy(cluster: &Cluster) -> Value {
         "spec": {
             "podSelector": { "matchLabels": cluster.names.selector() },
             "policyTypes": ["Ingress", "Egress"],
-            "ingress": [
-                { "ports": public },
-                { "ports": [port(METRICS_PORT)] },
-                { "ports": [port(PEER_PORT)], "from": members },
-                { "ports": [port(ADMIN_PORT)], "from": administrators },
-            ],
-            "egress": [
-                { "ports": [port(PEER_PORT)], "to": members },
-                { "ports": dns },
-            ],
+            "ingress": ingress,
+            "egress": egress,
         },
     })
 }
 
-fn port(number: u16) -> Value {
+pub(super) fn dns_ports() -> Vec<Value> {
+    let both = |number| [port(number), json!({ "protocol": "UDP", "port": number })];
+    DNS_PORTS.into_iter().flat_map(both).collect()
+}
+
+pub(super) fn port(number: u16) -> Value {
     json!({ "protocol": "TCP", "port": number })
+}
+
+/// The port of a URL of HTTP or HTTPS.
+fn port_of(url: &str) -> Option<u16> {
+    let (scheme, rest) = url.split_once("://")?;
+    let authority = rest.split(['/', '?', '#']).next()?;
+    match authority
+        .rsplit_once(':')
+        .filter(|_| !authority.ends_with(']'))
+    {
+        Some((_, given)) => given.parse().ok().filter(|port| *port != 0),
+        None => Some(if scheme == "https" { 443 } else { 80 }),
+    }
 }

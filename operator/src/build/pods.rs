@@ -205,15 +205,10 @@ fn container(cluster: &Cluster) -> Value {
     ]);
     let mount =
         |name: &str, path: &str| json!({ "name": name, "mountPath": path, "readOnly": true });
-    let pull = match cluster.spec.image_pull_policy {
-        Some(PullPolicy::Always) => "Always",
-        Some(PullPolicy::Never) => "Never",
-        Some(PullPolicy::IfNotPresent) | None => "IfNotPresent",
-    };
     json!({
         "name": CONTAINER,
         "image": cluster.image(),
-        "imagePullPolicy": pull,
+        "imagePullPolicy": pull_policy(cluster),
         // The last words of a node that stops are shown in the status.
         "terminationMessagePolicy": "FallbackToLogsOnError",
         "args": ["--config", format!("{CONFIG_DIR}/$(POD_NAME).toml")],
@@ -236,6 +231,14 @@ fn container(cluster: &Cluster) -> Value {
             mount("node-certificates", NODE_CERTIFICATE_DIR),
         ],
     })
+}
+
+pub(super) const fn pull_policy(cluster: &Cluster) -> &'static str {
+    match cluster.spec.image_pull_policy {
+        Some(PullPolicy::Always) => "Always",
+        Some(PullPolicy::Never) => "Never",
+        Some(PullPolicy::IfNotPresent) | None => "IfNotPresent",
+    }
 }
 
 /// Security context of every pod.

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use super::pods::{DATA_DIR, GRACE_SECONDS};
 use crate::cluster::Cluster;
-use crate::crd::TemplateMetadata;
+use crate::crd::{PodTemplate, TemplateMetadata};
 use crate::names::CONTAINER;
 
 /// Lists that are merged, each with the key that tells its items apart.
@@ -75,16 +75,30 @@ const SET_ELSEWHERE: [(&str, &str); 3] = [
 ///
 /// # Errors
 /// An addition is refused. The message names the field and the reason.
-pub(super) fn merge_pod(cluster: &Cluster, mut template: Value) -> anyhow::Result<Value> {
-    let Some(given) = &cluster.spec.pod_template else {
+pub(super) fn merge_pod(cluster: &Cluster, template: Value) -> anyhow::Result<Value> {
+    let given = cluster.spec.pod_template.as_ref();
+    if let Some(given) = given.and_then(|given| given.spec.as_ref()) {
+        check(&template["spec"], given)?;
+    }
+    merge_other(template, given, "spec.podTemplate")
+}
+
+/// *Pure.* Merges the additions in the field `at` over the template of any pods that look members up.
+///
+/// # Errors
+/// An addition is refused. The message names the field and the reason.
+pub(super) fn merge_other(
+    mut template: Value,
+    given: Option<&PodTemplate>,
+    at: &str,
+) -> anyhow::Result<Value> {
+    let Some(given) = given else {
         return Ok(template);
     };
-    let at = "spec.podTemplate";
     merge_metadata(&mut template["metadata"], given.metadata.as_ref(), at)?;
     let Some(given) = &given.spec else {
         return Ok(template);
     };
-    check(&template["spec"], given)?;
     merge(&mut template["spec"], given, "");
     let spec = &template["spec"];
     let typed: PodSpec =
@@ -92,7 +106,7 @@ pub(super) fn merge_pod(cluster: &Cluster, mut template: Value) -> anyhow::Resul
     if let Some(field) = unknown_field(spec, &json!(typed)) {
         bail!("{at}.spec{field}: pods have no such field");
     }
-    check_names(spec)?;
+    check_names(spec, &format!("{at}.spec"))?;
     Ok(template)
 }
 
@@ -116,8 +130,7 @@ fn unknown_field(given: &Value, known: &Value) -> Option<String> {
 }
 
 /// Refuses a pod that would not ask the name servers of the Kubernetes cluster.
-fn check_names(spec: &Value) -> anyhow::Result<()> {
-    let at = "spec.podTemplate.spec";
+fn check_names(spec: &Value, at: &str) -> anyhow::Result<()> {
     let reason = "members find each other by names that only the name servers of the Kubernetes cluster know";
     match spec["dnsPolicy"].as_str() {
         Some("Default") => bail!("{at}.dnsPolicy: cannot be Default: {reason}"),

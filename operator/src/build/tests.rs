@@ -1,6 +1,7 @@
 //! Objects as they were read and approved: `golden/*.yaml`. `UPDATE_GOLDEN=1` writes them anew, to be read again.
 
 mod files;
+mod jitsi;
 
 use std::path::PathBuf;
 
@@ -18,6 +19,7 @@ pub(crate) fn cluster(which: &str) -> Cluster {
         "exposed" => include_str!("../../../deploy/examples/exposed.yaml"),
         "full" => include_str!("../../../deploy/examples/full.yaml"),
         "browsers" => include_str!("../../../deploy/examples/browsers.yaml"),
+        "jitsi" => include_str!("../../../deploy/examples/jitsi/kubernetes/xmppcluster.yaml"),
         other => panic!("no example {other}"),
     };
     let mut resource: XmppCluster = serde_saphyr::from_str(text).expect("an example");
@@ -105,10 +107,14 @@ fn what_nobody_asks_for_is_not_built_for_other_programs() {
 
 #[test]
 fn objects_are_as_they_were_approved() {
-    for which in ["small", "exposed", "full", "browsers", "foreign"] {
+    for which in ["small", "exposed", "full", "browsers", "foreign", "proxy"] {
         let mut text = String::new();
         let objects = match which {
             "foreign" => fulfilled_by_others(),
+            "proxy" => {
+                let all = jitsi_proxy(&cluster("jitsi")).0.into_iter();
+                all.filter_map(|one| one.object).collect()
+            }
             which => built(which),
         };
         for object in objects {

@@ -13,7 +13,7 @@ use super::{ClientsSpec, XmppClusterSpec};
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(validation = Rule::new("!has(self.ingress) || !has(self.httpRoute)").message("webSocket can have only one of ingress and httpRoute"))]
 pub struct WebSocketSpec {
-    /// Lets browsers connect by WebSocket, inside TLS. The path is `/xmpp-websocket`.
+    /// Lets browsers connect by WebSocket (`/xmpp-websocket`) and BOSH (`/http-bind`), inside TLS.
     pub enabled: bool,
     /// Port of the members for it. Default 5443.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -116,7 +116,7 @@ pub struct GatewayRef {
 pub struct AnonymousSpec {
     /// Lets clients connect without a password.
     pub enabled: bool,
-    /// Most such clients that one member adds to the cluster. Default 1000.
+    /// Most such clients that one member adds to the cluster. Default 1000, and 10000 with `spec.jitsi`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 100_000))]
     pub users: Option<i64>,
@@ -234,6 +234,15 @@ pub struct RoomsSpec {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 100), inner(length(min = 1, max = 1023)))]
     pub owners: Vec<String>,
+}
+
+impl RoomsSpec {
+    /// Domain of the rooms.
+    #[must_use]
+    pub fn domain_in(&self, spec: &XmppClusterSpec) -> String {
+        let given = self.domain.clone();
+        given.unwrap_or_else(|| format!("conference.{}", spec.domain))
+    }
 }
 
 impl WebSocketSpec {

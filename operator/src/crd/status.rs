@@ -45,6 +45,9 @@ pub struct XmppClusterStatus {
     /// The last backup, if `spec.backup` is set.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub backup: Option<BackupStatus>,
+    /// Jitsi Meet, if `spec.jitsi` is set and the cluster serves it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub jitsi: Option<JitsiStatus>,
     /// The members, in the order of their ordinals.
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["name"]))]
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -100,6 +103,20 @@ pub struct BackupStatus {
     /// End of the last successful attempt.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub last_success_time: Option<String>,
+}
+
+/// Jitsi Meet.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
+#[serde(rename_all = "camelCase", default)]
+pub struct JitsiStatus {
+    /// Domain of participants.
+    pub domain: String,
+    /// Host to which Jitsi's pods connect (`XMPP_SERVER`).
+    pub server: String,
+    /// Whether jicofo is connected.
+    pub jicofo: bool,
+    /// Number of videobridges that are connected.
+    pub videobridges: i32,
 }
 
 /// A member.

@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-/// Additions to the members' pods. They are merged over the pods that the operator makes, as `kubectl patch` merges: lists such as
+/// Additions to pods. They are merged over the pods that the operator makes, as `kubectl patch` merges: lists such as
 /// `containers`, `env` and `volumes` by their names. What would break a member is refused, with the reason.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
@@ -14,8 +14,7 @@ pub struct PodTemplate {
     /// Labels and annotations of the pods.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metadata: Option<TemplateMetadata>,
-    /// Fields of a pod's `spec`, such as `affinity`, `tolerations`, `imagePullSecrets` or `containers`. The member's own container is
-    /// `xmpp-node`.
+    /// Fields of a pod's `spec`, such as `affinity`, `tolerations`, `imagePullSecrets` or `containers`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "pod_spec")]
     pub spec: Option<Value>,
@@ -48,7 +47,7 @@ pub struct TemplateMetadata {
 fn pod_spec(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
     schemars::json_schema!({
         "type": "object",
-        "description": "Fields of a pod's `spec`, such as `affinity`, `tolerations`, `imagePullSecrets` or `containers`. The member's own container is `xmpp-node`.",
+        "description": "Fields of a pod's `spec`, such as `affinity`, `tolerations`, `imagePullSecrets` or `containers`.",
         "x-kubernetes-preserve-unknown-fields": true,
     })
 }

@@ -125,7 +125,7 @@ fn check(schema: &Value, value: &Value, at: &str, faults: &mut Vec<String>) {
                     .as_array()
                     .into_iter()
                     .flatten()
-                    .map(|one| &one["name"])
+                    .map(|one| &one[schema[keyword][0].as_str().expect("a key")])
                     .collect();
                 let twice = keys
                     .iter()
@@ -427,6 +427,58 @@ fn what_cannot_work_is_refused_with_its_reason() {
         assert!(
             found.iter().any(|fault| fault.contains(reason)),
             "{pointer} {value}: {found:?}"
+        );
+    }
+}
+
+#[test]
+fn domains_and_jitsi_that_cannot_work_are_refused() {
+    let example = include_str!("../../../deploy/examples/jitsi/kubernetes/xmppcluster.yaml");
+    assert_eq!(
+        faults(&serde_saphyr::from_str(example).expect("YAML"), None),
+        [""; 0]
+    );
+    let jitsi = ("/spec/jitsi", json!({ "release": "a" }));
+    let domain = |one: Value| vec![jitsi.clone(), ("/spec/domains", json!([one]))];
+    let tokens = |tokens: Value| domain(json!({ "name": "a.test", "tokens": tokens }));
+    for (changes, reason) in [
+        (
+            vec![("/spec/jitsi", json!({ "secrets": { "jvb": "a" } }))],
+            "must have release",
+        ),
+        (
+            vec![("/spec/jitsi", json!({ "release": "a", "login": "Tokens" }))],
+            "need each other",
+        ),
+        (
+            vec![
+                jitsi.clone(),
+                ("/spec/clients", json!({ "enabled": false })),
+            ],
+            "jitsi needs clients",
+        ),
+        (
+            vec![("/spec/domains", json!([{ "name": "a.test" }]))],
+            "domains need clients",
+        ),
+        (
+            domain(json!({ "name": "a.test", "passwords": false })),
+            "nobody could log in",
+        ),
+        (tokens(json!({})), "exactly one of"),
+        (
+            tokens(json!({ "jwksUrl": "https://a.test", "keyServer": "https://a.test" })),
+            "exactly one of",
+        ),
+        (
+            tokens(json!({ "jwksUrl": "https://me:secret@a.test" })),
+            "must match",
+        ),
+    ] {
+        let found = faults(&with(&changes), None);
+        assert!(
+            found.len() == 1 && found[0].contains(reason),
+            "{changes:?}: {found:?}"
         );
     }
 }

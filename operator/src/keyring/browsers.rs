@@ -61,7 +61,7 @@ pub fn client_keys(cluster: &Cluster, secrets: &Secrets) -> ClientKeys {
     for (field, name, key, file) in token.into_iter().chain(relays) {
         let given = secrets.given.get(name).and_then(Option::as_ref);
         let kept = own.and_then(|own| own.get(&file));
-        let content = match read(given, key) {
+        let content = match content(given, key) {
             Ok(content) => Some(content),
             Err((reason, what)) => {
                 let after = match kept {
@@ -83,7 +83,11 @@ pub fn client_keys(cluster: &Cluster, secrets: &Secrets) -> ClientKeys {
     found
 }
 
-fn read<'a>(given: Option<&'a Data>, key: &str) -> Result<&'a Vec<u8>, (&'static str, String)> {
+/// The value of a key of a Secret, or a reason in one word and what is wrong with the Secret.
+pub(crate) fn content<'a>(
+    given: Option<&'a Data>,
+    key: &str,
+) -> Result<&'a Vec<u8>, (&'static str, String)> {
     let missing = || {
         let what = format!("does not exist: create it with the key {key}");
         ("SecretMissing", what)

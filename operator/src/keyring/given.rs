@@ -12,10 +12,11 @@ use rustls::sign::CertifiedKey;
 use xmpp_files::pem::{self, Reading};
 use xmpp_files::secret::Readings;
 use xmpp_files::text::TextFault;
+use xmpp_node_api::admin::{Certificate, Secret};
 use xmpp_node_client::issue::Facts;
 use xmpp_node_client::tls::{misplaced, misplaced_text};
 
-use super::{Data, Secrets};
+use super::{Data, Secrets, pem_text};
 use crate::cluster::Cluster;
 
 /// Reason of a certificate that cert-manager has not issued yet.
@@ -45,6 +46,30 @@ pub fn certificate_fault(
     };
     let message = format!("{}: Secret {name}: {what}; {after}", field(cluster));
     Some((reason, message))
+}
+
+/// The certificate of a further domain, from the content of its Secret.
+///
+/// # Errors
+/// A reason in one word, and what is wrong with the Secret.
+pub fn domain_certificate(
+    given: Option<&Data>,
+    domain: &str,
+    now: Timestamp,
+) -> Result<Certificate, (&'static str, String)> {
+    if let Some(fault) = fault(given, domain, now) {
+        return Err(fault);
+    }
+    let text = |key: &str| {
+        given
+            .and_then(|data| data.get(key))
+            .map(|it| pem_text(it))
+            .unwrap_or_default()
+    };
+    Ok(Certificate {
+        chain: text("tls.crt"),
+        key: Secret::new(text("tls.key")),
+    })
 }
 
 /// The field that the certificate comes from.

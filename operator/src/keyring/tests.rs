@@ -242,7 +242,6 @@ fn users_are_judged_one_by_one_and_no_password_is_said() {
         ("paris", &[b'p'; 1025]),
     ]);
     let wanted = wanted_users(&cluster, &secrets);
-    let wanted = wanted.ok().flatten().expect("some are good");
     let names: Vec<_> = wanted
         .users
         .iter()
@@ -266,8 +265,7 @@ fn users_are_judged_one_by_one_and_no_password_is_said() {
 #[test]
 fn two_keys_for_one_user_leave_the_user_alone() {
     let (cluster, secrets) = with_users(&[("Juliet", b"one"), ("juliet", b"two")]);
-    let wanted = wanted_users(&cluster, &secrets).ok().flatten();
-    let wanted = wanted.expect("a Secret");
+    let wanted = wanted_users(&cluster, &secrets);
     assert_eq!(wanted.users.keys().collect::<Vec<_>>(), ["juliet"]);
     assert!(wanted.users["juliet"].is_none());
     assert!(wanted.faults["juliet"].contains("another key"));
@@ -280,7 +278,7 @@ fn a_secret_of_users_that_is_missing_or_too_large_changes_nothing() {
         .map(|n| (format!("u{n}"), b"x".to_vec()))
         .collect();
     secrets.given.insert("users".to_owned(), Some(many));
-    let said = |secrets: &Secrets| wanted_users(&cluster, secrets).err().expect("no good");
+    let said = |secrets: &Secrets| wanted_users(&cluster, secrets).unusable.remove(0).1;
     let (reason, message) = said(&secrets);
     assert_eq!(reason, "TooManyUsers");
     assert!(

@@ -1,4 +1,4 @@
-//! Reads users and their passwords from the Secret that `clients.usersFrom` names, and the operator's record of users.
+//! Reads users and their passwords from the Secrets that the fields `usersFrom` name, and the operator's record of users.
 //!
 //! **Each user is a key of the Secret**, and its value is the password; users are not lines of a single key. `kubectl create secret
 //! generic` and every store of secrets write Secrets in this form, and a new password is one changed key.
@@ -7,7 +7,7 @@
 //! notices a changed password without storing any, and a cluster at rest causes no writes. The record also tells which users the
 //! operator created. That is noted before a user is created, so the operator never removes a user that existed before.
 //!
-//! Bound: at most [`MOST_USERS`] users.
+//! Bound: at most [`MOST_USERS`] users in each Secret.
 
 use std::collections::BTreeMap;
 
@@ -20,58 +20,73 @@ use xmpp_node_api::admin::{MAX_SECRET_BYTES, Secret};
 
 use super::{Data, KeyError, Secrets, secret, text};
 use crate::cluster::Cluster;
+use crate::crd::UserSource;
 use crate::users::{Entry, Record};
 
 /// Most users in one Secret. A Secret may have one mebibyte, and each new password costs a member some milliseconds.
 const MOST_USERS: usize = 1000;
 
-/// The users that the cluster should have.
+/// The users that the cluster should have. Outside the first domain, a user's name is the whole address.
 #[derive(Clone, Default)]
 pub struct WantedUsers {
     /// Passwords by name. A user whose entry is faulty has no password here, and is left as it is.
     pub users: BTreeMap<String, Option<Secret>>,
-    /// Faulty entries by their key in the Secret, each with the rule that it breaks.
+    /// Faulty entries by the user's name, with the capitals of the key, each with the rule that it breaks.
     pub faults: BTreeMap<String, String>,
+    /// The domains of Secrets that cannot be used at all (`None` is the first one), each with a reason in one word and a message.
+    pub unusable: Vec<(Option<String>, (&'static str, String))>,
 }
 
-/// The users in the Secret that the resource names; `None` if it names no Secret.
-///
-/// # Errors
-/// The whole Secret cannot be used: a reason in one word, and a message that says what to do.
-pub fn wanted_users(
-    cluster: &Cluster,
-    secrets: &Secrets,
-) -> Result<Option<WantedUsers>, (&'static str, String)> {
-    let Some(name) = cluster.spec.users_secret() else {
-        return Ok(None);
-    };
-    let at = format!("spec.clients.usersFrom: Secret {name}");
-    let Some(data) = secrets.given.get(name).and_then(Option::as_ref) else {
-        let what = "does not exist: create it, a key for each user; users stay as they are";
-        return Err(("SecretMissing", format!("{at}: {what}")));
-    };
-    if data.len() > MOST_USERS {
-        let what = format!(
-            "has {} users, and at most {MOST_USERS} are allowed: add the others by `xmpp user import`; users stay as they are",
-            data.len()
-        );
-        return Err(("TooManyUsers", format!("{at}: {what}")));
-    }
+/// The users in the Secrets that the resource names.
+#[must_use]
+pub fn wanted_users(cluster: &Cluster, secrets: &Secrets) -> WantedUsers {
     let mut wanted = WantedUsers::default();
-    for (key, password) in data {
-        let name = key.to_ascii_lowercase();
-        let password = match wanted.users.contains_key(&name) {
-            true => Err(format!("another key names the user {name} too")),
-            false => password_of(password),
-        };
-        // A user is not removed because of a fault, and keeps the present password.
-        let known = password.as_ref().ok().cloned();
-        wanted.users.insert(name, known);
-        if let Err(rule) = password {
-            wanted.faults.insert(key.clone(), rule);
+    for source in cluster.spec.user_sources() {
+        if let Err(fault) = wanted.add(&source, secrets) {
+            wanted
+                .unusable
+                .push((source.domain.map(str::to_owned), fault));
         }
     }
-    Ok(Some(wanted))
+    wanted
+}
+
+impl WantedUsers {
+    fn add(
+        &mut self,
+        source: &UserSource<'_>,
+        secrets: &Secrets,
+    ) -> Result<(), (&'static str, String)> {
+        let at = format!("{}: Secret {}", source.field, source.secret);
+        let Some(data) = secrets.given.get(source.secret).and_then(Option::as_ref) else {
+            let what = "does not exist: create it, a key for each user; users stay as they are";
+            return Err(("SecretMissing", format!("{at}: {what}")));
+        };
+        if data.len() > MOST_USERS {
+            let what = format!(
+                "has {} users, and at most {MOST_USERS} are allowed: add the others by `xmpp user import`; users stay as they are",
+                data.len()
+            );
+            return Err(("TooManyUsers", format!("{at}: {what}")));
+        }
+        for (key, password) in data {
+            let key = source
+                .domain
+                .map_or_else(|| key.clone(), |domain| format!("{key}@{domain}"));
+            let name = key.to_ascii_lowercase();
+            let password = match self.users.contains_key(&name) {
+                true => Err(format!("another key names the user {name} too")),
+                false => password_of(password),
+            };
+            // A user is not removed because of a fault, and keeps the present password.
+            let known = password.as_ref().ok().cloned();
+            self.users.insert(name, known);
+            if let Err(rule) = password {
+                self.faults.insert(key, rule);
+            }
+        }
+        Ok(())
+    }
 }
 
 /// A user's password, or the rule that the entry breaks. All characters that Kubernetes allows in a key are allowed in

@@ -115,8 +115,9 @@ fn conditions(picture: &Picture) -> impl Iterator<Item = Finding> {
     unhandled.into_iter().chain(wrong)
 }
 
+const FOLLOW: &str = "correct what the message names; the operator tries again by itself";
 /// For each condition: the status that means a fault, its severity, and the remedy beside the one in the message.
-const FIXES: [(&str, &str, Severity, &str); 10] = [
+const FIXES: [(&str, &str, Severity, &str); 14] = [
     (
         "Available",
         "False",
@@ -139,8 +140,12 @@ const FIXES: [(&str, &str, Severity, &str); 10] = [
         "UsersReady",
         "False",
         Severity::Fault,
-        "correct the Secret that spec.clients.usersFrom names, as the message says; it takes effect at once",
+        "correct the Secret of users, as the message says; it takes effect at once",
     ),
+    ("DomainsReady", "False", Severity::Fault, FOLLOW),
+    ("RoomServicesReady", "False", Severity::Fault, FOLLOW),
+    ("JitsiReady", "False", Severity::Fault, FOLLOW),
+    ("JitsiProxyReady", "False", Severity::Fault, FOLLOW),
     (
         "RouteReady",
         "False",

@@ -126,7 +126,7 @@ fn is_unneeded(cluster: &Cluster, object: &Object, is_wanted: impl Fn() -> bool)
             owners.any(|owner| owner["uid"] == *cluster.uid) && !is_wanted()
         }
         Some("Secret") if object.name() == cluster.names.user_record() => {
-            cluster.spec.users_secret().is_none()
+            !cluster.spec.manages_users()
         }
         Some("Secret") if object.name() == cluster.names.backup_certificate() => {
             !cluster.spec.uses_backups()

@@ -26,6 +26,8 @@ pub(super) fn conclude<'a>(
     let cas = ctx.observed.cas(cluster);
     let mut backup_findings = backups::backup_findings(ctx, plan, done.backups.as_ref());
     backup_findings.told.extend(done.rooms.told);
+    backup_findings.told.extend(done.domains.told);
+    backup_findings.told.extend(done.proxy);
     backup_findings.told.extend(done.integrations.route);
     Findings {
         cluster,
@@ -40,9 +42,9 @@ pub(super) fn conclude<'a>(
         certificate_ends: keyring::certificate_ends(cluster, secrets, now)
             .or_else(|| member_certificate_ends(&ctx.view, now)),
         bridge_faults: done.bridges.faults,
-        users: match cluster.spec.users_secret() {
-            Some(_) if cluster.spec.paused => UsersState::Paused,
-            _ => done.users.state,
+        users: match cluster.spec.manages_users() && cluster.spec.paused {
+            true => UsersState::Paused,
+            false => done.users.state,
         },
         refused: refused(ctx),
         volumes: done

@@ -2,12 +2,12 @@
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
-use xmpp_node_api::status::NodeRole;
+use xmpp_node_api::status::{ClientRefusalCause, NodeRole};
 
 use crate::members::Answers;
 
 /// *Pure.* A hash of everything in the answers that calls for a new reconciliation: roles, readiness, versions and certificates of the members,
-/// where bridges are connected, and which ones are refused.
+/// where bridges are connected, which ones are refused, the domains, and which of Jitsi's programs are there.
 #[must_use]
 pub fn fingerprint(answers: &Answers) -> u64 {
     let mut hasher = DefaultHasher::new();
@@ -35,12 +35,25 @@ pub fn fingerprint(answers: &Answers) -> u64 {
         for stranger in &node.strangers {
             stranger.name.hash(&mut hasher);
         }
+        for domain in &node.domains {
+            (&domain.name, domain.keys_fault.is_some()).hash(&mut hasher);
+        }
+        let mut causes = node.client_refusals.iter().map(|it| it.cause);
+        causes
+            .any(|it| it == ClientRefusalCause::JitsiPassword)
+            .hash(&mut hasher);
         // Only the leader's report counts here, since the other members may be behind for a moment.
         if node.role == NodeRole::Leader {
             node.level
                 .as_ref()
                 .map(|level| level.current)
                 .hash(&mut hasher);
+            if let Some(jitsi) = &node.jitsi {
+                jitsi.focus_connected.hash(&mut hasher);
+                for bridge in &jitsi.videobridges {
+                    (bridge.connected, bridge.seen_by_focus).hash(&mut hasher);
+                }
+            }
             for bridge in &node.bridges {
                 let at = bridge.attached.as_ref().map(|at| (&at.node, at.since));
                 (&bridge.name, bridge.state, at, &bridge.secret_generations).hash(&mut hasher);

@@ -73,7 +73,11 @@ impl Reconciler {
     }
 
     /// Applies an object, and returns it as it was before.
-    async fn put(&self, cluster: &Cluster, one: &Integration) -> Result<Option<Object>, ApiError> {
+    pub(super) async fn put(
+        &self,
+        cluster: &Cluster,
+        one: &Integration,
+    ) -> Result<Option<Object>, ApiError> {
         let namespace = &cluster.names.namespace;
         let found = self.access.find(one.kind, namespace, &one.name).await?;
         if found.as_ref().is_some_and(|found| !is_ours(cluster, found)) {
@@ -99,7 +103,11 @@ impl Reconciler {
     }
 
     /// Deletes an object that the spec no longer asks for. If its kind or the right to it is missing, there is none.
-    async fn remove(&self, cluster: &Cluster, one: &Integration) -> Result<(), ApiError> {
+    pub(super) async fn remove(
+        &self,
+        cluster: &Cluster,
+        one: &Integration,
+    ) -> Result<(), ApiError> {
         let namespace = &cluster.names.namespace;
         match self.access.find(one.kind, namespace, &one.name).await {
             Ok(Some(found)) if is_ours(cluster, &found) => {

@@ -26,6 +26,10 @@ pub(super) struct Remembered {
     pub(super) reconciled_users: Option<u64>,
     /// The chat rooms when they were last found or made as the spec says.
     pub(super) rooms: KnownRooms,
+    /// Hashes of the requests for domains, room services and Jitsi that were fulfilled, each with the cluster's configuration.
+    pub(super) sent: BTreeSet<u64>,
+    /// The cluster has no object of the proxy for Jitsi.
+    pub(super) has_no_proxy: bool,
     /// Kinds of other programs of which the cluster has no object.
     pub(super) absent_integrations: BTreeSet<&'static str>,
     /// The last writes of its objects.

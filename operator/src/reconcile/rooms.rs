@@ -150,14 +150,9 @@ fn there_are_none() -> String {
 
 fn describe(spec: &XmppClusterSpec, asked: &RoomsSpec) -> String {
     match asked.enabled {
-        true => format!("chat rooms are at {}", domain(spec, asked)),
+        true => format!("chat rooms are at {}", asked.domain_in(spec)),
         false => there_are_none(),
     }
-}
-
-fn domain(spec: &XmppClusterSpec, asked: &RoomsSpec) -> String {
-    let given = asked.domain.clone();
-    given.unwrap_or_else(|| format!("conference.{}", spec.domain))
 }
 
 /// *Pure.* The request that brings the rooms in line with the spec, if they are not.
@@ -165,7 +160,7 @@ fn change(spec: &XmppClusterSpec, asked: &RoomsSpec, held: &Rooms) -> Option<Req
     if !asked.enabled {
         return held.domain.is_some().then_some(Request::StopRooms {});
     }
-    let wanted = domain(spec, asked);
+    let wanted = asked.domain_in(spec);
     let same = |asked: &[String], held: &[String]| {
         let normal = |all: &[String]| -> BTreeSet<String> {
             all.iter().map(|one| one.to_lowercase()).collect()

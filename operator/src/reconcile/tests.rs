@@ -3,6 +3,8 @@
 //! The API server is [`server`], a map in memory. The one member is [`member`], a TLS server on loopback.
 
 #[cfg(target_os = "linux")]
+mod domains;
+#[cfg(target_os = "linux")]
 mod member;
 mod mishaps;
 mod server;
@@ -316,7 +318,7 @@ async fn a_manifest_becomes_a_cluster_step_by_step() {
     assert_eq!(written, objects);
 
     // Now the StatefulSet's controller and the kubelet do their part.
-    let _member = member::start(&world.server).await;
+    let _member = member::start(&world.server, member::IP).await;
     world.server.run_pod("xmpp", "xmpp-0", member::IP);
     let passes: [(&[&str], Requeue); 5] = [
         (

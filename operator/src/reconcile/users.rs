@@ -1,9 +1,10 @@
-//! The step *reconcile*, for users: brings the cluster's users in line with the Secret that `clients.usersFrom` names.
+//! The step *reconcile*, for users: brings the cluster's users in line with the Secrets that the fields `usersFrom` name.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
 use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response};
+use xmpp_node_api::status::NodeStatus;
 use xmpp_node_client::admin::ClientError;
 
 use super::memory::Remembered;
@@ -35,11 +36,14 @@ impl Reconciler {
     /// operator's record of users is written before and after the requests.
     pub(super) async fn reconcile_users(&self, ctx: &ReconcileContext<'_>) -> Result<UsersResult> {
         let (cluster, secrets) = (ctx.cluster, &ctx.observed.secrets);
-        let wanted = match keyring::wanted_users(cluster, secrets) {
-            Ok(Some(wanted)) => wanted,
-            Ok(None) => return Ok(unchanged(UsersState::NotAsked)),
-            Err((reason, message)) => return Ok(unchanged(UsersState::Faulty { reason, message })),
-        };
+        let sources = cluster.spec.user_sources();
+        let mut wanted = keyring::wanted_users(cluster, secrets);
+        let unusable = wanted.unusable.first().cloned();
+        let unusable =
+            unusable.map(|(_, (reason, message))| UsersState::Faulty { reason, message });
+        if wanted.unusable.len() == sources.len() {
+            return Ok(unchanged(unusable.unwrap_or(UsersState::NotAsked)));
+        }
         let record = match keyring::user_record(cluster, secrets) {
             Ok(record) => record,
             Err(message) => {
@@ -50,15 +54,19 @@ impl Reconciler {
         let Some(leader) = ctx.started_leader() else {
             return Ok(unchanged(UsersState::NoQuorum));
         };
+        let waiting = leave_alone(&mut wanted, &record, leader);
         let both = hash(&wanted, &record, &leader.configuration_digest);
         let known = |memory: &mut Remembered| memory.reconciled_users == Some(both);
-        if self.memory.of(cluster, known) {
+        if unusable.is_none() && waiting == 0 && self.memory.of(cluster, known) {
             return Ok(unchanged(all_there(cluster, &wanted)));
         }
         let Response::Users(held) = ctx.ask(&leader.name, &Request::ListUsers {}).await? else {
             return Ok(unchanged(UsersState::NoQuorum));
         };
-        let held: BTreeSet<String> = held.into_iter().map(|user| user.name).collect();
+        // The users of a domain whose Secret the spec no longer names are forgotten, and so never removed.
+        let is_managed = |name: &String| sources.iter().any(|it| it.domain == domain_of(name));
+        let held = held.into_iter().map(|user| user.name);
+        let held: BTreeSet<String> = held.filter(is_managed).collect();
         let changes = changes(&wanted.users, &record, &held);
 
         let mut progress = Progress {
@@ -90,9 +98,10 @@ impl Reconciler {
             let learn = |memory: &mut Remembered| memory.reconciled_users = Some(both);
             self.memory.of(cluster, learn);
         }
-        let state = match faulty(cluster, &progress.faults) {
+        let left = changes.left + waiting;
+        let state = match unusable.or_else(|| faulty(cluster, &progress.faults)) {
             Some(faulty) => faulty,
-            None if changes.left > 0 => UsersState::Changing { left: changes.left },
+            None if left > 0 => UsersState::Changing { left },
             None => all_there(cluster, &wanted),
         };
         Ok(UsersResult { state, changed })
@@ -106,6 +115,28 @@ impl Reconciler {
         self.access.apply(&secret, found).await?;
         Ok(())
     }
+}
+
+/// The domain of a user; `None` for the first one.
+fn domain_of(name: &str) -> Option<&str> {
+    name.split_once('@').map(|(_, domain)| domain)
+}
+
+/// Keeps users as they are whose Secret cannot be used, or whose domain the cluster does not have yet. Returns the number of the latter.
+fn leave_alone(wanted: &mut WantedUsers, record: &Record, leader: &NodeStatus) -> usize {
+    for name in record.users.keys() {
+        if wanted
+            .unusable
+            .iter()
+            .any(|(domain, _)| domain.as_deref() == domain_of(name))
+        {
+            wanted.users.entry(name.clone()).or_default();
+        }
+    }
+    let is_missing = |domain: &str| !leader.domains.iter().any(|it| it.name == domain);
+    let users = wanted.users.iter_mut();
+    let waiting = users.filter(|(name, _)| domain_of(name).is_some_and(is_missing));
+    waiting.filter_map(|(_, password)| password.take()).count()
 }
 
 const fn unchanged(state: UsersState) -> UsersResult {
@@ -192,24 +223,25 @@ fn faulty(cluster: &Cluster, faults: &BTreeMap<String, String>) -> Option<UsersS
         1 => String::new(),
         more => format!(" (and {} more)", more - 1),
     };
+    let sources = cluster.spec.user_sources();
+    let source = sources.iter().find(|it| it.domain == domain_of(name))?;
+    let key = name.split('@').next()?;
     Some(UsersState::Faulty {
         reason: "UserFaulty",
         message: format!(
-            "spec.clients.usersFrom: Secret {}: {name}: {rule}{more}; that user stays as it is",
-            secret_of(cluster),
+            "{}: Secret {}: {key}: {rule}{more}; that user stays as it is",
+            source.field, source.secret,
         ),
     })
 }
 
 fn all_there(cluster: &Cluster, wanted: &WantedUsers) -> UsersState {
+    let sources = cluster.spec.user_sources();
+    let secrets: Vec<&str> = sources.iter().map(|it| it.secret).collect();
     UsersState::Settled {
-        secret: secret_of(cluster).to_owned(),
+        secret: secrets.join(", "),
         count: wanted.users.len(),
     }
-}
-
-fn secret_of(cluster: &Cluster) -> &str {
-    cluster.spec.users_secret().unwrap_or_default()
 }
 
 /// A hash of the wanted users, the record, and the leader's configuration, by which a reconciliation notices that none has changed.

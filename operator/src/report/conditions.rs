@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 
-use super::{Findings, UsersState};
+use super::{Findings, SERVED, UsersState};
 use crate::crd::status::XmppClusterStatus;
 use crate::model::{Step, Waiting};
 use crate::plan::state_differs;
@@ -11,6 +11,7 @@ use crate::view::Group;
 
 mod spread;
 mod updates;
+mod users;
 
 /// The types that stay as they are after a failed reconciliation.
 const KEPT: [&str; 9] = [
@@ -26,7 +27,13 @@ const KEPT: [&str; 9] = [
 ];
 
 /// Types that are there only if the spec asks for what they are about.
-const ON_REQUEST: [&str; 4] = ["BackupsReady", "Restored", "RoomsReady", "RouteReady"];
+const ON_REQUEST: [&str; 5] = [
+    "BackupsReady",
+    "JitsiConnected",
+    "Restored",
+    "RoomsReady",
+    "RouteReady",
+];
 
 /// All conditions, sorted by type. `good` is the number of members that are ready and vote.
 pub(super) fn all(
@@ -78,7 +85,7 @@ pub(super) fn all(
     }
     certificates(found, &mut conditions);
     bridges(found, group, &mut conditions);
-    users(found, &mut conditions);
+    users::told(found, &mut conditions);
     volumes(found, &mut conditions);
     dns(found, &mut conditions);
     spread::told(found, &mut conditions);
@@ -133,7 +140,8 @@ pub(super) fn of_failure(
             ),
         }
     }
-    let on_request = ON_REQUEST.iter().filter_map(|kind| conditions.old(kind));
+    let on_request = ON_REQUEST.iter().chain(&SERVED);
+    let on_request = on_request.filter_map(|kind| conditions.old(kind));
     let on_request: Vec<_> = on_request.cloned().collect();
     conditions.made.extend(on_request);
     conditions.made.sort_by(|a, b| a.type_.cmp(&b.type_));
@@ -194,32 +202,6 @@ fn bridges(found: &Findings<'_>, group: Option<&Group>, conditions: &mut Conditi
         }
     };
     conditions.set("BridgesReady", holds, reason, &message);
-}
-
-fn users(found: &Findings<'_>, conditions: &mut Conditions<'_>) {
-    let (holds, reason, message) = match &found.users {
-        UsersState::NotAsked => (
-            Some(true),
-            "NotAsked",
-            "spec.clients.usersFrom names no Secret of users".to_owned(),
-        ),
-        UsersState::Paused => (None, "Paused", "spec.paused is true".to_owned()),
-        UsersState::NoQuorum => {
-            let (reason, message) = found.leaderless();
-            (None, reason, message.to_owned())
-        }
-        UsersState::Changing { left } => (
-            None,
-            "Changing",
-            format!("{left} users are still to be changed"),
-        ),
-        UsersState::Settled { secret, count } => {
-            let message = format!("the cluster has the users of Secret {secret}: {count}");
-            (Some(true), "Accepted", message)
-        }
-        UsersState::Faulty { reason, message } => (Some(false), *reason, message.clone()),
-    };
-    conditions.set("UsersReady", holds, reason, &message);
 }
 
 fn volumes(found: &Findings<'_>, conditions: &mut Conditions<'_>) {
@@ -331,16 +313,19 @@ fn ready(
         .or(trouble);
     let (holds, reason, message) = match (fault, &found.plan.step) {
         (Some((reason, message)), _) => (false, reason, message),
-        (None, Step::Rest | Step::Wait(Waiting::Paused)) if all_good => match unready {
-            Some(pod) => {
-                let message = format!("the Services do not include {} yet", pod.name);
-                (false, "PodsNotReady".to_owned(), message)
+        (None, Step::Rest | Step::Wait(Waiting::Paused)) if all_good => {
+            match (unready, found.unserved()) {
+                (Some(pod), _) => {
+                    let message = format!("the Services do not include {} yet", pod.name);
+                    (false, "PodsNotReady".to_owned(), message)
+                }
+                (None, Some(told)) => (false, told.reason.clone(), told.message.clone()),
+                (None, None) => {
+                    let message = format!("all {wanted} members vote and accept stanzas");
+                    (true, "AllMembersReady".to_owned(), message)
+                }
             }
-            None => {
-                let message = format!("all {wanted} members vote and accept stanzas");
-                (true, "AllMembersReady".to_owned(), message)
-            }
-        },
+        }
         (None, Step::Rest) => {
             let message = format!("{good} of {wanted} members are ready");
             (false, "MembersNotReady".to_owned(), message)

@@ -8,16 +8,21 @@ use crate::crd::status::XmppClusterStatus;
 
 /// Conditions with the status that means a fault. A change to it is an event. `Progressing` is not among them, as each step writes an
 /// event itself.
-const FAULTS: [(&str, &str); 13] = [
+const FAULTS: [(&str, &str); 18] = [
     ("Available", "False"),
     ("BackupsReady", "False"),
     ("CertificatesReady", "False"),
     ("Conflict", "True"),
     ("Degraded", "True"),
     ("DnsPublished", "False"),
+    ("DomainsReady", "False"),
+    ("JitsiConnected", "False"),
+    ("JitsiProxyReady", "False"),
+    ("JitsiReady", "False"),
     ("MembersSpread", "False"),
     ("Reconciled", "False"),
     ("Restored", "False"),
+    ("RoomServicesReady", "False"),
     ("RoomsReady", "False"),
     ("RouteReady", "False"),
     ("UsersReady", "False"),
@@ -41,8 +46,9 @@ pub fn events(
             continue;
         };
         let old = before.and_then(of);
-        // A new cluster has neither a majority nor SRV records yet, which is no fault.
-        let young = old.is_none() && (kind == "Available" || kind == "DnsPublished");
+        // A new cluster has neither a majority nor SRV records nor a proxy yet, which is no fault.
+        let young = old.is_none()
+            && (kind == "Available" || kind == "DnsPublished" || new.reason == "NoProxy");
         let same = old.is_some_and(|old| {
             // The message of a lost majority lists the silent members, and changes with each of them.
             let loss = kind == "Available" && old.status == new.status;

@@ -198,7 +198,7 @@ fn the_hash_of_a_spec_lasts() {
     let hash_of = |which| {
         let mut spec = cluster(which).spec;
         // The hashes are of the time before these fields.
-        (spec.pod_template, spec.config) = (None, None);
+        (spec.pod_template, spec.config, spec.jitsi) = (None, None, None);
         hash(&concerns_pods(&spec))
     };
     assert_eq!(hash_of("small"), "4a82012c76eab2807bb2ed4adeca699d");

@@ -37,6 +37,7 @@ const DOCUMENTS: [&str; 38] = [
     "docs/operator-bridges.md",
     "docs/operator-clients.md",
     "docs/operator-customizing.md",
+    "docs/operator-jitsi.md",
     "docs/operator-maintenance.md",
     "docs/performance.md",
     "docs/scale.md",

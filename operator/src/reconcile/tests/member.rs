@@ -1,11 +1,12 @@
 //! A member as far as reconciliations need one: the admin API over TLS, which notes its requests at the API server.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use axum::extract::{Path, State};
+use axum::http::StatusCode;
 use axum::{Json, Router};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -17,7 +18,8 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 use tokio_util::sync::{CancellationToken, DropGuard};
-use xmpp_node_api::status::NodeStatus;
+use xmpp_node_api::admin::{DomainStatus, JitsiStatus};
+use xmpp_node_api::status::{LevelStatus, NodeStatus};
 use xmpp_web::server::{Welcome, serve};
 
 use super::server::Server;
@@ -33,13 +35,15 @@ struct Content {
     cluster_id: Option<String>,
     bridges: BTreeMap<String, Value>,
     users: BTreeMap<String, Value>,
+    domains: BTreeSet<String>,
+    jitsi: Option<String>,
 }
 
 type Shared = (Server, Arc<Mutex<Content>>);
 
 /// Starts the member `xmpp-0` with the certificate that the operator made. It runs until the guard is dropped.
-pub(super) async fn start(server: &Server) -> DropGuard {
-    let listener = TcpListener::bind((IP, ADMIN_PORT)).await;
+pub(super) async fn start(server: &Server, ip: &str) -> DropGuard {
+    let listener = TcpListener::bind((ip, ADMIN_PORT)).await;
     let listener = listener.expect("the port is free");
     let secret = server.get("secrets", "xmpp-node-certificates");
     let pem = |key: &str| {
@@ -76,15 +80,28 @@ async fn answer(
     State((server, content)): State<Shared>,
     Path(request): Path<String>,
     Json(fields): Json<Value>,
-) -> Json<Value> {
+) -> (StatusCode, Json<Value>) {
     let mut content = content.lock().unwrap_or_else(PoisonError::into_inner);
-    let name = fields["name"].as_str().unwrap_or_default().to_owned();
+    let places = [
+        &fields["name"],
+        &fields["domain"]["name"],
+        &fields["domain"],
+    ];
+    let name = places
+        .into_iter()
+        .find_map(Value::as_str)
+        .unwrap_or_default()
+        .to_owned();
     if request != "status" {
         let line = format!("xmpp-0: {request} {name}");
         server.note(line.trim().to_owned());
     }
     let all = |known: &BTreeMap<String, Value>| json!(known.values().collect::<Vec<_>>());
-    Json(match request.as_str() {
+    if request == "remove_domain" && content.users.keys().any(|it| it.ends_with(&name)) {
+        let error = json!({ "code": "conflict", "message": "it has users" });
+        return (StatusCode::CONFLICT, Json(error));
+    }
+    let answer = match request.as_str() {
         "status" => json!(content.status()),
         "initialize" => {
             content.cluster_id = fields["cluster_id"].as_str().map(str::to_owned);
@@ -103,16 +120,53 @@ async fn answer(
             content.users.insert(name, user);
             json!({})
         }
-        other => panic!("no pass of these tests asks for {other}"),
-    })
+        "list_domains" => json!(content.status().domains),
+        "list_rooms" => json!({ "rooms": [] }),
+        other => {
+            content.change(other, name);
+            json!({})
+        }
+    };
+    (StatusCode::OK, Json(answer))
 }
 
 impl Content {
+    fn change(&mut self, request: &str, name: String) {
+        match request {
+            "put_domain" => drop(self.domains.insert(name)),
+            "remove_domain" => drop(self.domains.remove(&name)),
+            "set_jitsi" => self.jitsi = Some(name),
+            "remove_jitsi" => self.jitsi = None,
+            "put_room_service" | "remove_room_service" => {}
+            other => panic!("no pass of these tests asks for {other}"),
+        }
+    }
+
     fn status(&self) -> NodeStatus {
         let started = self.cluster_id.is_some();
         let mut status = node("xmpp-0", 1, started, started, &[]);
         status.cluster_id.clone_from(&self.cluster_id);
         status.configuration_digest = format!("{} {}", self.bridges.len(), self.users.len());
+        status.level = Some(LevelStatus {
+            current: 5,
+            supported: 5,
+            blocked_by: Vec::new(),
+        });
+        let domains = self
+            .domains
+            .iter()
+            .cloned()
+            .chain(["found.test".to_owned()]);
+        let domain = |name| DomainStatus {
+            name,
+            replicated: true,
+            ..DomainStatus::default()
+        };
+        status.domains = domains.map(domain).collect();
+        status.jitsi = self.jitsi.clone().map(|domain| JitsiStatus {
+            domain,
+            ..JitsiStatus::default()
+        });
         status
     }
 }

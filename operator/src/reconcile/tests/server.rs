@@ -116,9 +116,11 @@ async fn answer(State(server): State<Server>, method: Method, uri: Uri, body: St
         return (StatusCode::CREATED, Json(body)).into_response();
     }
     let Some(name) = name.or_else(|| body["metadata"]["name"].as_str()) else {
-        // Every selector of the operator means the cluster's own objects, and no others have labels here.
+        // Every selector of the operator means the cluster's own objects but those of the proxy, and no others have labels here.
         let of_resource = content.objects.iter().filter(|((of, _), _)| of == resource);
         let own = of_resource.filter(|(_, one)| one["metadata"]["labels"].is_object());
+        let own = own
+            .filter(|(_, one)| one["metadata"]["labels"]["app.kubernetes.io/component"] != "proxy");
         let items: Vec<&Value> = own.map(|(_, one)| one).collect();
         return Json(json!({ "metadata": {}, "items": items })).into_response();
     };

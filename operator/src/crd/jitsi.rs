@@ -1,0 +1,286 @@
+//! The part of the spec that concerns Jitsi Meet, and the names of the objects of its Helm chart (jitsi-contrib/jitsi-helm 3).
+
+use kube::KubeSchema;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use xmpp_node_api::admin::{JitsiFeatures, JitsiProgram};
+
+use super::domains::{DOMAIN, OBJECT};
+use super::{PodTemplate, RelaySpec, TokensSpec, UsersFrom};
+
+/// An installation of Jitsi Meet in the same namespace, for which the cluster takes the place of Prosody.
+#[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[x_kube(
+    validation = Rule::new("has(self.release) || has(self.fullname) || (has(self.secrets) && has(self.secrets.jicofo) && has(self.secrets.jvb))").message("jitsi must have release, or fullname, or both secrets.jicofo and secrets.jvb"),
+    validation = Rule::new("(has(self.login) && self.login == 'Tokens') == has(self.tokens)").message("jitsi.login Tokens and jitsi.tokens need each other")
+)]
+pub struct JitsiSpec {
+    /// Name of the release of Jitsi's Helm chart. The operator takes the accounts of Jitsi's programs from the Secrets of that release.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 53), regex(pattern = OBJECT))]
+    pub release: Option<String>,
+    /// What the names of the chart's objects begin with, if its values have `fullnameOverride` or `nameOverride`. Default:
+    /// `<release>-jitsi-meet`, or the release if its name contains `jitsi-meet`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 63), regex(pattern = OBJECT))]
+    pub fullname: Option<String>,
+    /// Secrets that take the place of those of the release, as `existingSecretName` does in the chart.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub secrets: Option<JitsiSecrets>,
+    /// Domain of participants (`xmpp.domain` of the chart). It may be `spec.domain`. Default `meet.jitsi`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 200), regex(pattern = DOMAIN))]
+    pub domain: Option<String>,
+    /// Domain of Jitsi's programs. Default `auth.<domain>`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 253), regex(pattern = DOMAIN))]
+    pub auth_domain: Option<String>,
+    /// Domain of guests. Default `guest.<domain>`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 253), regex(pattern = DOMAIN))]
+    pub guest_domain: Option<String>,
+    /// Domain of recorder and transcriber. Default `hidden.<domain>`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 253), regex(pattern = DOMAIN))]
+    pub hidden_domain: Option<String>,
+    /// Domain of conferences. Default `muc.<domain>`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 253), regex(pattern = DOMAIN))]
+    pub muc_domain: Option<String>,
+    /// Domain of the rooms in which videobridges announce themselves. Default `internal-muc.<domain>`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 253), regex(pattern = DOMAIN))]
+    pub internal_muc_domain: Option<String>,
+    /// How participants log in. Default `Anonymous`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub login: Option<JitsiLoginKind>,
+    /// The tokens that are accepted with `login: Tokens`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tokens: Option<TokensSpec>,
+    /// With `login: Tokens`, lets participants without a token log in at the same domain (`JWT_ALLOW_EMPTY`). Default false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub allow_empty_token: bool,
+    /// The source of participants and their passwords, for `login: Passwords`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub users_from: Option<UsersFrom>,
+    /// Lets participants without password or token log in at the domain of guests (`enableGuests` of the chart). Default false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub guests: bool,
+    /// The rules of conferences.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub features: Option<JitsiFeaturesSpec>,
+    /// STUN and TURN servers, at most 16. Their Secrets may have the chart's key `TURN_CREDENTIALS` in place of `secret`. Default: those
+    /// of `clients.relays`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 16))]
+    pub relays: Vec<RelaySpec>,
+    /// Further addresses that own all rooms, at most 90.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 90), inner(length(min = 1, max = 1023)))]
+    pub admins: Vec<String>,
+    /// The HAProxy on each Node, through which Jitsi's pods reach the members.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub proxy: Option<JitsiProxy>,
+}
+
+/// How participants log in.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum JitsiLoginKind {
+    /// Everybody may.
+    #[default]
+    Anonymous,
+    /// As users of the domain.
+    Passwords,
+    /// By tokens.
+    Tokens,
+}
+
+/// Names of the Secrets with the accounts of Jitsi's programs. The keys for the names of users are optional.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct JitsiSecrets {
+    /// Secret with the key `JICOFO_AUTH_PASSWORD`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 253), regex(pattern = OBJECT))]
+    pub jicofo: Option<String>,
+    /// Secret with the keys `JVB_AUTH_USER` and `JVB_AUTH_PASSWORD`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 253), regex(pattern = OBJECT))]
+    pub jvb: Option<String>,
+    /// Secret with the keys `JIBRI_XMPP_USER` and `JIBRI_XMPP_PASSWORD`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 253), regex(pattern = OBJECT))]
+    pub jibri: Option<String>,
+    /// Secret with the keys `JIBRI_RECORDER_USER` and `JIBRI_RECORDER_PASSWORD`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 253), regex(pattern = OBJECT))]
+    pub recorder: Option<String>,
+    /// Secret with the keys `JIGASI_XMPP_USER` and `JIGASI_XMPP_PASSWORD`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 253), regex(pattern = OBJECT))]
+    pub jigasi: Option<String>,
+    /// Secret with the keys `JIGASI_TRANSCRIBER_USER` and `JIGASI_TRANSCRIBER_PASSWORD`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 253), regex(pattern = OBJECT))]
+    pub transcriber: Option<String>,
+}
+
+/// The proxy between Jitsi's pods and the members.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct JitsiProxy {
+    /// An image with the program `haproxy`, version 2.6 or later. Default `docker.io/library/haproxy:3.2-alpine`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 512))]
+    pub image: Option<String>,
+    /// Additions to its pods, whose container is `haproxy`. They must run on every Node that has a pod of Jitsi. Default: they run on all
+    /// Nodes, whatever taints these have.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pod_template: Option<PodTemplate>,
+}
+
+/// Declares [`JitsiFeaturesSpec`], whose switches have the names of those of the admin API.
+macro_rules! features {
+    ($($(#[$text:meta])* $name:ident,)*) => {
+        /// The rules of conferences.
+        #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
+        #[serde(rename_all = "camelCase", deny_unknown_fields)]
+        pub struct JitsiFeaturesSpec {
+            $(
+                $(#[$text])*
+                #[serde(default, skip_serializing_if = "Option::is_none")]
+                pub $name: Option<bool>,
+            )*
+            /// Most participants of a conference, without Jitsi's programs. Default 1000.
+            #[serde(default, skip_serializing_if = "Option::is_none")]
+            #[schemars(range(min = 1, max = 1000))]
+            pub max_participants: Option<i32>,
+        }
+
+        impl From<&JitsiFeaturesSpec> for JitsiFeatures {
+            fn from(asked: &JitsiFeaturesSpec) -> Self {
+                let usual = Self::default();
+                Self {
+                    $($name: asked.$name.unwrap_or(usual.$name),)*
+                    max_participants: asked.max_participants.map(i32::unsigned_abs),
+                }
+            }
+        }
+    };
+}
+
+features! {
+    /// Moderators can let newcomers wait in a lobby. Default true.
+    lobby,
+    /// Moderators can open breakout rooms. Default true.
+    breakout_rooms,
+    /// Moderators can decide who may switch on microphone and camera. Default true.
+    av_moderation,
+    /// Moderators can end a conference for all. Default true.
+    end_conference,
+    /// Participants can make polls. Default true.
+    polls,
+    /// Conferences keep lists of shared files. Default false.
+    file_sharing,
+    /// URLs of the form `/tenant/room` work. Default true.
+    tenants,
+    /// A nick consists of ASCII letters, digits and `_`, and cannot change. Default true.
+    validate_nicks,
+    /// While moderators restrict the chat, members refuse the messages of others. Default false.
+    filter_messages,
+    /// Guests wait in the lobby until somebody with a token or password has come. Default false.
+    wait_for_host,
+    /// With `waitForHost`, each such host is a moderator. Default true.
+    hosts_are_moderators,
+    /// A token says whether its owner is a moderator. Default false.
+    token_affiliation,
+    /// Everybody is a moderator. Default false.
+    all_moderators,
+    /// The claim `sub` of a token must be `*`, the tenant, or without one the domain. Default false.
+    verify_subject,
+}
+
+/// Where the account of one of Jitsi's programs is.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct AccountSource {
+    /// The program.
+    pub program: JitsiProgram,
+    /// Its field in `secrets`.
+    pub field: &'static str,
+    /// Name of the Secret.
+    pub secret: String,
+    /// What the Secret's keys have before `_USER` and `_PASSWORD`.
+    pub keys: &'static str,
+    /// The spec names the Secret itself, and not by the release.
+    pub is_named: bool,
+}
+
+impl JitsiSpec {
+    /// The domain of participants.
+    #[must_use]
+    pub fn domain(&self) -> &str {
+        self.domain.as_deref().unwrap_or("meet.jitsi")
+    }
+
+    /// The name of an object of the chart, if the spec names a release.
+    fn of_chart(&self, suffix: &str) -> Option<String> {
+        let full = match (&self.fullname, &self.release) {
+            (Some(full), _) => full.clone(),
+            (None, Some(release)) if release.contains("jitsi-meet") => release.clone(),
+            (None, Some(release)) => format!("{release}-jitsi-meet"),
+            (None, None) => return None,
+        };
+        let cut: String = full.chars().take(63).collect();
+        Some(format!("{}-{suffix}", cut.trim_end_matches('-')))
+    }
+
+    /// The chart's ConfigMap with the settings of all its pods.
+    #[must_use]
+    pub fn common_settings(&self) -> Option<String> {
+        self.of_chart("common")
+    }
+
+    /// The Secrets that may have accounts. The chart makes those of the programs that it installs.
+    #[must_use]
+    pub fn accounts(&self) -> Vec<AccountSource> {
+        use JitsiProgram::{Jibri, Jicofo, Jigasi, Jvb, Recorder, Transcriber};
+        let given = self.secrets.clone().unwrap_or_default();
+        let one = |program| {
+            let (field, named, suffix, keys) = match program {
+                Jicofo => ("jicofo", &given.jicofo, "jicofo-secret", "JICOFO_AUTH"),
+                Jvb => ("jvb", &given.jvb, "jvb-secret", "JVB_AUTH"),
+                Jibri => ("jibri", &given.jibri, "jibri-secret-xmpp", "JIBRI_XMPP"),
+                Recorder => (
+                    "recorder",
+                    &given.recorder,
+                    "jibri-secret-recorder",
+                    "JIBRI_RECORDER",
+                ),
+                Jigasi => ("jigasi", &given.jigasi, "jigasi-secret", "JIGASI_XMPP"),
+                Transcriber => (
+                    "transcriber",
+                    &given.transcriber,
+                    "transcriber-secret",
+                    "JIGASI_TRANSCRIBER",
+                ),
+            };
+            Some(AccountSource {
+                program,
+                field,
+                secret: named.clone().or_else(|| self.of_chart(suffix))?,
+                keys,
+                is_named: named.is_some(),
+            })
+        };
+        let all = [Jicofo, Jvb, Jibri, Recorder, Jigasi, Transcriber];
+        all.into_iter().filter_map(one).collect()
+    }
+
+    /// The Secrets of accounts and relays.
+    pub(super) fn given_secrets(&self) -> impl Iterator<Item = String> {
+        let relays = self.relays.iter().filter_map(|it| it.secret_name.clone());
+        let accounts = self.accounts().into_iter();
+        accounts.map(|it| it.secret).chain(relays)
+    }
+}

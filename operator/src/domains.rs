@@ -1,0 +1,229 @@
+//! Turns `spec.domains`, `spec.roomServices` and `spec.jitsi`, with the Secrets that they name, into requests to the leader. Pure.
+//!
+//! Each entry stands alone: one with a fault is left as it is, and holds back no other. Messages name field, Secret and key, and never
+//! the content of a Secret. The [`Record`] tells what the operator has made, and so may remove.
+
+mod jitsi;
+mod record;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeSet;
+
+use jiff::Timestamp;
+use xmpp_files::text;
+use xmpp_node_api::admin::{
+    Domain, DomainPart, Request, RoomService, RoomSettings, Secret, TokenKeys, Tokens,
+};
+
+pub use self::jitsi::presence;
+pub use self::record::{Kind, Origin, Record, Thing};
+use crate::crd::{DomainSpec, RoomServiceSpec, TokenKeyRef, TokensSpec, XmppClusterSpec};
+use crate::keyring::{self, Data, Secrets};
+
+/// A reason in one word, and a message with field and remedy.
+pub type Fault = (&'static str, String);
+
+/// One entry of the spec.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Wanted {
+    /// What it asks for.
+    pub thing: Thing,
+    /// The domain that comes with it, and that its removal may leave behind.
+    pub with: Option<Thing>,
+    /// The request that makes it, and that may be repeated. A fault may leave none.
+    pub request: Option<Request>,
+    /// What is wrong with it.
+    pub fault: Option<Fault>,
+}
+
+impl Wanted {
+    /// Everything that its request makes and the record notes.
+    pub fn things(&self) -> impl Iterator<Item = &Thing> {
+        std::iter::once(&self.thing).chain(&self.with)
+    }
+
+    fn new(thing: Thing, request: Result<Request, Fault>) -> Self {
+        let checked = request.and_then(|request| match request.fault() {
+            Some(fault) => {
+                let (at, field) = (thing.field(), field_of(&fault.key));
+                Err(("InvalidSpec", format!("{at}.{field}: {}", fault.reason)))
+            }
+            None => Ok(request),
+        });
+        let (request, fault) = match checked {
+            Ok(request) => (Some(request), None),
+            Err((reason, what)) => {
+                let message = format!("{what}; until then, nothing changes about {thing}");
+                (None, Some((reason, message)))
+            }
+        };
+        Self {
+            thing,
+            with: None,
+            request,
+            fault,
+        }
+    }
+}
+
+/// *Pure.* All entries of the spec, in the order in which they are sent.
+#[must_use]
+pub fn wanted(spec: &XmppClusterSpec, secrets: &Secrets, now: Timestamp) -> Vec<Wanted> {
+    let taken = taken(spec);
+    let free = |thing: &Thing| {
+        if !taken.contains(&thing.name) {
+            return Ok(());
+        }
+        let what = "spec.jitsi or spec.rooms has this domain too: remove one of them";
+        Err(("DomainTaken", format!("{}: {what}", thing.field())))
+    };
+    let jitsi = spec.jitsi.iter().map(|asked| Wanted {
+        with: Some(Thing::new(Kind::Domain, asked.domain())),
+        ..Wanted::new(Thing::new(Kind::Jitsi, ""), jitsi::request(asked, secrets))
+    });
+    let domains = spec.domains.iter().map(|asked| {
+        let thing = Thing::new(Kind::Domain, &asked.name);
+        let mut certificate = None;
+        let request = free(&thing).and_then(|()| {
+            let (request, fault) = domain(&thing.field(), asked, secrets, now)?;
+            certificate = fault;
+            Ok(request)
+        });
+        let mut wanted = Wanted::new(thing, request);
+        wanted.fault = wanted.fault.or(certificate);
+        wanted
+    });
+    let services = spec.room_services.iter().map(|asked| {
+        let thing = Thing::new(Kind::RoomService, &asked.domain);
+        let request = free(&thing).map(|()| room_service(asked));
+        Wanted::new(thing, request)
+    });
+    jitsi.chain(domains).chain(services).collect()
+}
+
+/// *Pure.* The domains that `spec.jitsi` and `spec.rooms` ask for. Two fields for one domain would undo each other's requests.
+#[must_use]
+pub fn taken(spec: &XmppClusterSpec) -> BTreeSet<String> {
+    let rooms = spec.rooms.iter().filter(|it| it.enabled);
+    let rooms = rooms.map(|it| it.domain_in(spec));
+    rooms
+        .chain(spec.jitsi.iter().flat_map(jitsi::names))
+        .collect()
+}
+
+/// The request for a domain, and the fault of its certificate. That fault holds back no other setting: who may log in matters more.
+fn domain(
+    at: &str,
+    asked: &DomainSpec,
+    secrets: &Secrets,
+    now: Timestamp,
+) -> Result<(Request, Option<Fault>), Fault> {
+    let certificate = asked.tls.as_ref().map(|tls| {
+        let name = &tls.secret_ref.name;
+        keyring::domain_certificate(given(secrets, name), &asked.name, now).map_err(
+            |(reason, what)| {
+                let after = "until then, the domain keeps the certificate that it has";
+                (
+                    reason,
+                    format!("{at}.tls.secretRef: Secret {name}: {what}; {after}"),
+                )
+            },
+        )
+    });
+    let (certificate, keep, fault) = match certificate.transpose() {
+        Ok(certificate) => (certificate, Vec::new(), None),
+        Err(fault) => (None, vec![DomainPart::Certificate], Some(fault)),
+    };
+    let accepted = asked.tokens.as_ref().map(|it| tokens(at, it, secrets));
+    let domain = Box::new(Domain {
+        name: asked.name.clone(),
+        passwords: asked.passwords.unwrap_or(true),
+        anonymous: asked.anonymous,
+        tokens: accepted.transpose()?,
+        certificate,
+        relays: Vec::new(),
+        resources: asked.resources.map(i32::unsigned_abs),
+    });
+    Ok((Request::PutDomain { domain, keep }, fault))
+}
+
+fn room_service(asked: &RoomServiceSpec) -> Request {
+    let asked = asked.clone();
+    let defaults = asked.defaults.unwrap_or_default();
+    Request::PutRoomService(Box::new(RoomService {
+        domain: asked.domain,
+        creators: asked.creators,
+        owners: asked.owners,
+        senders: asked.senders,
+        defaults: RoomSettings {
+            max_occupants: defaults.max_occupants.map(i32::unsigned_abs),
+            persistent: defaults.persistent,
+            public: defaults.public,
+            members_only: defaults.members_only,
+            moderated: defaults.moderated,
+            non_anonymous: defaults.non_anonymous,
+            change_subject: defaults.change_subject,
+            allow_invites: defaults.allow_invites,
+            logged: defaults.logged,
+            ..RoomSettings::default()
+        },
+        fixed: asked.fixed,
+        unlocked: asked.unlocked,
+        wildcard: asked.wildcard,
+    }))
+}
+
+fn tokens(at: &str, asked: &TokensSpec, secrets: &Secrets) -> Result<Tokens, Fault> {
+    let read = |field: &str, place: &TokenKeyRef| {
+        value(
+            &format!("{at}.tokens.{field}"),
+            secrets,
+            &place.name,
+            &place.key,
+        )
+    };
+    let keys = match (&asked.key_ref, &asked.jwks_ref, &asked.jwks_url) {
+        (Some(place), ..) => TokenKeys::Key(read("keyRef", place)?),
+        (_, Some(place), _) => TokenKeys::Jwks(read("jwksRef", place)?),
+        (.., Some(url)) => TokenKeys::JwksUrl(url.clone()),
+        // The API server refuses tokens without keys, and so does the check of the request.
+        _ => TokenKeys::KeyServer(asked.key_server.clone().unwrap_or_default()),
+    };
+    Ok(Tokens {
+        keys,
+        algorithm: asked.algorithm.clone(),
+        issuers: asked.issuers.clone(),
+        audiences: asked.audiences.clone(),
+        room_optional: asked.room_optional,
+    })
+}
+
+fn given<'a>(secrets: &'a Secrets, name: &str) -> Option<&'a Data> {
+    secrets.given.get(name)?.as_ref()
+}
+
+/// The text in a key of a Secret, without line ends at its end.
+fn value(at: &str, secrets: &Secrets, name: &str, key: &str) -> Result<Secret, Fault> {
+    let at = format!("{at}: Secret {name}");
+    let content = keyring::content(given(secrets, name), key);
+    let content = content.map_err(|(reason, what)| (reason, format!("{at} {what}")))?;
+    let incomplete = |what: String| ("SecretIncomplete", format!("{at}: {key} {what}"));
+    let text = text::decode(content).map_err(|fault| incomplete(fault.to_string()))?;
+    match text.trim_end_matches(['\r', '\n']) {
+        "" => Err(incomplete("is empty".to_owned())),
+        text => Ok(Secret::new(text.to_owned())),
+    }
+}
+
+/// The field of the spec that corresponds to a field of a request.
+fn field_of(key: &str) -> String {
+    let mut words = key.trim_start_matches("login.").split('_');
+    let mut field = words.next().unwrap_or_default().to_owned();
+    for word in words {
+        let mut letters = word.chars();
+        field.extend(letters.next().map(|first| first.to_ascii_uppercase()));
+        field.extend(letters);
+    }
+    field
+}

@@ -1,0 +1,257 @@
+//! Turns `spec.jitsi` and the Secrets of Jitsi's chart into the request that sets Jitsi up, and tells whether its programs are there.
+
+use xmpp_node_api::admin::{
+    Jitsi, JitsiAccount, JitsiFeatures, JitsiLogin, JitsiProgram, JitsiStatus, Relay, RelayLogin,
+    Request, Secret,
+};
+use xmpp_node_api::config::{self, Transport};
+use xmpp_node_api::status::{ClientRefusalCause, NodeStatus};
+
+use super::{Fault, given, tokens, value};
+use crate::backup::Told;
+use crate::crd::{AccountSource, JitsiLoginKind, JitsiSpec, RelayKind, RelaySpec, RelayTransport};
+use crate::keyring::{Data, Secrets};
+use crate::names::Names;
+
+const AT: &str = "spec.jitsi";
+
+/// The request, or the first fault.
+pub(super) fn request(asked: &JitsiSpec, secrets: &Secrets) -> Result<Request, Fault> {
+    let mut jitsi = domains(asked);
+    for source in asked.accounts() {
+        jitsi.accounts.extend(account(&source, secrets)?);
+    }
+    jitsi.login = match asked.login.unwrap_or_default() {
+        JitsiLoginKind::Anonymous => JitsiLogin::Anonymous,
+        JitsiLoginKind::Passwords => JitsiLogin::Passwords,
+        JitsiLoginKind::Tokens => JitsiLogin::Tokens {
+            tokens: tokens(AT, &asked.tokens.clone().unwrap_or_default(), secrets)?,
+            allow_empty: asked.allow_empty_token,
+        },
+    };
+    jitsi.guests = asked.guests;
+    let relays = asked.relays.iter().map(|it| relay(it, secrets));
+    jitsi.relays = relays.collect::<Result<_, _>>()?;
+    let features = asked.features.as_ref();
+    jitsi.features = features.map(JitsiFeatures::from).unwrap_or_default();
+    jitsi.admins.clone_from(&asked.admins);
+    if let Some(name) = asked.common_settings()
+        && let Some(Some(settings)) = secrets.maps.get(&name)
+    {
+        agrees(&jitsi, &name, settings)?;
+    }
+    Ok(Request::SetJitsi(Box::new(jitsi)))
+}
+
+/// The domains of users and rooms that the spec names, or that follow from it.
+pub(super) fn names(asked: &JitsiSpec) -> [String; 8] {
+    let jitsi = domains(asked);
+    let all = jitsi.domains();
+    [
+        format!("lobby.{}", jitsi.domain),
+        format!("breakout.{}", jitsi.domain),
+        jitsi.domain,
+        all.auth,
+        all.guest,
+        all.hidden,
+        all.muc,
+        all.internal_muc,
+    ]
+}
+
+fn domains(asked: &JitsiSpec) -> Jitsi {
+    Jitsi {
+        domain: asked.domain().to_owned(),
+        auth_domain: asked.auth_domain.clone(),
+        guest_domain: asked.guest_domain.clone(),
+        hidden_domain: asked.hidden_domain.clone(),
+        muc_domain: asked.muc_domain.clone(),
+        internal_muc_domain: asked.internal_muc_domain.clone(),
+        ..Jitsi::default()
+    }
+}
+
+/// The account of a program; `None` if the release does not have that program.
+fn account(source: &AccountSource, secrets: &Secrets) -> Result<Option<JitsiAccount>, Fault> {
+    let AccountSource {
+        program,
+        field,
+        secret,
+        keys,
+        is_named,
+    } = source;
+    let data = given(secrets, secret);
+    if data.is_none() && !is_named {
+        if !matches!(program, JitsiProgram::Jicofo | JitsiProgram::Jvb) {
+            return Ok(None);
+        }
+        let message = format!(
+            "{AT}.release: Secret {secret} does not exist: install Jitsi's chart under that name in this namespace, or name a Secret \
+             with the key {keys}_PASSWORD in {AT}.secrets.{field}"
+        );
+        return Err(("SecretMissing", message));
+    }
+    let at = match is_named {
+        true => format!("{AT}.secrets.{field}"),
+        false => format!("{AT}.release"),
+    };
+    let key = format!("{keys}_USER");
+    let has_user = data
+        .and_then(|data| data.get(&key))
+        .is_some_and(|it| !it.is_empty());
+    let user = has_user
+        .then(|| value(&at, secrets, secret, &key))
+        .transpose()?;
+    let user = user.map(|user| user.expose().to_owned());
+    let password = value(&at, secrets, secret, &format!("{keys}_PASSWORD"))?;
+    // The check of the whole request could not name the Secret.
+    let alone = Request::PutUser {
+        name: user.clone().unwrap_or_else(|| program.user().to_owned()),
+        password: password.clone(),
+        replace: true,
+    };
+    if let Some(fault) = alone.fault() {
+        let end = if fault.key == "name" {
+            "USER"
+        } else {
+            "PASSWORD"
+        };
+        let message = format!("{at}: Secret {secret}: {keys}_{end} {}", fault.reason);
+        return Err(("SecretIncomplete", message));
+    }
+    Ok(Some(JitsiAccount {
+        program: *program,
+        user,
+        password,
+    }))
+}
+
+fn relay(asked: &RelaySpec, secrets: &Secrets) -> Result<Relay, Fault> {
+    let (kind, port, transport) = match asked.kind {
+        RelayKind::Stun => (config::RelayKind::Stun, 3478, RelayTransport::Udp),
+        RelayKind::Turn => (config::RelayKind::Turn, 3478, RelayTransport::Udp),
+        RelayKind::Turns => (config::RelayKind::Turns, 5349, RelayTransport::Tcp),
+    };
+    let secret = asked
+        .secret_name
+        .as_deref()
+        .map(|name| relay_secret(name, secrets));
+    let ttl = asked.ttl.as_deref().unwrap_or("24h");
+    let count: u32 = ttl.trim_end_matches(['m', 'h']).parse().unwrap_or_default();
+    let ttl_seconds = count.saturating_mul(if ttl.ends_with('h') { 3600 } else { 60 });
+    Ok(Relay {
+        kind,
+        host: asked.host.to_ascii_lowercase(),
+        port: asked.port.and_then(|it| it.try_into().ok()).unwrap_or(port),
+        transport: match asked.transport.unwrap_or(transport) {
+            RelayTransport::Udp => Transport::Udp,
+            RelayTransport::Tcp => Transport::Tcp,
+        },
+        login: secret.transpose()?.map(|secret| RelayLogin::Secret {
+            secret,
+            ttl_seconds,
+        }),
+    })
+}
+
+fn relay_secret(name: &str, secrets: &Secrets) -> Result<Secret, Fault> {
+    let has_ours = given(secrets, name).is_some_and(|data| data.contains_key("secret"));
+    let key = if has_ours {
+        "secret"
+    } else {
+        "TURN_CREDENTIALS"
+    };
+    value(&format!("{AT}.relays.secretName"), secrets, name, key)
+}
+
+/// Compares the spec with what the chart tells Jitsi's pods. jicofo takes every address at the domain for logged in, so an anonymous
+/// log-in behind a chart that asks for authentication would make everybody a moderator.
+fn agrees(jitsi: &Jitsi, map: &str, settings: &Data) -> Result<(), Fault> {
+    let of = |key: &str| {
+        str::from_utf8(settings.get(key)?)
+            .ok()
+            .filter(|it| !it.is_empty())
+    };
+    let differs = |field: &str, key: &str, remedy: &str| {
+        let message = format!(
+            "{AT}.{field}: differs from {key} in ConfigMap {map} of Jitsi's chart: {remedy}"
+        );
+        Err(("DiffersFromChart", message))
+    };
+    let all = jitsi.domains();
+    for (field, key, ours) in [
+        ("domain", "XMPP_DOMAIN", &jitsi.domain),
+        ("authDomain", "XMPP_AUTH_DOMAIN", &all.auth),
+        ("guestDomain", "XMPP_GUEST_DOMAIN", &all.guest),
+        ("hiddenDomain", "XMPP_HIDDEN_DOMAIN", &all.hidden),
+        ("mucDomain", "XMPP_MUC_DOMAIN", &all.muc),
+        (
+            "internalMucDomain",
+            "XMPP_INTERNAL_MUC_DOMAIN",
+            &all.internal_muc,
+        ),
+    ] {
+        if let Some(theirs) = of(key).filter(|it| !it.eq_ignore_ascii_case(ours)) {
+            return differs(
+                field,
+                key,
+                &format!("set it to {}", theirs.to_ascii_lowercase()),
+            );
+        }
+    }
+    let is_on =
+        |it: &str| ["1", "t", "true", "y", "yes", "on"].contains(&&*it.to_ascii_lowercase());
+    if of("ENABLE_AUTH").is_some_and(is_on) && jitsi.login == JitsiLogin::Anonymous {
+        let remedy = "set it to Passwords or Tokens, or everybody would count as logged in";
+        return differs("login", "ENABLE_AUTH", remedy);
+    }
+    Ok(())
+}
+
+/// *Pure.* The condition that tells whether jicofo and a videobridge are there. `members` are the statuses of all members.
+#[must_use]
+pub fn presence(names: &Names, jitsi: Option<&JitsiStatus>, members: &[&NodeStatus]) -> Told {
+    let told = |holds, reason: &str, message| Told {
+        kind: "JitsiConnected",
+        holds,
+        reason: reason.to_owned(),
+        message,
+    };
+    let Some(jitsi) = jitsi else {
+        return told(
+            None,
+            "NotKnown",
+            "no leader says that Jitsi is set up".to_owned(),
+        );
+    };
+    let bridges = || jitsi.videobridges.iter().filter(|it| it.connected);
+    let (reason, what) = match (jitsi.focus_connected, bridges().next()) {
+        (true, _) if bridges().any(|it| it.seen_by_focus) => {
+            let message = "jicofo is connected, and knows of a videobridge".to_owned();
+            return told(Some(true), "Connected", message);
+        }
+        (true, Some(bridge)) => {
+            let message = format!(
+                "jicofo is not in {}, where the videobridges are: give both the same JVB_BREWERY_MUC, or restart jicofo",
+                bridge.brewery
+            );
+            return told(Some(false), "OtherBrewery", message);
+        }
+        (true, None) => ("NoVideobridge", "no videobridge is connected"),
+        (false, _) => ("NoJicofo", "jicofo is not connected"),
+    };
+    let mut refusals = members.iter().flat_map(|node| &node.client_refusals);
+    match refusals.find(|it| it.cause == ClientRefusalCause::JitsiPassword) {
+        Some(refusal) => {
+            let remedy = "restart its pod, which reads its Secret only when it starts";
+            let message = format!("{what}: {}; {remedy}", refusal.detail.trim_end_matches('.'));
+            told(Some(false), "WrongPassword", message)
+        }
+        None => {
+            let map = names.jitsi();
+            let message =
+                format!("{what}: check that its pod runs, and has XMPP_SERVER of ConfigMap {map}");
+            told(Some(false), reason, message)
+        }
+    }
+}

@@ -1,0 +1,117 @@
+//! The operator's record of the domains, the room services and the Jitsi that the spec has asked for.
+//!
+//! The operator removes only what it has made, and so notes that it makes something before it does. What was there before follows the
+//! spec as long as that names it, and then stays.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+use xmpp_node_api::admin::Request;
+
+/// The record. It has no secrets.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Record(pub BTreeMap<Thing, Origin>);
+
+/// Something that the spec can ask for.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Thing {
+    /// Its kind.
+    pub kind: Kind,
+    /// Its domain; empty for Jitsi.
+    pub name: String,
+}
+
+/// The kinds of things, in the order in which they are removed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Kind {
+    /// Jitsi Meet.
+    Jitsi,
+    /// A room service.
+    RoomService,
+    /// A domain of users.
+    Domain,
+}
+
+/// Who has made a thing.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Origin {
+    /// It was there before the spec named it.
+    Found,
+    /// The operator is about to make it, or has not yet noted that it has.
+    Making,
+    /// The operator has made it.
+    Made,
+}
+
+impl Record {
+    /// Reads a record. One that cannot be read is empty, so that nothing is removed.
+    #[must_use]
+    pub fn read(text: &str) -> Self {
+        let all: Vec<(Kind, String, Origin)> = serde_json::from_str(text).unwrap_or_default();
+        let entry = |(kind, name, origin)| (Thing { kind, name }, origin);
+        Self(all.into_iter().map(entry).collect())
+    }
+
+    /// The record as text; `None` if it is empty.
+    #[must_use]
+    pub fn text(&self) -> Option<String> {
+        let all = self.0.iter();
+        let all: Vec<_> = all
+            .map(|(it, origin)| (it.kind, &it.name, origin))
+            .collect();
+        serde_json::to_string(&all).ok().filter(|_| !all.is_empty())
+    }
+}
+
+impl Thing {
+    /// The thing of this kind and name.
+    #[must_use]
+    pub fn new(kind: Kind, name: &str) -> Self {
+        let name = name.to_owned();
+        Self { kind, name }
+    }
+
+    /// Its place in the spec.
+    #[must_use]
+    pub fn field(&self) -> String {
+        match self.kind {
+            Kind::Jitsi => "spec.jitsi".to_owned(),
+            Kind::RoomService => format!("spec.roomServices[{}]", self.name),
+            Kind::Domain => format!("spec.domains[{}]", self.name),
+        }
+    }
+
+    /// The request that removes it. It never erases the users of a domain.
+    #[must_use]
+    pub fn removal(&self) -> Request {
+        let name = self.name.clone();
+        match self.kind {
+            Kind::Jitsi => Request::RemoveJitsi {},
+            Kind::RoomService => Request::RemoveRoomService { domain: name },
+            Kind::Domain => Request::RemoveDomain { name, users: false },
+        }
+    }
+}
+
+impl fmt::Display for Thing {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.kind {
+            Kind::Jitsi => f.write_str("Jitsi"),
+            Kind::RoomService => write!(f, "the room service {}", self.name),
+            Kind::Domain => write!(f, "the domain {}", self.name),
+        }
+    }
+}
+
+impl Kind {
+    /// The type of the condition about things of this kind.
+    #[must_use]
+    pub const fn condition(self) -> &'static str {
+        match self {
+            Self::Jitsi => "JitsiReady",
+            Self::RoomService => "RoomServicesReady",
+            Self::Domain => "DomainsReady",
+        }
+    }
+}

@@ -1,0 +1,29 @@
+//! The condition `UsersReady`.
+
+use super::{Conditions, Findings, UsersState};
+
+pub(super) fn told(found: &Findings<'_>, conditions: &mut Conditions<'_>) {
+    let (holds, reason, message) = match &found.users {
+        UsersState::NotAsked => (
+            Some(true),
+            "NotAsked",
+            "spec.clients.usersFrom names no Secret of users".to_owned(),
+        ),
+        UsersState::Paused => (None, "Paused", "spec.paused is true".to_owned()),
+        UsersState::NoQuorum => {
+            let (reason, message) = found.leaderless();
+            (None, reason, message.to_owned())
+        }
+        UsersState::Changing { left } => (
+            None,
+            "Changing",
+            format!("{left} users are still to be changed"),
+        ),
+        UsersState::Settled { secret, count } => {
+            let message = format!("the cluster has the users of Secret {secret}: {count}");
+            (Some(true), "Accepted", message)
+        }
+        UsersState::Faulty { reason, message } => (Some(false), *reason, message.clone()),
+    };
+    conditions.set("UsersReady", holds, reason, &message);
+}
