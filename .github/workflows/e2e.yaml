@@ -17,7 +17,7 @@ jobs:
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # stories upgrade the members of an earlier release, which is built from its commit
-      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends busybox-static
+      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends busybox-static haproxy
       - run: make e2e
         env:
           XMPP_K8S_BED: kind

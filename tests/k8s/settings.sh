@@ -29,7 +29,7 @@ need_root() { [ "$(id -u)" = 0 ] || die "must run as root: it makes namespaces, 
 missing_packages() { # prints the Debian packages whose programs are missing
 	local pair
 	for pair in containerd:containerd runc:runc nft:nftables ip:iproute2 sysctl:procps \
-		busybox:busybox-static openssl:openssl unshare:util-linux findmnt:mount python3:python3; do
+		busybox:busybox-static haproxy:haproxy openssl:openssl unshare:util-linux findmnt:mount python3:python3; do
 		command -v "${pair%%:*}" >/dev/null || echo "${pair#*:}"
 	done
 	[ -x /usr/lib/cni/ptp ] || echo containernetworking-plugins

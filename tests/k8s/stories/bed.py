@@ -143,10 +143,10 @@ class Bed:
         assert self.own, "only the nodes of our own bed can be harmed"
         run(SCRIPTS / "node", what, str(number))
 
-    def kill_containers(self, containers):
-        """Kills the programs of containers, given as node and id, at once and without notice. Own bed only."""
+    def kill_containers(self, containers, signal="SIGKILL"):
+        """Kills the programs of containers, given as node and id, at once and without notice, or signals them. Own bed only."""
         assert self.own, "only the nodes of our own bed can be entered"
-        kill = "ctr -n k8s.io tasks kill --signal SIGKILL"
+        kill = f"ctr -n k8s.io tasks kill --signal {signal}"
         ways = [
             subprocess.Popen([SCRIPTS / "node", "run", node.removeprefix("node"), *kill.split(), container])
             for node, container in containers

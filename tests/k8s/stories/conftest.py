@@ -1,8 +1,8 @@
 """Stories told to a real Kubernetes from outside, with kubectl and what speaks XMPP. `tests/k8s/e2e` runs them.
 
 Environment: KUBECONFIG, XMPP_K8S_BED (`own` or `kind`), XMPP_BIN (folder of `callbridge`), kubectl and helm on PATH, the images
-localhost/xmpp-node:dev, localhost/xmpp-operator:dev and localhost/tools:dev on every node. Every wait looks for its condition
-and has a ceiling.
+localhost/xmpp-node:dev, localhost/xmpp-operator:dev, localhost/haproxy:dev and localhost/tools:dev on every node. Every wait looks for
+its condition and has a ceiling.
 
 Stories mostly wait, so several files run side by side, each with its own namespace and its own release of the operator.
 """

@@ -1,0 +1,133 @@
+"""The example for Jitsi with the Secrets that its chart would make, through the real HAProxy; and further domains."""
+
+import json
+import select
+import urllib.request
+from collections.abc import Iterator
+from contextlib import ExitStack, closing, suppress
+from pathlib import Path
+
+import pytest
+from chart import Operator
+from client import Client
+from clusters import Cluster
+
+from bed import Bed, eventually
+
+#: Ceiling of what a change of the spec or of a Secret brings about, seconds.
+CHANGE = 60
+DOMAIN = "meet.jitsi"
+PROXY = "daemonset/xmpp-jitsi-proxy"
+JICOFO, JVB, ANN = "Jicofo0123", "Bridge0123", "correct horse"
+
+
+@pytest.fixture(scope="module")
+def cluster(bed: Bed, served: str, examples: Path) -> Cluster:
+    text = (examples / "jitsi/kubernetes/xmppcluster.yaml").read_text() + "    proxy: {image: localhost/haproxy:dev}\n"
+    bed.kubectl("apply", "--namespace", served, "-f", "-", given=text)
+    return Cluster(bed, served)
+
+
+@pytest.fixture(scope="module")
+def port(bed: Bed, cluster: Cluster) -> Iterator[int]:
+    """Leads to the port of one proxy for Jitsi's programs."""
+    with bed.port(cluster.namespace, PROXY, 5222) as number:
+        yield number
+
+
+def give(cluster: Cluster, name: str, **data: str) -> None:
+    named = {"name": name, "namespace": cluster.namespace}
+    cluster.bed.apply({"apiVersion": "v1", "kind": "Secret", "metadata": named, "stringData": data})
+
+
+def becomes(cluster: Cluster, kind: str, reason: str, *words: str) -> None:
+    def so() -> bool:
+        found = cluster.condition(kind)
+        assert found["reason"] == reason and all(word in found["message"] for word in words), found
+        return True
+
+    eventually(so, f"{kind} has the reason {reason}", within=CHANGE)
+
+
+def enter(port: int, domain: str, *account: str) -> Client:
+    """A client with a session: that of a user, or an anonymous one."""
+    client = Client(port, domain, None)
+    if account:
+        client.scram(*account)
+    else:
+        client.authenticate("ANONYMOUS", "")
+    assert f"@{domain}/" in client.bind()
+    return client
+
+
+def test_jitsi_is_served_once_the_secrets_of_its_chart_are_there(cluster: Cluster) -> None:
+    give(cluster, "jitsi-jitsi-meet-jicofo-secret", JICOFO_AUTH_PASSWORD=JICOFO)
+    becomes(cluster, "Ready", "SecretMissing", "Secret jitsi-jitsi-meet-jvb-secret", "JVB_AUTH_PASSWORD")
+    give(cluster, "jitsi-jitsi-meet-jvb-secret", JVB_AUTH_USER="jvb", JVB_AUTH_PASSWORD=JVB)
+    cluster.becomes_whole(3)
+    becomes(cluster, "JitsiReady", "Served")
+    becomes(cluster, "JitsiProxyReady", "OnEachNode")
+    becomes(cluster, "JitsiConnected", "NoJicofo")
+
+
+def test_programs_and_guests_come_through_the_proxy(bed: Bed, cluster: Cluster, port: int) -> None:
+    settings = bed.read("configmap", "xmpp-jitsi", namespace=cluster.namespace)["data"]
+    assert settings["XMPP_SERVER"] == cluster.status()["jitsi"]["server"]
+    enter(port, DOMAIN).close()
+    enter(port, f"auth.{DOMAIN}", "jvb", JVB).close()
+    with bed.port(cluster.namespace, "service/xmpp-jitsi", int(settings["XMPP_BOSH_URL_BASE"].rpartition(":")[2])) as web:
+        with urllib.request.urlopen(f"http://127.0.0.1:{web}/.well-known/host-meta", timeout=CHANGE) as answer:
+            assert answer.status == 200
+    with closing(enter(port, f"auth.{DOMAIN}", "focus", JICOFO)):
+        # Saves the wait until the operator asks the members again.
+        bed.kubectl("annotate", "xmc", cluster.name, "look=now", "--namespace", cluster.namespace)
+        becomes(cluster, "JitsiConnected", "NoVideobridge")
+        assert cluster.status()["jitsi"]["jicofo"]
+
+
+def test_domains_come_and_go_without_new_pods_and_keep_their_users(cluster: Cluster, port: int) -> None:
+    before = cluster.uids()
+    give(cluster, "staff", ann=ANN)
+    staff = {"name": "staff.test", "usersFrom": {"secretRef": {"name": "staff"}}}
+    cluster.change(domains=[staff, {"name": "open.test", "anonymous": True}], roomServices=[{"domain": "rooms.test"}])
+    becomes(cluster, "UsersReady", "Accepted", "Secret staff: 1")
+    becomes(cluster, "RoomServicesReady", "Served")
+    enter(port, "staff.test", "ann", ANN).close()
+    enter(port, "open.test").close()
+
+    cluster.change(domains=None, roomServices=None)
+    becomes(cluster, "DomainsReady", "DomainHasUsers", "staff.test")
+    enter(port, "staff.test", "ann", ANN).close()
+    assert "open.test" not in {domain["name"] for domain in cluster.xmpp("status")["domains"]}
+    assert "rooms.test" not in {service["domain"] for service in cluster.xmpp("room", "list")["services"]}
+    assert cluster.uids() == before
+
+
+def test_no_password_is_in_status_events_or_logs(bed: Bed, operator: Operator, cluster: Cluster) -> None:
+    said = json.dumps([cluster.read(), bed.read("events.events.k8s.io", namespace=cluster.namespace)]) + operator.logs()
+    assert "JitsiAdded" in said and not any(word in said for word in (JICOFO, JVB, ANN))
+
+
+def test_the_proxy_closes_the_connections_to_a_silent_member_and_no_others(bed: Bed, cluster: Cluster, port: int) -> None:
+    if not bed.own:
+        pytest.skip("only the nodes of our own bed can be entered")
+    pod = cluster.pod(cluster.status()["leader"])
+    container = [(pod["spec"]["nodeName"], pod["status"]["containerStatuses"][0]["containerID"].partition("//")[2])]
+    with ExitStack() as stack:
+        # The proxy takes the member with the fewest connections, so each gets some.
+        streams = [stack.enter_context(closing(enter(port, DOMAIN))).socket for _ in range(6)]
+        bed.kill_containers(container, "SIGSTOP")
+        stack.callback(bed.kill_containers, container, "SIGCONT")
+
+        def ended() -> int:
+            count = 0
+            for stream in select.select(streams, [], [], 0)[0]:
+                with suppress(ConnectionError):
+                    count -= bool(stream.recv(65536))
+                count += 1
+            return count
+
+        # The kubelet would restart the member after 25 s.
+        eventually(ended, "connections end", within=20)
+        enter(port, DOMAIN).close()
+        assert 1 <= ended() <= 3
