@@ -10,7 +10,7 @@ use serde_json::value::RawValue;
 use super::notice::{json, notice, raw};
 use super::site::Service;
 use super::state::check_space;
-use super::{REFUSED, Request, Site, change, conference};
+use super::{REFUSED, Request, Site, change, conference, permissions};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::modules::muc::{self, Role};
@@ -57,6 +57,13 @@ pub(super) fn command(cx: &mut Effects<'_>, request: &Request<'_>) -> Result<(),
     }
     let Assignment { key, data } = serde_json::from_str(&text).map_err(|_| REFUSED)?;
     if data.get() == "null" || RESERVED.contains(&key.as_str()) {
+        return Err(REFUSED);
+    }
+    // The focus starts a transcription by this value.
+    let transcribes = key == "recording"
+        && serde_json::from_str::<serde_json::Value>(data.get())
+            .map_or(true, |it| it["isTranscribingEnabled"] == true);
+    if transcribes && permissions::allows(cx, request.sender, "transcription") == Some(false) {
         return Err(REFUSED);
     }
     let all = &conference(cx, room).ok_or(REFUSED)?.metadata;

@@ -9,6 +9,7 @@ use crate::jid::BareJid;
 use crate::module::OwnPresence;
 use crate::modules::muc::{self, Role};
 use crate::router::{Effects, Router, SessionId, TokenClaims};
+use crate::stanza::RoutedStanza;
 use crate::xml::{Xml, element};
 
 const DEFAULTS: [&str; 9] = [
@@ -93,4 +94,28 @@ pub(super) fn passes(
 ) -> bool {
     metadata::member(router, room, "permissions", restriction).as_deref() != Some("true")
         || allows(router, session, feature) == Some(true)
+}
+
+/// Whether a session asks the focus for a recording, a stream, a transcription or a phone call that its features do not allow. The focus
+/// itself checks only for a moderator.
+pub(super) fn exceeds(router: &Router, session: SessionId, stanza: &RoutedStanza) -> bool {
+    stanza.children().any(|request| {
+        let has = |name, value| {
+            request
+                .value(name)
+                .is_some_and(|it| it.eq_ignore_ascii_case(value))
+        };
+        let feature = match request.name {
+            "jibri" if has("action", "stop") => return false,
+            "jibri" if has("recording_mode", "file") => "recording",
+            "jibri" if has("recording_mode", "stream") || request.value("streamid").is_some() => {
+                "livestreaming"
+            }
+            "jibri" => "recording",
+            "dial" if has("to", "jitsi_meet_transcribe") => "transcription",
+            "dial" => "outbound-call",
+            _ => return false,
+        };
+        allows(router, session, feature) == Some(false)
+    })
 }

@@ -53,6 +53,9 @@ pub(super) fn intercept(
         {
             Some(Outcome::Error(StanzaCondition::NotAllowed))
         }
+        (Kind::Iq, Some("set"), Some(_)) if permissions::exceeds(cx, request.sender, stanza) => {
+            Some(Outcome::Error(StanzaCondition::Forbidden))
+        }
         (Kind::Iq, Some(kind @ ("get" | "set")), None) => {
             match (kind, stanza.payload()?.1.as_deref()?) {
                 ("get", ns::DISCO_INFO)

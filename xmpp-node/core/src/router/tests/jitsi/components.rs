@@ -153,6 +153,63 @@ fn moderators_restrict_chat_and_polls_to_those_with_the_feature() {
 }
 
 #[test]
+fn a_moderator_records_transcribes_and_dials_only_as_its_token_allows() {
+    let requests = [
+        (
+            "recording",
+            "<jibri xmlns='http://jitsi.org/protocol/jibri' action='start' recording_mode='file'/>",
+        ),
+        (
+            "livestreaming",
+            "<jibri xmlns='http://jitsi.org/protocol/jibri' action='start' recording_mode='stream'/>",
+        ),
+        (
+            "transcription",
+            "<dial xmlns='urn:xmpp:rayo:1' to='jitsi_meet_transcribe'/>",
+        ),
+        (
+            "outbound-call",
+            "<dial xmlns='urn:xmpp:rayo:1' to='5550100'/>",
+        ),
+    ];
+    for (granted, _) in requests {
+        let mut meet = Meet::new(|it| it.token_affiliation = true);
+        let features = Some([(granted.to_owned(), true)].into());
+        meet.log_in(
+            "ann",
+            TokenClaims {
+                moderator: true,
+                features,
+                ..TokenClaims::default()
+            },
+        );
+        meet.join("ann", ROOM);
+        for (needed, request) in requests {
+            meet.forget();
+            let answer = meet.ask("ann", "set", &format!("{ROOM}/focus"), request);
+            assert_eq!(
+                (meet.take("focus").len() == 1, answer.contains("forbidden")),
+                (needed == granted, needed != granted),
+                "{granted}: {request}"
+            );
+        }
+        let transcribe = |is_on: bool| {
+            metadata(
+                &json!({ "key": "recording", "data": { "isTranscribingEnabled": is_on } })
+                    .to_string(),
+            )
+        };
+        meet.command("ann", "metadata", &transcribe(false));
+        assert_eq!(meet.notices("focus").len(), 1);
+        meet.command("ann", "metadata", &transcribe(true));
+        assert_eq!(
+            meet.notices("focus").len(),
+            usize::from(granted == "transcription")
+        );
+    }
+}
+
+#[test]
 fn moderation_keeps_a_list_for_moderators_and_tells_each_participant_of_itself() {
     let mut meet = Meet::with(&["bob"]);
     let notice = |mut fields: Value| {
