@@ -24,6 +24,7 @@ mod delivery;
 mod ending;
 mod fan_out;
 mod flood;
+mod lost;
 mod machine;
 mod outgoing;
 pub(crate) mod polling;

@@ -25,6 +25,7 @@ mod files;
 mod material;
 mod pins;
 mod reload;
+mod swapped;
 mod verify;
 
 use std::sync::Arc;
@@ -33,9 +34,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use arc_swap::ArcSwap;
 use rustls::client::danger::ServerCertVerifier;
 use rustls::server::danger::ClientCertVerifier;
-use rustls::server::{
-    ClientHello, NoServerSessionStorage, ResolvesServerCert, WebPkiClientVerifier,
-};
+use rustls::server::{NoServerSessionStorage, ResolvesServerCert, WebPkiClientVerifier};
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::version::TLS13;
 use rustls::{ClientConfig, ServerConfig};
@@ -54,6 +53,7 @@ use self::material::{Material, PeerMaterial, Trusted};
 use self::pins::PinJudge;
 pub use self::pins::fingerprint;
 pub use self::reload::watch;
+pub use self::swapped::{Shown, Swapped};
 use self::verify::RoleJudge;
 
 /// Checks key and certificate of the component port, without using them.
@@ -349,54 +349,6 @@ fn browser_server(key: &Arc<Swapped>) -> ServerConfig {
     config.alpn_protocols = vec![b"http/1.1".to_vec()];
     without_resumption(&mut config);
     config
-}
-
-/// Gives each handshake the certificate in force.
-#[derive(Debug)]
-pub struct Swapped(ArcSwap<Shown>);
-
-/// A certificate with its key, and the hash by which clients bind their authentication to it.
-#[derive(Debug)]
-pub struct Shown {
-    key: Arc<CertifiedKey>,
-    /// `tls-server-end-point` (RFC 5929, 4.1).
-    pub end_point: Option<Vec<u8>>,
-}
-
-impl Swapped {
-    fn new(key: Arc<CertifiedKey>) -> Self {
-        Self(ArcSwap::from_pointee(Shown::new(key)))
-    }
-
-    fn replace(&self, key: Arc<CertifiedKey>) {
-        self.0.store(Arc::new(Shown::new(key)));
-    }
-
-    /// The certificate in force.
-    #[must_use]
-    pub fn in_force(&self) -> Arc<Shown> {
-        self.0.load_full()
-    }
-}
-
-impl Shown {
-    fn new(key: Arc<CertifiedKey>) -> Self {
-        let end_point = key.cert.first().and_then(|leaf| end_point::hash(leaf));
-        Self { key, end_point }
-    }
-
-    /// The configuration of a port, with this certificate in place of the node's.
-    pub(crate) fn instead(&self, port: &ServerConfig) -> Arc<ServerConfig> {
-        let mut config = port.clone();
-        config.cert_resolver = Arc::new(SingleCertAndKey::from(Arc::clone(&self.key)));
-        Arc::new(config)
-    }
-}
-
-impl ResolvesServerCert for Swapped {
-    fn resolve(&self, _hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
-        Some(Arc::clone(&self.0.load().key))
-    }
 }
 
 #[cfg(test)]

@@ -12,7 +12,7 @@ use anyhow::{Context as _, Result};
 
 /// The documents with commands to run, in this order. The page of the admin API shows generations of secrets, which
 /// need a cluster without removed bridges.
-const DOCUMENTS: [&str; 38] = [
+const DOCUMENTS: [&str; 39] = [
     "README.md",
     "docs/demo.md",
     "docs/one-node.md",

@@ -1,5 +1,7 @@
 //! The text form of a status, for `xmpp status`, `xmpp cluster status`, support bundles and the demo.
 
+mod duration;
+
 use std::fmt::Write;
 use std::path::Path;
 
@@ -8,6 +10,8 @@ use xmpp_node_api::status::{
     BridgeState, BridgeStatus, Health, MemberRole, NodeRole, NodeStatus, PeerStatus, RefusalReason,
     RefusalStatus,
 };
+
+pub use self::duration::{age, milliseconds};
 
 /// What is lost if a cluster goes on with one member alone.
 #[must_use]
@@ -183,13 +187,6 @@ pub fn peer_text(peer: &PeerStatus) -> String {
     )
 }
 
-/// Microseconds as `0.3 ms`.
-#[must_use]
-pub fn milliseconds(us: u64) -> String {
-    let tenths = us.div_ceil(100);
-    format!("{}.{} ms", tenths / 10, tenths % 10)
-}
-
 /// A line for each member whose round trip is longer than the configuration allows.
 fn too_far(status: &NodeStatus) -> impl Iterator<Item = String> {
     let limit = status.timing.unwrap_or_default().round_trip_limit_us;
@@ -251,27 +248,6 @@ fn refusal_text(refusal: &RefusalStatus) -> String {
     };
     let (from, count, at) = (&refusal.from, refusal.count, refusal.at.shown());
     format!("{reason} (from {from}, {count} times, last at {at})")
-}
-
-/// A duration in its two largest units, such as `2 days, 3 hours`.
-#[must_use]
-pub fn age(seconds: u64) -> String {
-    let units = [
-        ("day", seconds / 86_400),
-        ("hour", seconds / 3_600 % 24),
-        ("minute", seconds / 60 % 60),
-    ];
-    let units = units.into_iter().chain([("second", seconds % 60)]);
-    let named = units
-        .skip_while(|(_, count)| *count == 0)
-        .take(2)
-        .filter(|(_, count)| *count != 0);
-    let named =
-        named.map(|(unit, count)| format!("{count} {unit}{}", if count == 1 { "" } else { "s" }));
-    match named.collect::<Vec<_>>() {
-        none if none.is_empty() => "0 seconds".to_owned(),
-        some => some.join(", "),
-    }
 }
 
 /// The status of the cluster in a form that scripts of administrators read: peers first, the node itself last, times in
@@ -406,23 +382,4 @@ fn file_name(path: &str) -> &str {
         .file_name()
         .and_then(|name| name.to_str())
         .unwrap_or(path)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn an_age_is_told_in_its_two_largest_units() {
-        for (seconds, text) in [
-            (0, "0 seconds"),
-            (1, "1 second"),
-            (62, "1 minute, 2 seconds"),
-            (3_600, "1 hour"),
-            (93_784, "1 day, 2 hours"),
-            (2 * 86_400 + 59, "2 days"),
-        ] {
-            assert_eq!(age(seconds), text);
-        }
-    }
 }

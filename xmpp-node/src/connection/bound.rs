@@ -7,7 +7,7 @@ use tokio::time::Instant;
 use tracing::debug;
 use xmpp_core::error::{StanzaCondition, StreamCondition, StreamError};
 use xmpp_core::jid::Jid;
-use xmpp_core::router::{Bridge, Command, Router, SessionId, StanzaPacker};
+use xmpp_core::router::{Command, SessionId, StanzaPacker};
 use xmpp_core::stanza::Stanza;
 use xmpp_core::stream::Input;
 use xmpp_core::stream::client_state::{ClientState, Next};
@@ -17,6 +17,7 @@ use super::context::rates;
 use super::delivery;
 use super::fan_out::{Share, Turn};
 use super::flood::Flood;
+use super::lost::why_ended;
 use super::outgoing::Outgoing;
 use super::rate_limit::RateLimit;
 use super::window::{Window, shown};
@@ -384,37 +385,4 @@ fn own_domain<'a>(name: &'a Jid, context: &'a StreamContext) -> &'a str {
     } else {
         &context.server.domain
     }
-}
-
-/// Why a stream has lost its session. `name` is a bridge's domain, or a user's bare address.
-pub(super) fn why_ended(
-    router: &Router,
-    name: &str,
-    resource: Option<&str>,
-    session: SessionId,
-) -> StreamCondition {
-    match name.split_once('@') {
-        None if router.bridge(name).is_none() => return StreamCondition::HostGone,
-        Some(_) if router.user(name).is_none() => return StreamCondition::NotAuthorized,
-        None | Some(_) => {}
-    }
-    match router.session(session) {
-        // This node was declared down, or an older request of the peer came late. The peer can resume the session.
-        Some(session) if session.attached.is_none() => StreamCondition::SystemShutdown,
-        // The node was declared down, or the session expired. Its stanzas went to the other connections of the bridge.
-        None if router.bridge(name).is_some_and(Bridge::is_shared) => {
-            StreamCondition::SystemShutdown
-        }
-        // A client without XEP-0198 loses its session when its node is declared down. No other client has its resource.
-        None if resource.is_some_and(|resource| !is_taken(router, name, resource)) => {
-            StreamCondition::SystemShutdown
-        }
-        _ => StreamCondition::Conflict,
-    }
-}
-
-fn is_taken(router: &Router, name: &str, resource: &str) -> bool {
-    router
-        .user(name)
-        .is_some_and(|user| user.sessions.contains_key(resource))
 }

@@ -17,10 +17,11 @@ use xmpp_core::stream::client_state::ClientState;
 use xmpp_core::stream::confirmation::{Confirmation, Mode, Verdict};
 use xmpp_core::text::escape;
 
-use super::bound::{Bound, why_ended};
+use super::bound::Bound;
 use super::context::rates;
 use super::fan_out::Turn;
 use super::flood::Flood;
+use super::lost::why_ended;
 use super::outgoing::Outgoing;
 use super::rate_limit::RateLimit;
 use super::window::{Window, shown};

@@ -2,6 +2,7 @@
 //!
 //! Length: the harness that all tests of the router share.
 
+mod any_domain;
 mod bridges;
 mod contacts;
 mod devices;

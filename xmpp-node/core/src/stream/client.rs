@@ -42,6 +42,7 @@
 //!
 //! Length: the states, and one arm for each transition.
 
+mod anonymous;
 mod entropy;
 mod established;
 mod features;
@@ -50,11 +51,11 @@ mod negotiation;
 mod polled;
 mod sasl;
 
+pub(crate) use self::anonymous::uuid;
 use self::entropy::Entropy;
 use self::established::Established;
 use self::negotiation::Requested;
 pub(super) use self::negotiation::bound as bind_result;
-pub(crate) use self::sasl::uuid;
 use super::{Action, Host, Input, Server};
 use crate::error::{StreamCondition, StreamError};
 use crate::framer::{Frame, StreamHeader};

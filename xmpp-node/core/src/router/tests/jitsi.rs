@@ -9,7 +9,7 @@ use std::ops::{Deref, DerefMut};
 
 use serde_json::{Value, json};
 
-use super::domains::Clients;
+use super::any_domain::Clients;
 use super::*;
 use crate::modules::jitsi::{self, Features, Site};
 use crate::modules::muc::ServicePolicy;

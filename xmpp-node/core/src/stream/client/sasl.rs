@@ -12,7 +12,7 @@ use crate::jid::Jid;
 use crate::ns;
 use crate::router::Level;
 use crate::scram::{ClientFirst, Exchange, Mechanism, Password, ScramError};
-use crate::stream::{Action, Anonymous, FoundUser, TokenRefusal};
+use crate::stream::{Action, Anonymous, FoundUser};
 use crate::xml::{Xml, element};
 
 /// A mechanism that may be offered.
@@ -140,50 +140,6 @@ impl ClientStream {
             Offer::External => self.external(&bytes, out),
             Offer::Anonymous => Ok(self.anonymous(out)),
         }
-    }
-
-    /// Why the client was not admitted as an anonymous user, if that has happened since the last call.
-    pub fn take_refusal(&mut self) -> Option<String> {
-        self.refusal.take()
-    }
-
-    fn anonymous(&mut self, out: &mut Vec<Action>) -> State {
-        if self.server.anonymous == Anonymous::WithToken {
-            out.push(Action::CheckToken);
-            return State::CheckingToken;
-        }
-        self.admit(out)
-    }
-
-    pub(super) fn token_checked(
-        &mut self,
-        checked: Result<(), TokenRefusal>,
-        out: &mut Vec<Action>,
-    ) -> Result<State, StreamError> {
-        let Err(TokenRefusal { text, for_jitsi }) = checked else {
-            return Ok(self.admit(out));
-        };
-        self.refusal = Some(text.clone());
-        match for_jitsi {
-            true => self.failed(
-                element("not-allowed").empty() + element("text").text(text),
-                out,
-            ),
-            false => self.failure_with("not-authorized", &text, out),
-        }
-    }
-
-    /// Lets a client in that proves nothing, under a random name (XEP-0175, 3).
-    fn admit(&mut self, out: &mut Vec<Action>) -> State {
-        out.push(Action::Admitted);
-        out.push(Action::Write(message("success", "")));
-        out.push(Action::Restart);
-        let user = User {
-            name: uuid(&self.entropy.draw()),
-            generation: None,
-            lang: None,
-        };
-        State::AwaitRestart { user }
     }
 
     /// The normalised name of the user that a client wants to be.
@@ -362,7 +318,7 @@ impl ClientStream {
         self.failure_with(condition, "", out)
     }
 
-    fn failure_with(
+    pub(super) fn failure_with(
         &mut self,
         condition: &'static str,
         text: &str,
@@ -375,7 +331,11 @@ impl ClientStream {
         self.failed(content, out)
     }
 
-    fn failed(&mut self, content: Xml, out: &mut Vec<Action>) -> Result<State, StreamError> {
+    pub(super) fn failed(
+        &mut self,
+        content: Xml,
+        out: &mut Vec<Action>,
+    ) -> Result<State, StreamError> {
         out.push(Action::Write(
             element("failure").ns(ns::SASL).child(content).into(),
         ));
@@ -386,19 +346,6 @@ impl ClientStream {
         }
         Ok(State::AwaitAuth)
     }
-}
-
-/// 32 random hexadecimal digits as a UUID of version 4 (RFC 9562, 5.4).
-pub(crate) fn uuid(digits: &str) -> String {
-    let part = |from: usize, to: usize| digits.get(from..to).unwrap_or_default();
-    format!(
-        "{}-{}-4{}-a{}-{}",
-        part(0, 8),
-        part(8, 12),
-        part(13, 16),
-        part(17, 20),
-        part(20, 32)
-    )
 }
 
 /// The most bytes of a PLAIN message: three parts of at most 1023 bytes, and some more.
@@ -425,7 +372,7 @@ fn response(element: &Element) -> Result<Option<String>, StreamError> {
     }
 }
 
-fn message(name: &'static str, text: &str) -> String {
+pub(super) fn message(name: &'static str, text: &str) -> String {
     element(name)
         .ns(ns::SASL)
         .text(BASE64_STANDARD.encode(text))

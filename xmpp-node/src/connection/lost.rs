@@ -1,0 +1,37 @@
+//! The stream error for a peer whose session the router has taken from its stream.
+
+use xmpp_core::error::StreamCondition;
+use xmpp_core::router::{Bridge, Router, SessionId};
+
+/// Why a stream has lost its session. `name` is a bridge's domain, or a user's bare address.
+pub(super) fn why_ended(
+    router: &Router,
+    name: &str,
+    resource: Option<&str>,
+    session: SessionId,
+) -> StreamCondition {
+    match name.split_once('@') {
+        None if router.bridge(name).is_none() => return StreamCondition::HostGone,
+        Some(_) if router.user(name).is_none() => return StreamCondition::NotAuthorized,
+        None | Some(_) => {}
+    }
+    match router.session(session) {
+        // This node was declared down, or an older request of the peer came late. The peer can resume the session.
+        Some(session) if session.attached.is_none() => StreamCondition::SystemShutdown,
+        // The node was declared down, or the session expired. Its stanzas went to the other connections of the bridge.
+        None if router.bridge(name).is_some_and(Bridge::is_shared) => {
+            StreamCondition::SystemShutdown
+        }
+        // A client without XEP-0198 loses its session when its node is declared down. No other client has its resource.
+        None if resource.is_some_and(|resource| !is_taken(router, name, resource)) => {
+            StreamCondition::SystemShutdown
+        }
+        _ => StreamCondition::Conflict,
+    }
+}
+
+fn is_taken(router: &Router, name: &str, resource: &str) -> bool {
+    router
+        .user(name)
+        .is_some_and(|user| user.sessions.contains_key(resource))
+}
