@@ -1,6 +1,7 @@
 //! Tokens are made by the library `ring`, and by Python's `cryptography` (`vectors.json`).
 
-use base64::prelude::BASE64_STANDARD;
+use base64::Engine as _;
+use base64::prelude::{BASE64_STANDARD, BASE64_URL_SAFE_NO_PAD};
 use ring::hmac;
 use serde_json::json;
 
