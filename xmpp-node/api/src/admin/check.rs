@@ -400,7 +400,7 @@ mod tests {
 
     #[test]
     fn users_have_names_and_passwords_with_bounds() {
-        for name in ["", "a@b", "a/b", &"a".repeat(MAX_USER_BYTES + 1)] {
+        for name in ["", "a@", "a@b@c", "a/b", &"a".repeat(MAX_USER_BYTES + 1)] {
             faulty(&Request::RemoveUser { name: name.into() }, "name");
         }
         let put = |length: usize| Request::PutUser {

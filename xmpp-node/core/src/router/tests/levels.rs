@@ -75,8 +75,13 @@ fn what_a_newer_release_wrote_is_called_that() {
     let raise = Command::Raise {
         to: Level::NEWEST.next(),
     };
-    let command = Command::SetLimits(Box::default()).encode()[0] + 1;
-    let module = [&[command - 2, 3][..], b"new", &[0]].concat();
+    let command = Command::Tick.encode()[0] + 1;
+    let module = [
+        &[Command::TellDepartures.encode()[0] + 1, 3][..],
+        b"new",
+        &[0],
+    ]
+    .concat();
     for text in [
         batch.expect_err("is refused").to_string(),
         restored(&version).expect_err("is refused").to_string(),

@@ -120,12 +120,12 @@ impl Twins {
                 .expect("readable");
         }
         self.requests += further;
-        self.compare();
+        self.compare(&command);
     }
 
-    fn compare(&self) {
+    fn compare(&self, command: &Command<'_>) {
         let [one, other] = &self.routers;
-        assert_eq!(one.ledger, other.ledger, "in a second domain");
+        assert_eq!(one.ledger, other.ledger, "{command:?} in a second domain");
         assert_eq!(
             (one.sessions.len(), one.users.len()),
             (other.sessions.len(), other.users.len())
