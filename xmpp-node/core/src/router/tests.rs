@@ -132,7 +132,7 @@ pub(super) struct Harness {
     pub(super) events: Vec<ApplyEvent>,
     runs: BTreeMap<u64, u64>,
     requests: BTreeMap<NodeRun, u64>,
-    twins: second_domain::Twins,
+    twins: Option<second_domain::Twins>,
 }
 
 impl Harness {
@@ -148,7 +148,7 @@ impl Harness {
             events: Vec::new(),
             runs: BTreeMap::new(),
             requests: BTreeMap::new(),
-            twins: second_domain::Twins::new(),
+            twins: Some(second_domain::Twins::new()),
         };
         harness.propose(
             1,
@@ -208,9 +208,11 @@ impl Harness {
     pub(super) fn push(&mut self, node: u64, command: &[Bytes; 2]) -> u64 {
         let first = self.next_request(node);
         self.requests.insert(self.at(node), first);
-        self.twins
-            .apply(self.index + 1, self.header(node, first, 1), command);
-        self.chunk(self.header(node, first, 1), command);
+        let header = self.header(node, first, 1);
+        if let Some(twins) = &mut self.twins {
+            twins.apply(self.index + 1, header, command);
+        }
+        self.chunk(header, command);
         first
     }
 

@@ -240,6 +240,8 @@ fn run(level: u16) -> String {
             ..Limits::default()
         };
         let mut harness = Harness::with_limits([Limits::default(), tight][seed % 2]);
+        // A shared bridge chooses a connection by the sender, which for some errors is the first domain. So twins can differ by right.
+        harness.twins.take_if(|_| Level(level).is_legacy());
         for to in (1..=level).map(Level) {
             harness.propose(1, &Command::Raise { to });
         }
