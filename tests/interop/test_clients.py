@@ -53,6 +53,8 @@ async def test_what_is_sent_to_a_user_who_is_away_waits_in_order(cluster):
     _, (one, two) = await cluster.whole()
     jid = cluster.user("juliet", PASSWORD)
     component = await Component(cluster, cluster.bridge(), two).start()
+    # Sessions of earlier tests may still wait to be resumed.
+    before = cluster.ledger()["queued"]
     for number in range(20):
         component.send_message(mto=jid, mfrom=component.boundjid, mbody=str(number))
     await component.plugin["xep_0199"].ping(cluster.domain, ifrom=component.boundjid, timeout=10)
@@ -62,7 +64,7 @@ async def test_what_is_sent_to_a_user_who_is_away_waits_in_order(cluster):
     assert component.errors == []
 
     def confirmed():
-        return cluster.xmpp(one, "user", "list")[0]["waiting"] == 0 and cluster.ledger()["queued"] == 0
+        return cluster.xmpp(one, "user", "list")[0]["waiting"] == 0 and cluster.ledger()["queued"] <= before
 
     await eventually(confirmed, "a client without XEP-0198 confirms by its answers to pings")
     await asyncio.gather(client.end(), component.end())

@@ -8,7 +8,7 @@ import socket
 import subprocess
 import xml.etree.ElementTree as ET
 from collections.abc import Iterator
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from pathlib import Path
 
 import pytest
@@ -133,6 +133,14 @@ async def announced(site: Site, user: str, nick: str) -> tuple[ClientStream, str
     return stream, session
 
 
+async def reconnected(site: Site, user: str) -> ClientStream:
+    """Tries again as Jitsi's programs do: HAProxy closes new connections while the other nodes elect a leader."""
+    async with asyncio.timeout(2 * CEILING):
+        while True:
+            with suppress(asyncio.IncompleteReadError, ConnectionError):
+                return (await site.log_in(user, PASSWORDS[user]))[0]
+
+
 async def programs_outlive_a_silent_node(site: Site) -> None:
     # HAProxy gives each node one of them.
     programs = [(user, *await announced(site, user, nick)) for user, nick in [("focus", "focus"), ("jvb", "one"), ("jvb", "two")]]
@@ -142,7 +150,7 @@ async def programs_outlive_a_silent_node(site: Site) -> None:
     os.kill(site.processes["xmpp1"].pid, signal.SIGSTOP)
     await eventually(lambda: any(stream.listening.done() for _, stream, _ in programs), "HAProxy closes a connection", 2 * CEILING)
     [(user, lost, session)] = [it for it in programs if it[1].listening.done()]
-    stream, _ = await site.log_in(user, PASSWORDS[user])
+    stream = await reconnected(site, user)
     assert (await stream.resume(session, lost.handled)).tag.endswith("}resumed")
     for _ in NAMES:
         assert await guest_logs_in(site.proxy)

@@ -122,11 +122,18 @@ async def test_a_sender_that_is_no_address_costs_one_stanza_behind_the_side_car_
         stream.listen()
         await stream.open(bridge.jid)
         await stream.handshake(bridge.secret)
+
+        async def message():
+            """The side-car may ask for a confirmation at any time."""
+            while (found := await stream.next()).tag.endswith("}iq"):
+                stream.answer(found)
+            return found
+
         for sender in ("r@{}/Ana&#x200b;", "r@{}/&#x202e;anA", "r@{}/&#xe000;", "a b@{}", "ann@mail.test@{}", "#a/b@{}"):
             stream.send(f"<message from='{sender.format(bridge.jid)}' to='{bridge.jid}'/>")
-            assert stanza_error(await stream.next()) == ("jid-malformed", "modify"), sender
+            assert stanza_error(await message()) == ("jid-malformed", "modify"), sender
         stream.send(f"<message from='r@{bridge.jid}/Ana 🤔' to='{bridge.jid}'/>")
-        assert (await stream.next()).get("from") == f"r@{bridge.jid}/Ana 🤔"
+        assert (await message()).get("from") == f"r@{bridge.jid}/Ana 🤔"
 
 
 def attached(cluster, node, bridge):

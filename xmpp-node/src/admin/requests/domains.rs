@@ -151,7 +151,7 @@ impl Node {
             .is_some_and(|old| old.admits_more_than(&self.streams.domains.first()));
         let removed = stream::iter(users)
             .map(Ok)
-            .try_for_each_concurrent(REMOVALS, |name| remove(name))
+            .try_for_each_concurrent(REMOVALS, remove)
             .await;
         removed.map_err(|error| self.level_failure(error, Level::V0_3))?;
         match self
