@@ -7,6 +7,7 @@
 //!
 //! Length: one enum with all requests, and what stands beside each of them.
 
+mod chat;
 mod check;
 mod cluster;
 mod domains;
@@ -20,6 +21,7 @@ use std::fmt;
 
 use serde::{Deserialize, Deserializer, Serialize};
 
+pub use self::chat::{Chat, Upload, UploadBucket};
 pub use self::check::{MAX_SECRET_BYTES, MAX_USER_BYTES, MAX_VOTERS};
 pub use self::cluster::{Budget, ClusterLimits, Contacts, LimitChange};
 pub use self::domains::{
@@ -277,6 +279,10 @@ pub enum Request {
     RemoveJitsi {},
     /// Shows Jitsi's conferences and videobridges. Answers [`Response::Jitsi`].
     ShowJitsi {},
+    /// Replaces the services for chat, and switches the store on if one needs it. What is stored stays. Answers [`Response::Done`].
+    SetChat(Box<Chat>),
+    /// Shows the services for chat, without secrets. Answers [`Response::Chat`].
+    ShowChat {},
     /// Reads certificates and keys again. Answers [`Response::Done`] if all are good, or [`Response::Reloaded`] if
     /// the configuration file has changed too.
     Reload {},
@@ -341,6 +347,8 @@ names! {
     SetJitsi = "set_jitsi",
     RemoveJitsi = "remove_jitsi",
     ShowJitsi = "show_jitsi",
+    SetChat = "set_chat",
+    ShowChat = "show_chat",
     Reload = "reload",
 }
 
@@ -361,6 +369,7 @@ impl Request {
                 | Self::ShowContacts {}
                 | Self::ListDomains {}
                 | Self::ShowJitsi {}
+                | Self::ShowChat {}
         )
     }
 
@@ -393,6 +402,7 @@ impl Request {
             }
             Self::ListDomains {} => Vec::deserialize(answer).map(Response::Domains),
             Self::ShowJitsi {} => Box::deserialize(answer).map(Response::Jitsi),
+            Self::ShowChat {} => Box::deserialize(answer).map(Response::Chat),
             Self::Reload {} => Reloaded::deserialize(answer).map(Response::from),
             Self::Initialize { .. }
             | Self::Join { .. }
@@ -420,6 +430,7 @@ impl Request {
             | Self::RemoveRoomService { .. }
             | Self::SetJitsi(_)
             | Self::RemoveJitsi {}
+            | Self::SetChat(_)
             | Self::DestroyRoom { .. } => {
                 Empty::deserialize(answer).map(|Empty {}| Response::Done {})
             }
@@ -467,6 +478,8 @@ pub enum Response {
     Domains(Vec<DomainStatus>),
     /// Jitsi Meet.
     Jitsi(Box<JitsiDetails>),
+    /// The services for chat.
+    Chat(Box<Chat>),
     /// Certificates were reloaded, but changed settings were not.
     Reloaded(Reloaded),
 }

@@ -12,19 +12,23 @@ modules! {
     blocking::Blocking,
     carbons::Carbons,
     roster::Rosters,
+    pep::Pep,
     jitsi::Jitsi,
     muc::Muc,
     last_activity::LastActivity,
     presence::Presence,
+    push::Push,
     offline::Offline,
     delivery::Delivery,
     private_xml::PrivateXml,
+    password::Password,
     extdisco::ExternalServices,
     disco::Discovery,
     ping::Ping,
     version::Version,
     time::EntityTime,
     contact_addresses::ContactAddresses,
+    store::Store,
 }
 
 /// What a module says of itself.

@@ -4,6 +4,7 @@
 //! membership to the leader.
 
 mod bridges;
+mod chat;
 mod cluster;
 mod domains;
 pub(crate) mod forwarding;
@@ -70,6 +71,8 @@ const fn reads_state(request: &Request) -> bool {
             | Request::SetJitsi(_)
             | Request::RemoveJitsi {}
             | Request::ShowJitsi {}
+            | Request::SetChat(_)
+            | Request::ShowChat {}
     )
 }
 
@@ -148,6 +151,8 @@ impl Node {
                 self.remove_room_service(&domain).await?;
             }
             Request::SetJitsi(wanted) => self.set_jitsi(&wanted).await?,
+            Request::SetChat(wanted) => self.set_chat(&wanted).await?,
+            Request::ShowChat {} => return Ok(Response::Chat(Box::new(self.chat()))),
             Request::RemoveJitsi {} => self.remove_jitsi().await?,
             Request::ShowJitsi {} => return Ok(Response::Jitsi(Box::new(self.jitsi_details()))),
             Request::ShowLimits {} => return self.cluster_limits().map(Response::Limits),

@@ -1,5 +1,6 @@
 //! Checks of requests that need no knowledge of the cluster: bounds on what a request adds to the replicated state.
 
+mod chat;
 mod domains;
 
 use super::{BridgeLimits, DomainPart, KnownBridge, Request, RoomSettings, Secret};
@@ -59,6 +60,7 @@ impl Request {
             Self::RemoveDomain { name, .. } => domains::name("name", name).err(),
             Self::PutRoomService(service) => domains::room_service(service).err(),
             Self::RemoveRoomService { domain } => domains::name("domain", domain).err(),
+            Self::SetChat(chat) => chat::check(chat),
             Self::SetJitsi(jitsi) => domains::jitsi(jitsi).err(),
             Self::PutUser { name, password, .. } => fault("name", address_fault(name))
                 .or_else(|| fault("password", secret_fault(password))),
@@ -128,6 +130,7 @@ impl Request {
             | Self::ListRooms {}
             | Self::ListDomains {}
             | Self::ShowJitsi {}
+            | Self::ShowChat {}
             | Self::RemoveJitsi {}
             | Self::Reload {} => None,
         }

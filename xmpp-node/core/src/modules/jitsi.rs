@@ -118,6 +118,7 @@ impl Module for Jitsi {
             Event::Authorized(..)
             | Event::Unavailable(..)
             | Event::Bound(_)
+            | Event::Answered(..)
             | Event::Deliverable(_)
             | Event::BridgeGone(_) => {}
         }

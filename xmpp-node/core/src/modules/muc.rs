@@ -164,6 +164,7 @@ impl Module for Muc {
             | Event::Deliverable(_)
             | Event::Authorized(..)
             | Event::Room(..)
+            | Event::Answered(..)
             | Event::Tick => {}
         }
     }

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::{Command, ConfigureError, Context, Effects, Level, Router, SessionId};
 use crate::data_form::{DataForm, Field};
 use crate::jid::BareJid;
-use crate::module::{Event, Listed, Module, OwnPresence};
+use crate::module::{Entity, Event, Listed, Module, OwnPresence};
 use crate::modules::{States, UserSlots, each_module};
 use crate::xml::Xml;
 
@@ -112,6 +112,11 @@ impl Router {
     /// The type and the JID of each service that a domain names as an identity in service discovery.
     pub(crate) fn components(&self, domain: &str) -> Vec<(&'static str, String)> {
         each_module!(M => M::components(&M::entry(&self.modules).state, domain)).concat()
+    }
+
+    /// The features of an entity that depend on the settings of modules.
+    pub(crate) fn features(&self, entity: Entity<'_>) -> Vec<&'static str> {
+        each_module!(M => M::features(self, entity)).concat()
     }
 
     /// The fields that modules add to the forms of a room.

@@ -7,7 +7,7 @@ use super::{Room, RoomRequest, THIS, find_room};
 use crate::data_form::{DataForm, Field};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
-use crate::module::Outcome;
+use crate::module::{Entity, Outcome};
 use crate::modules::disco::features;
 use crate::ns;
 use crate::router::{Level, Router};
@@ -135,7 +135,13 @@ pub(super) fn describe_room(
         ns::PING,
     ];
     let more = has_guards(router).then_some(ns::MUC_SELF_PING);
-    let features = features(known.into_iter().chain(more).chain(kinds));
+    let features = features(
+        known
+            .into_iter()
+            .chain(more)
+            .chain(kinds)
+            .chain(router.features(Entity::Room(request.room))),
+    );
     // Only those who could enter the room may know what is spoken about.
     let subject = room
         .subject

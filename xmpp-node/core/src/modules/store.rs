@@ -1,0 +1,340 @@
+//! The replicated side of the *store*, which holds what grows for years: messages, items of PEP, and files. `apply` never reads it.
+//!
+//! - Modules append numbered [`Record`]s to the *journal*. Each node's store takes them in order, and remembers the last number, its
+//!   *cursor*. The leader trims the journal up to what enough stores have synced. So each record is in the journal or in a store.
+//! - A module that needs rows begins a [`Lookup`]. The node of the client that has asked reads a store and proposes the answer, which the
+//!   module gets as [`Event::Answered`]. The first answer counts.
+//!
+//! Bounds: the budget of this module bounds the journal, and a session has at most [`LOOKUPS`] lookups.
+
+mod model;
+mod query;
+mod record;
+
+use std::collections::{BTreeMap, VecDeque};
+use std::hash::Hasher as _;
+
+use serde::{Deserialize, Serialize};
+use siphasher::sip128::{Hasher128 as _, SipHasher24};
+
+pub use self::model::Model;
+pub use self::query::{Answer, Failure, PAGE_BYTES, PAGE_ROWS, Page, Query};
+pub use self::record::{Change, Collection, Content, Data, Record, Row, RowId};
+use crate::error::StanzaCondition;
+use crate::module::{Event, Module, Outcome, Stored};
+use crate::router::{
+    Budget, ConfigureError, Digest, Effects, Level, ModuleCommand, Router, SessionId,
+    checksum_numbers,
+};
+use crate::stanza::{Kind, RoutedStanza};
+use crate::xml::Xml;
+
+/// The most lookups of one session. A client that starts asks for the avatars and keys of all its contacts at once.
+const LOOKUPS: usize = 1024;
+/// The bytes that a lookup counts for, besides its request.
+const LOOKUP_BYTES: u64 = 256;
+/// The longest request that is kept with a lookup.
+const REQUEST_BYTES: usize = 8 << 10;
+
+#[derive(Clone, Copy)]
+pub(crate) struct Store(());
+
+const THIS: Store = Store(());
+
+/// The settings of the store.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Settings {
+    /// A random number, which makes ids unpredictable.
+    pub key: u128,
+    /// Where the rows are, in a form that only nodes read; empty for the embedded store of each node.
+    pub backend: Vec<u8>,
+}
+
+/// The commands of this module.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Command {
+    /// Switches the store on, for ever, with this key. It has no effect on a cluster that has a store.
+    Start(u128),
+    /// Replaces [`Settings::backend`], if that still is the first of these.
+    SetBackend(Vec<u8>, Vec<u8>),
+    /// Drops the records up to this number from the journal.
+    Trim(u64),
+    /// Ends the lookup of a session that has this number.
+    Answer(SessionId, u64, Answer),
+}
+
+impl From<Command> for crate::router::Command<'static> {
+    fn from(command: Command) -> Self {
+        ModuleCommand::wrap::<Store>(&command)
+    }
+}
+
+/// A request of a client that waits for rows.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Lookup {
+    /// The session that has asked. Its node answers.
+    pub session: SessionId,
+    /// The cursor that a store needs to answer.
+    pub cursor: u64,
+    /// The rows that are wanted.
+    pub query: Query,
+    request: (u32, Data),
+}
+
+impl Lookup {
+    /// The IQ of the client.
+    pub(super) fn request(&self) -> RoutedStanza {
+        RoutedStanza::restored(Kind::Iq, self.request.0, self.request.1.0.to_vec())
+    }
+
+    fn size(&self) -> u64 {
+        LOOKUP_BYTES + 2 * self.request.1.0.len() as u64
+    }
+}
+
+/// The journal, and the lookups that wait.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Journal {
+    settings: Option<Settings>,
+    trimmed: u64,
+    records: VecDeque<Record>,
+    lookups: BTreeMap<(SessionId, u64), Lookup>,
+    /// The last numbers that a collection and a lookup have got.
+    counters: (u64, u64),
+    /// The highest time in an id. The clock of a new leader may be behind.
+    time: u64,
+    bytes: u64,
+    checksum: u64,
+}
+
+/// The journal.
+#[must_use]
+pub fn journal(router: &Router) -> &Journal {
+    router.state(THIS)
+}
+
+/// How full the journal is.
+#[must_use]
+pub fn budget(router: &Router) -> Budget {
+    router.budget(THIS)
+}
+
+impl Journal {
+    /// The settings; `None` if the cluster has no store.
+    #[must_use]
+    pub fn settings(&self) -> Option<&Settings> {
+        self.settings.as_ref()
+    }
+
+    /// The number of the last record that was dropped. A store with a lower cursor has a gap.
+    #[must_use]
+    pub fn trimmed(&self) -> u64 {
+        self.trimmed
+    }
+
+    /// The number of the last record. The first one is 1.
+    #[must_use]
+    pub fn last(&self) -> u64 {
+        self.trimmed + self.records.len() as u64
+    }
+
+    /// The records after a cursor that the journal still has.
+    pub fn after(&self, cursor: u64) -> impl Iterator<Item = &Record> {
+        self.records
+            .range((cursor.clamp(self.trimmed, self.last()) - self.trimmed) as usize..)
+    }
+
+    /// The lookups that wait, with their numbers.
+    pub fn lookups(&self) -> impl ExactSizeIterator<Item = (u64, &Lookup)> {
+        self.lookups
+            .iter()
+            .map(|((_, number), lookup)| (*number, lookup))
+    }
+
+    fn lookups_of(&self, session: SessionId) -> impl Iterator<Item = u64> {
+        self.lookups
+            .range((session, 0)..=(session, u64::MAX))
+            .map(|((_, number), _)| *number)
+    }
+
+    fn end_lookup(&mut self, session: SessionId, number: u64) -> Option<Lookup> {
+        let lookup = self.lookups.remove(&(session, number))?;
+        self.bytes -= lookup.size();
+        Some(lookup)
+    }
+}
+
+impl Stored for Journal {
+    fn size(&self) -> u64 {
+        self.bytes
+    }
+
+    fn checksum(&self) -> u64 {
+        let (collections, lookups) = self.counters;
+        self.settings.as_ref().map_or(0, |_| {
+            checksum_numbers([
+                self.trimmed,
+                self.last(),
+                collections,
+                lookups,
+                self.time,
+                self.bytes,
+                self.checksum,
+            ])
+        })
+    }
+}
+
+impl Module for Store {
+    const SINCE: Level = Level::V0_3;
+    const HAS_BUDGET: bool = true;
+
+    type State = Journal;
+    type User = ();
+    type Session = ();
+    type Command = Command;
+
+    fn on(cx: &mut Effects<'_>, event: Event<'_>) {
+        if let Event::Unavailable(session, None) = event {
+            for number in journal(cx).lookups_of(session).collect::<Vec<_>>() {
+                cx.change_state(THIS, |it| it.end_lookup(session, number));
+            }
+        }
+    }
+
+    fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
+        match command {
+            Command::Start(key) => cx.change_state(THIS, |it| {
+                it.settings.get_or_insert(Settings {
+                    key,
+                    backend: Vec::new(),
+                });
+            }),
+            Command::SetBackend(expected, new) => cx.change_state(THIS, |it| {
+                let settings = it.settings.as_mut().filter(|it| it.backend == expected);
+                settings
+                    .map(|it| it.backend = new)
+                    .ok_or(ConfigureError::Changed)
+            })?,
+            Command::Trim(last) => cx.change_state(THIS, |it| {
+                while let Some(record) = it.records.pop_front_if(|record| record.number <= last) {
+                    (it.trimmed, it.bytes) = (record.number, it.bytes - record.size());
+                }
+            }),
+            Command::Answer(session, number, answer) => {
+                if let Some(lookup) = cx.change_state(THIS, |it| it.end_lookup(session, number)) {
+                    cx.emit(Event::Answered(&lookup, &answer));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn digest_configuration(journal: &Journal, digest: &mut Digest) {
+        journal.settings.iter().for_each(|it| digest.add(it));
+    }
+}
+
+/// Whether the cluster has a store. Without one, no other function of this file may be called.
+pub(super) fn is_on(router: &Router) -> bool {
+    journal(router).settings.is_some()
+}
+
+/// A collection whose number was never used, so that a new owner of an old name inherits nothing.
+pub(super) fn new_collection(cx: &mut Effects<'_>, content: Content) -> Collection {
+    cx.change_state(THIS, |it| {
+        it.counters.0 += 1;
+        Collection {
+            content,
+            number: it.counters.0,
+        }
+    })
+}
+
+/// A number that nobody can predict. It is the same for one collection until the position in the log advances.
+pub(super) fn secret(cx: &Effects<'_>, collection: Collection) -> u128 {
+    let key = journal(cx).settings.as_ref().map_or(0, |it| it.key);
+    let (mut hasher, (index, offset)) =
+        (SipHasher24::new_with_key(&key.to_le_bytes()), cx.position());
+    for number in [collection.number, index, offset.into()] {
+        hasher.write(&number.to_le_bytes());
+    }
+    hasher.finish128().as_u128()
+}
+
+/// The id for a row of the stanza that is being applied. A second row of one collection needs [`Effects::reserve`] before.
+pub(super) fn row_id(cx: &Effects<'_>, collection: Collection) -> RowId {
+    RowId {
+        time: journal(cx).time.max(cx.now()),
+        tag: secret(cx, collection) as u64,
+    }
+}
+
+/// Whether the journal has space for so many bytes of a row. Files may take a quarter of it, so that they yield to stanzas.
+pub(super) fn has_space(router: &Router, content: Content, bytes: usize) -> bool {
+    let Budget { used, limit } = budget(router);
+    used + bytes as u64
+        <= if content == Content::Files {
+            limit / 4
+        } else {
+            limit
+        }
+}
+
+/// Appends a record. Rows need [`has_space`]; erasures are always taken.
+pub(super) fn append(cx: &mut Effects<'_>, change: Change) {
+    cx.change_state(THIS, |it| {
+        let record = Record {
+            number: it.last() + 1,
+            change,
+        };
+        if let Change::Put(_, row) = &record.change {
+            it.time = it.time.max(row.id.time);
+        }
+        it.bytes += record.size();
+        it.checksum = checksum_numbers([it.checksum, record.checksum()]);
+        it.records.push_back(record);
+    });
+}
+
+/// Begins a lookup for the accepted IQ of a session. The module answers that IQ when it gets [`Event::Answered`].
+pub(super) fn look_up(
+    cx: &mut Effects<'_>,
+    session: SessionId,
+    request: &RoutedStanza,
+    query: Query,
+) -> Outcome {
+    if request.bytes.len() > REQUEST_BYTES {
+        return Outcome::Error(StanzaCondition::NotAcceptable);
+    }
+    let request = (request.tag_len, Data::copied(&request.bytes));
+    let lookup = Lookup {
+        session,
+        cursor: journal(cx).last(),
+        query,
+        request,
+    };
+    // Reading goes on while the journal is full.
+    let Budget { used, limit } = budget(cx);
+    if journal(cx).lookups_of(session).count() >= LOOKUPS || used > limit + limit / 4 {
+        return Outcome::Error(StanzaCondition::ResourceConstraint);
+    }
+    cx.change_state(THIS, |it| {
+        it.counters.1 += 1;
+        it.bytes += lookup.size();
+        it.lookups.insert((session, it.counters.1), lookup);
+    });
+    Outcome::Handled
+}
+
+/// Sends the result or the error that ends the IQ of a lookup.
+pub(super) fn reply(cx: &mut Effects<'_>, lookup: &Lookup, answer: Result<Xml, StanzaCondition>) {
+    let request = lookup.request();
+    let reply = answer.map_or_else(
+        |condition| request.error_reply(condition, None),
+        |payload| request.result_reply(&payload),
+    );
+    if let Some(reply) = reply {
+        cx.send(lookup.session, reply);
+    }
+}

@@ -1,0 +1,55 @@
+//! Requests about the services for chat. Any member fulfils them, by one command for each service; one that was interrupted can be repeated.
+
+use xmpp_core::modules::{password, pep, push, store};
+use xmpp_node_api::admin::{AdminError, Chat, ErrorCode};
+
+use crate::node::Node;
+use crate::sealing;
+
+impl Node {
+    pub(super) fn chat(&self) -> Chat {
+        let router = self.streams.applied.router();
+        Chat {
+            archive: false,
+            archive_days: None,
+            pep: pep::is_on(&router),
+            upload: None,
+            push: push::is_on(&router),
+            password_change: password::is_on(&router),
+        }
+    }
+
+    pub(super) async fn set_chat(&self, wanted: &Chat) -> Result<(), AdminError> {
+        let old = self.chat();
+        if wanted.archive || wanted.pep || wanted.upload.is_some() {
+            self.require_store().await?;
+        }
+        if wanted.pep != old.pep {
+            self.configure_cluster(&pep::Command::Enable(wanted.pep).into())
+                .await?;
+        }
+        if wanted.push != old.push {
+            self.configure_cluster(&push::Command::Enable(wanted.push).into())
+                .await?;
+        }
+        if wanted.password_change != old.password_change {
+            self.configure_cluster(&password::Command::Enable(wanted.password_change).into())
+                .await?;
+        }
+        Ok(())
+    }
+
+    /// Switches the store on, unless the cluster has one.
+    pub(super) async fn require_store(&self) -> Result<(), AdminError> {
+        if store::journal(&self.streams.applied.router())
+            .settings()
+            .is_some()
+        {
+            return Ok(());
+        }
+        let key = sealing::random()
+            .map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))?;
+        self.configure_cluster(&store::Command::Start(u128::from_le_bytes(key)).into())
+            .await
+    }
+}
