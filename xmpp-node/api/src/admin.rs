@@ -283,6 +283,16 @@ pub enum Request {
     SetChat(Box<Chat>),
     /// Shows the services for chat, without secrets. Answers [`Response::Chat`].
     ShowChat {},
+    /// Moves the store to a database while the cluster runs, or starts it there. Answers [`Response::Done`] once the database is
+    /// checked; the status shows the progress. Naming the present database ends a move, and replaces its password and CA.
+    MoveStore {
+        /// The connection URL of PostgreSQL, as for libpq; without it, SQLite on each node.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        postgresql: Option<Secret>,
+        /// The certificates, as PEM, by which that server is verified.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        ca: Option<String>,
+    },
     /// Reads certificates and keys again. Answers [`Response::Done`] if all are good, or [`Response::Reloaded`] if
     /// the configuration file has changed too.
     Reload {},
@@ -349,6 +359,7 @@ names! {
     ShowJitsi = "show_jitsi",
     SetChat = "set_chat",
     ShowChat = "show_chat",
+    MoveStore = "move_store",
     Reload = "reload",
 }
 
@@ -431,6 +442,7 @@ impl Request {
             | Self::SetJitsi(_)
             | Self::RemoveJitsi {}
             | Self::SetChat(_)
+            | Self::MoveStore { .. }
             | Self::DestroyRoom { .. } => {
                 Empty::deserialize(answer).map(|Empty {}| Response::Done {})
             }

@@ -6,6 +6,7 @@
 mod bridges;
 mod chat;
 mod cluster;
+mod database;
 mod domains;
 pub(crate) mod forwarding;
 mod jitsi;
@@ -73,6 +74,7 @@ const fn reads_state(request: &Request) -> bool {
             | Request::ShowJitsi {}
             | Request::SetChat(_)
             | Request::ShowChat {}
+            | Request::MoveStore { .. }
     )
 }
 
@@ -152,6 +154,7 @@ impl Node {
             }
             Request::SetJitsi(wanted) => self.set_jitsi(&wanted).await?,
             Request::SetChat(wanted) => self.set_chat(&wanted).await?,
+            Request::MoveStore { postgresql, ca } => self.move_store(postgresql, ca).await?,
             Request::ShowChat {} => return Ok(Response::Chat(Box::new(self.chat()))),
             Request::RemoveJitsi {} => self.remove_jitsi().await?,
             Request::ShowJitsi {} => return Ok(Response::Jitsi(Box::new(self.jitsi_details()))),

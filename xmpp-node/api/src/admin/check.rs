@@ -2,6 +2,7 @@
 
 mod chat;
 mod domains;
+mod store;
 
 use super::{BridgeLimits, DomainPart, KnownBridge, Request, RoomSettings, Secret};
 use crate::config::{Fault, cluster_id_fault, domain_fault, international_fault, name_fault};
@@ -61,6 +62,7 @@ impl Request {
             Self::PutRoomService(service) => domains::room_service(service).err(),
             Self::RemoveRoomService { domain } => domains::name("domain", domain).err(),
             Self::SetChat(chat) => chat::check(chat),
+            Self::MoveStore { postgresql, ca } => store::check(postgresql.as_ref(), ca.as_deref()),
             Self::SetJitsi(jitsi) => domains::jitsi(jitsi).err(),
             Self::PutUser { name, password, .. } => fault("name", address_fault(name))
                 .or_else(|| fault("password", secret_fault(password))),

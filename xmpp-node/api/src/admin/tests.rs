@@ -119,6 +119,10 @@ fn the_tag_of_every_request_is_its_name() {
         Request::ShowJitsi {},
         Request::SetChat(Box::default()),
         Request::ShowChat {},
+        Request::MoveStore {
+            postgresql: None,
+            ca: None,
+        },
         Request::Reload {},
     ];
     assert_eq!(all.each_ref().map(Request::name), Request::NAMES);
