@@ -195,10 +195,14 @@ impl Module for Store {
     type Command = Command;
 
     fn on(cx: &mut Effects<'_>, event: Event<'_>) {
-        if let Event::Unavailable(session, None) = event {
-            for number in journal(cx).lookups_of(session).collect::<Vec<_>>() {
-                cx.change_state(THIS, |it| it.end_lookup(session, number));
+        match event {
+            Event::Unavailable(session, None) => {
+                for number in journal(cx).lookups_of(session).collect::<Vec<_>>() {
+                    cx.change_state(THIS, |it| it.end_lookup(session, number));
+                }
             }
+            Event::BridgeGone(_) => end_orphans(cx),
+            _ => {}
         }
     }
 
@@ -216,11 +220,15 @@ impl Module for Store {
                     .map(|it| it.backend = new)
                     .ok_or(ConfigureError::Changed)
             })?,
-            Command::Trim(last) => cx.change_state(THIS, |it| {
-                while let Some(record) = it.records.pop_front_if(|record| record.number <= last) {
-                    (it.trimmed, it.bytes) = (record.number, it.bytes - record.size());
-                }
-            }),
+            Command::Trim(last) => {
+                end_orphans(cx);
+                cx.change_state(THIS, |it| {
+                    while let Some(record) = it.records.pop_front_if(|record| record.number <= last)
+                    {
+                        (it.trimmed, it.bytes) = (record.number, it.bytes - record.size());
+                    }
+                });
+            }
             Command::Answer(session, number, answer) => {
                 if let Some(lookup) = cx.change_state(THIS, |it| it.end_lookup(session, number)) {
                     cx.emit(Event::Answered(&lookup, &answer));
@@ -232,6 +240,17 @@ impl Module for Store {
 
     fn digest_configuration(journal: &Journal, digest: &mut Digest) {
         journal.settings.iter().for_each(|it| digest.add(it));
+    }
+}
+
+/// Ends the lookups of sessions that have ended. No event tells of the end of one session of a shared bridge.
+fn end_orphans(cx: &mut Effects<'_>) {
+    let all = journal(cx).lookups.keys().copied();
+    for (session, number) in all
+        .filter(|(session, _)| cx.session(*session).is_none())
+        .collect::<Vec<_>>()
+    {
+        cx.change_state(THIS, |it| it.end_lookup(session, number));
     }
 }
 

@@ -22,6 +22,7 @@ mod simulation;
 mod snapshots;
 mod traffic;
 mod users;
+mod with_store;
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -28,7 +28,7 @@ pub struct Query {
     pub ids: Vec<RowId>,
     /// The peer. A bare JID stands for its full JIDs too.
     pub peer: Option<String>,
-    /// Words in lower case, all of which the body of a message contains.
+    /// Words, all of which the body of a message contains, in upper or lower case.
     pub words: Vec<String>,
     /// Whether the page is the last one, and not the first.
     pub backwards: bool,
@@ -101,7 +101,9 @@ impl Query {
                 .and_then(|it| text_at(it, &["body"]))
                 .unwrap_or_default()
                 .to_lowercase();
-            self.words.iter().all(|word| body.contains(word))
+            self.words
+                .iter()
+                .all(|word| body.contains(&word.to_lowercase()))
         };
         self.times.contains(&row.id.time)
             && (self.ids.is_empty() || self.ids.contains(&row.id))
