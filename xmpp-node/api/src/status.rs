@@ -12,6 +12,7 @@ mod quorum;
 pub mod reason;
 mod refusals;
 mod store;
+mod store_faults;
 mod timing;
 mod web_apps;
 

@@ -1,6 +1,7 @@
 //! The text form of a status, for `xmpp status`, `xmpp cluster status`, support bundles and the demo.
 
 mod duration;
+mod store;
 
 use std::fmt::Write;
 use std::path::Path;
@@ -12,6 +13,7 @@ use xmpp_node_api::status::{
 };
 
 pub use self::duration::{age, milliseconds};
+pub use self::store::{journal_text, store_text};
 
 /// What is lost if a cluster goes on with one member alone.
 #[must_use]
@@ -130,6 +132,12 @@ pub fn node_status(status: &NodeStatus) -> String {
         if let Some(version) = version.filter(|version| *version != status.version) {
             row("Other version", format!("{version} on {}", peer.name));
         }
+    }
+    if let Some(store) = &status.store {
+        row("Store", store_text(store));
+    }
+    if let Some(journal) = status.filling_journal() {
+        row("Journal", journal_text(journal));
     }
     if let Some(jitsi) = &status.jitsi {
         let focus = if jitsi.focus_connected {
