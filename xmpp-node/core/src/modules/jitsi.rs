@@ -172,6 +172,12 @@ impl Module for Jitsi {
     }
 }
 
+/// Whether the rooms at a domain are those of Jitsi.
+pub(super) fn has_rooms_at(router: &Router, domain: &str) -> bool {
+    site(router)
+        .is_some_and(|site| site.breweries == domain || site.service_at(router, domain).is_some())
+}
+
 /// A stanza to one of Jitsi's services.
 struct Request<'a> {
     site: &'a Site,

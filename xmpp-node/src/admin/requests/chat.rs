@@ -1,6 +1,6 @@
 //! Requests about the services for chat. Any member fulfils them, by one command for each service; one that was interrupted can be repeated.
 
-use xmpp_core::modules::{password, pep, push, store};
+use xmpp_core::modules::{archive, password, pep, push, store};
 use xmpp_node_api::admin::{AdminError, Chat, ErrorCode};
 
 use crate::node::Node;
@@ -10,8 +10,8 @@ impl Node {
     pub(super) fn chat(&self) -> Chat {
         let router = self.streams.applied.router();
         Chat {
-            archive: false,
-            archive_days: None,
+            archive: archive::settings(&router).is_on,
+            archive_days: archive::settings(&router).days,
             pep: pep::is_on(&router),
             upload: None,
             push: push::is_on(&router),
@@ -21,8 +21,19 @@ impl Node {
 
     pub(super) async fn set_chat(&self, wanted: &Chat) -> Result<(), AdminError> {
         let old = self.chat();
-        if wanted.archive || wanted.pep || wanted.upload.is_some() {
+        if wanted.archive || wanted.archive_days.is_some() || wanted.pep || wanted.upload.is_some()
+        {
             self.require_store().await?;
+        }
+        if (wanted.archive, wanted.archive_days) != (old.archive, old.archive_days) {
+            self.configure_cluster(
+                &archive::Command::Set(archive::Settings {
+                    is_on: wanted.archive,
+                    days: wanted.archive_days,
+                })
+                .into(),
+            )
+            .await?;
         }
         if wanted.pep != old.pep {
             self.configure_cluster(&pep::Command::Enable(wanted.pep).into())

@@ -19,12 +19,12 @@ use super::registration::{register, show_registration};
 use super::shared_nicks::copy_private;
 use super::{Occupant, Role, RoomRequest, THIS, bare_address, change_room, find_room, may_replace};
 use crate::error::StanzaCondition;
-use crate::jid::Jid;
+use crate::jid::{BareJid, Jid};
 use crate::module::Outcome;
-use crate::modules::blocking as blocklists;
 use crate::modules::presence::PRESENCE_BYTES;
+use crate::modules::{archive, blocking as blocklists, push};
 use crate::ns;
-use crate::router::{Effects, Level, Position, Router, SessionId};
+use crate::router::{Effects, Level, Router, SessionId};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::tag::Child;
 use crate::xml::{Xml, element};
@@ -113,8 +113,15 @@ fn handle_groupchat(
     if changes_subject && request.stanza.bytes.len() > PRESENCE_BYTES {
         return Err(StanzaCondition::NotAcceptable);
     }
+    let (nick, shows_addresses) = (nick.to_owned(), room.settings.shows_addresses);
+    let entry = archive::Entry::of_room(cx, request.room, request.stanza)?;
+    let room = request.existing_room(cx)?;
+    let id = entry.map_or_else(
+        || id_of_position(cx, request.room),
+        |it| it.stanza_id(request.room),
+    );
     let said = HistoryEntry {
-        stanza: said_by(cx, request, nick, cx.position()),
+        stanza: said_by(cx, request, &nick, id),
         stamp: cx.now(),
         place: cx.position(),
     };
@@ -138,10 +145,25 @@ fn handle_groupchat(
     } else if kept && !cx.budget(THIS).is_full() {
         change_room(cx, request.room, |room| room.history.push(said));
     }
+    if let Some(entry) = entry {
+        // Clients need the real JID for OMEMO (XEP-0313, 6.1.2).
+        let item = element("item")
+            .attr("jid", &request.from)
+            .attr("affiliation", request.affiliation(cx).as_str())
+            .attr("role", role.as_str());
+        let sender = shows_addresses.then(|| element("x").ns(ns::MUC_USER).child(item.empty()));
+        entry.keep(
+            cx,
+            &format!("{}/{nick}", request.room),
+            &stanza,
+            &sender.unwrap_or_default(),
+        );
+    }
     let full = broadcast_each(cx, request.room, |room, _, other| {
         room.connects(role, other.role).then(|| (0, stanza.clone()))
     });
     remove_full(cx, request.room, full);
+    push::notify_occupants(cx, request.room, &nick, &stanza);
     Ok(Outcome::Handled)
 }
 
@@ -161,19 +183,26 @@ pub(super) fn is_forged(router: &Router, child: &Child<'_>) -> bool {
     }
 }
 
-/// A message as all occupants get it.
-fn said_by(
-    router: &Router,
-    request: &RoomRequest<'_>,
-    nick: &str,
-    (index, offset): Position,
-) -> RoutedStanza {
-    let room = request.room;
-    let id = element("stanza-id")
+/// The id of a message that is not archived.
+fn id_of_position(cx: &Effects<'_>, room: BareJid<'_>) -> Xml {
+    let (index, offset) = cx.position();
+    // Clients may page after any id of a room that has an archive.
+    let by = if archive::room_has_archive(cx, room) {
+        room.domain()
+    } else {
+        room.as_str()
+    };
+    element("stanza-id")
         .ns(ns::STANZA_ID)
-        .attr("id", router.stanza_id(index, offset))
-        .attr("by", room);
-    let insert = id.empty() + occupant_id(router, room, request.bare());
+        .attr("id", cx.stanza_id(index, offset))
+        .attr("by", by)
+        .empty()
+}
+
+/// A message as all occupants get it.
+fn said_by(router: &Router, request: &RoomRequest<'_>, nick: &str, id: Xml) -> RoutedStanza {
+    let room = request.room;
+    let insert = id + occupant_id(router, room, request.bare());
     let forged = |child: &Child<'_>| is_forged(router, child);
     let from = format!("{room}/{nick}");
     request.stanza.passed_on(&from, None, &insert, forged)
@@ -216,7 +245,24 @@ pub(super) fn pass_on(
     };
     let forged = |child: &Child<'_>| message && is_forged(cx, child);
     let passed = request.stanza.passed_on(&from, Some(to), &insert, forged);
-    queue_passed(cx, &target, &passed)?;
+    let queue = |cx: &mut Effects<'_>, passed: &RoutedStanza| {
+        queue_passed(cx, &target, passed).map_or_else(Outcome::Error, |()| Outcome::Queued)
+    };
+    // A message to the sender's own user is in its archive already.
+    let user = target
+        .address
+        .entity()
+        .filter(|it| message && it.as_str() != request.bare());
+    let outcome = match user {
+        Some(user) => archive::receive(cx, user, &passed, queue),
+        None => queue(cx, &passed),
+    };
+    if let Outcome::Error(condition) = outcome {
+        return Err(condition);
+    }
+    if let Some(user) = user {
+        push::notify(cx, user, &passed);
+    }
     if message && own != nick {
         copy_private(cx, request, &own);
     }
