@@ -3,10 +3,16 @@
 //! All calls block, so a node makes them on threads. A database keeps each erasure for ever, as a few numbers without text: so
 //! [`Database::read`] can bring a copy of any age up to date.
 
+mod sqlite;
+#[cfg(test)]
+mod suite;
+
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use xmpp_core::modules::store::{Answer, Failure, Page, Query, Record};
+
+pub use self::sqlite::Sqlite;
 
 /// [`Database::read`] takes no further record once it has so many bytes, counted by [`Record::size`].
 pub const BATCH_BYTES: u64 = 512 << 10;
