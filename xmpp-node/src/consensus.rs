@@ -488,6 +488,12 @@ impl Consensus {
             .map_or(0, |log_id| log_id.index)
     }
 
+    /// Bytes of the last snapshot.
+    #[must_use]
+    pub fn snapshot_bytes(&self) -> u64 {
+        self.receiver.store().len()
+    }
+
     /// Bytes of log kept in memory.
     #[must_use]
     pub fn log_bytes(&self) -> u64 {

@@ -46,6 +46,7 @@ pub mod consensus;
 pub mod leader_contact;
 pub mod proposals;
 pub mod proxies;
+pub mod store;
 
 pub mod peer;
 

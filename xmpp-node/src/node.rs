@@ -56,6 +56,8 @@ use crate::proxies::Proxies;
 use crate::refusals::Refusals;
 use crate::settings::Settings;
 use crate::status::Since;
+use crate::store::Store;
+use crate::store::embedded::Embedded;
 use crate::throttle::Throttle;
 use crate::tls;
 use membership::{Removed, adopt};
@@ -139,6 +141,7 @@ async fn live(
     node.consensus.shutdown().await;
     tasks.close();
     let _ = timeout(node.settings.timing.stop_timeout, tasks.wait()).await;
+    node.streams.store.close().await;
     if let Ok(Some(how)) = &ended {
         node.rescue(how)?;
         let identity = node
@@ -202,7 +205,16 @@ impl Node {
         )
         .await?;
         let limits = stream_limits(&settings);
+        let store = Store::new(
+            Embedded::new(&settings, at.node),
+            Arc::clone(&applied),
+            Arc::clone(&proposals),
+            Arc::clone(&consensus),
+            peers.clone(),
+            Arc::clone(&metrics),
+        );
         let streams = Arc::new(StreamContext {
+            store,
             domains: Domains::new(&settings, Arc::clone(&sealing)),
             applied,
             proposals,
@@ -291,6 +303,7 @@ impl Node {
         if let Some(ports) = ports {
             self.serve(ports, bosh, tasks).await?;
         }
+        self.spawn(tasks, |node| Arc::clone(&node.streams.store).run());
         self.spawn(tasks, Self::belong);
         self.spawn(tasks, Self::look_for_members);
         self.spawn(tasks, Self::welcome);

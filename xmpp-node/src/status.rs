@@ -256,7 +256,7 @@ impl Node {
                 .filter(|it| it.replicated)
                 .collect(),
             jitsi: self.jitsi_status(),
-            store: None,
+            store: health.store,
         }
     }
 

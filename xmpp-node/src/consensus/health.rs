@@ -121,6 +121,7 @@ fn silent() -> Health {
         },
         draining: false,
         pending: None,
+        store: None,
     }
 }
 

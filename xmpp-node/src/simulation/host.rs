@@ -202,6 +202,7 @@ impl Host {
         Settings {
             name: self.name.clone(),
             dir: self.dir.clone(),
+            store: Default::default(),
             domain: DOMAIN.to_owned(),
             listen: Listen {
                 component: peer,

@@ -15,7 +15,7 @@ use xmpp_core::modules::store::{Answer, Failure, Page, Query, Record};
 pub use self::sqlite::Sqlite;
 
 /// [`Database::read`] takes no further record once it has so many bytes, counted by [`Record::size`].
-pub const BATCH_BYTES: u64 = 512 << 10;
+pub const BATCH_BYTES: u64 = 384 << 10;
 /// How long a database works on one query.
 pub const QUERY_TIME: Duration = Duration::from_secs(2);
 

@@ -71,7 +71,12 @@ impl Sqlite {
     pub fn open(directory: &Path, cluster: &str) -> Result<Self, Error> {
         let path = directory.join(Self::FILE);
         // SQLite would let everybody read a new file. It gives the WAL the mode of the file.
-        match File::options().write(true).create_new(true).mode(0o600).open(&path) {
+        match File::options()
+            .write(true)
+            .create_new(true)
+            .mode(0o600)
+            .open(&path)
+        {
             Ok(_) => File::open(directory)?.sync_all()?,
             Err(error) if error.kind() == ErrorKind::AlreadyExists => {}
             Err(error) => return Err(error.into()),
@@ -95,14 +100,18 @@ impl Sqlite {
             transaction.pragma_update(None, "user_version", VERSION)?;
             transaction.commit()?;
         }
-        let owner: String = connection.query_row("SELECT cluster FROM store", [], |it| it.get(0))?;
+        let owner: String =
+            connection.query_row("SELECT cluster FROM store", [], |it| it.get(0))?;
         if owner != cluster {
             return Err(Error::Foreign(owner));
         }
         Ok(Self {
             path,
             readers: Mutex::default(),
-            writer: Mutex::new(Writer { connection, has_remains: true }),
+            writer: Mutex::new(Writer {
+                connection,
+                has_remains: true,
+            }),
             query_time: QUERY_TIME,
         })
     }
@@ -112,14 +121,17 @@ impl Sqlite {
     }
 
     /// Reads in one transaction.
-    fn reading<T>(&self, work: impl FnOnce(&Connection) -> Result<T, Error>) -> Result<T, Error> {
+    fn reading<T>(
+        &self,
+        work: impl FnOnce(&mut Connection) -> Result<T, Error>,
+    ) -> Result<T, Error> {
         let idle = lock(&self.readers).pop();
-        let connection = match idle {
+        let mut connection = match idle {
             Some(connection) => connection,
             None => connect(&self.path, OpenFlags::SQLITE_OPEN_READ_ONLY)?,
         };
         connection.prepare_cached("BEGIN")?.execute([])?;
-        let result = work(&connection)?;
+        let result = work(&mut connection)?;
         // An interrupted statement may have ended the transaction.
         if !connection.is_autocommit() {
             connection.prepare_cached("COMMIT")?.execute([])?;
@@ -134,7 +146,7 @@ impl Sqlite {
 
 impl Database for Sqlite {
     fn cursor(&self) -> Result<u64, Error> {
-        self.reading(cursor)
+        self.reading(|connection| cursor(connection))
     }
 
     fn write(&self, batch: &Batch) -> Result<u64, Error> {
@@ -182,7 +194,9 @@ fn connect(path: &Path, access: OpenFlags) -> Result<Connection, Error> {
 
 fn cursor(connection: &Connection) -> Result<u64, Error> {
     let mut statement = connection.prepare_cached("SELECT cursor FROM store")?;
-    Ok(statement.query_row([], |it| it.get::<_, i64>(0))?.cast_unsigned())
+    Ok(statement
+        .query_row([], |it| it.get::<_, i64>(0))?
+        .cast_unsigned())
 }
 
 /// A number or a time, as SQLite compares them. Real ones are far below the bound.
@@ -219,12 +233,21 @@ fn collection_of(key: i64) -> Result<Collection, Error> {
         .into_iter()
         .find(|it| content_key(*it) == key - number)
         .ok_or_else(|| Error::Damaged(format!("{key} is no collection")))?;
-    Ok(Collection { content, number: number.cast_unsigned() })
+    Ok(Collection {
+        content,
+        number: number.cast_unsigned(),
+    })
 }
 
 fn checksum(key: i64, id: RowId, peer: &str, data: &[u8]) -> u32 {
     let mut hasher = crc32fast::Hasher::new();
-    for part in [&key.to_le_bytes(), &id.time.to_le_bytes(), &id.tag.to_le_bytes(), peer.as_bytes(), data] {
+    for part in [
+        &key.to_le_bytes(),
+        &id.time.to_le_bytes(),
+        &id.tag.to_le_bytes(),
+        peer.as_bytes(),
+        data,
+    ] {
         hasher.update(part);
     }
     hasher.finalize()
@@ -237,13 +260,22 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 
 impl From<rusqlite::Error> for Error {
     fn from(error: rusqlite::Error) -> Self {
-        use rusqlite::Error::{FromSqlConversionFailure, IntegralValueOutOfRange, InvalidColumnType, QueryReturnedNoRows, Utf8Error};
+        use rusqlite::Error::{
+            FromSqlConversionFailure, IntegralValueOutOfRange, InvalidColumnType,
+            QueryReturnedNoRows, Utf8Error,
+        };
         let is_unexpected = matches!(
             error,
-            FromSqlConversionFailure(..) | IntegralValueOutOfRange(..) | InvalidColumnType(..) | QueryReturnedNoRows | Utf8Error(..)
+            FromSqlConversionFailure(..)
+                | IntegralValueOutOfRange(..)
+                | InvalidColumnType(..)
+                | QueryReturnedNoRows
+                | Utf8Error(..)
         );
         match error.sqlite_error_code() {
-            Some(ErrorCode::DatabaseCorrupt | ErrorCode::NotADatabase) => Self::Damaged(error.to_string()),
+            Some(ErrorCode::DatabaseCorrupt | ErrorCode::NotADatabase) => {
+                Self::Damaged(error.to_string())
+            }
             Some(ErrorCode::DiskFull) => Self::Full(error.to_string()),
             None if is_unexpected => Self::Damaged(error.to_string()),
             _ => Self::Failed(error.to_string()),

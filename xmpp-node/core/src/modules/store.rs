@@ -151,6 +151,33 @@ impl Journal {
             .map(|((_, number), lookup)| (*number, lookup))
     }
 
+    /// The number of the last lookup that has begun.
+    #[must_use]
+    pub fn lookups_begun(&self) -> u64 {
+        self.counters.1
+    }
+
+    /// The sessions that have lookups.
+    pub fn asking(&self) -> impl Iterator<Item = SessionId> {
+        let first = self.lookups.keys().next();
+        let next = |(session, _): &&(SessionId, u64)| {
+            self.lookups
+                .range((*session, u64::MAX)..)
+                .next()
+                .map(|(key, _)| key)
+        };
+        std::iter::successors(first, next).map(|(session, _)| *session)
+    }
+
+    /// The first lookup of a session that has a higher number than `after`, with its number.
+    #[must_use]
+    pub fn next_lookup(&self, session: SessionId, after: u64) -> Option<(u64, &Lookup)> {
+        let mut later = self
+            .lookups
+            .range((session, after + 1)..=(session, u64::MAX));
+        later.next().map(|((_, number), lookup)| (*number, lookup))
+    }
+
     fn lookups_of(&self, session: SessionId) -> impl Iterator<Item = u64> {
         self.lookups
             .range((session, 0)..=(session, u64::MAX))

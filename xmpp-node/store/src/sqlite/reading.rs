@@ -7,7 +7,9 @@ use rusqlite::{Connection, ErrorCode, OptionalExtension as _, params};
 use xmpp_core::modules::store::{Answer, Change, Data, Failure, Page, Query, Record, Row, RowId};
 
 use super::writing::{COLLECTION, ROWS, TIME};
-use super::{NUMBER_BITS, checksum, collection_of, content_key, cursor, key, signed, tag_key, tag_of};
+use super::{
+    NUMBER_BITS, checksum, collection_of, content_key, cursor, key, signed, tag_key, tag_of,
+};
 use crate::{BATCH_BYTES, Batch, Error, cut_short};
 
 /// The steps of SQLite's virtual machine between two looks at the clock: about 100 rows.
@@ -33,11 +35,17 @@ impl Hidden {
     }
 
     fn hides(&self, (time, number): Place) -> bool {
-        self.0.iter().any(|below| time < below.0 && number < below.1)
+        self.0
+            .iter()
+            .any(|below| time < below.0 && number < below.1)
     }
 }
 
-pub(super) fn query(connection: &Connection, query: &Query, time: Duration) -> Result<Answer, Error> {
+pub(super) fn query(
+    connection: &mut Connection,
+    query: &Query,
+    time: Duration,
+) -> Result<Answer, Error> {
     let end = Instant::now() + time;
     connection.progress_handler(STEPS, Some(move || Instant::now() >= end))?;
     let mut page = Page::default();
@@ -71,18 +79,30 @@ pub(super) fn select(connection: &Connection, query: &Query, page: &mut Page) ->
     let key = key(query.collection);
     let hidden = Hidden::of(connection, key)?;
     let places = |ids: &[RowId]| -> Result<BTreeSet<Place>, Stop> {
-        ids.iter().map(|id| place(connection, key, *id, &hidden)?.ok_or(Stop::NotFound)).collect()
+        ids.iter()
+            .map(|id| place(connection, key, *id, &hidden)?.ok_or(Stop::NotFound))
+            .collect()
     };
     let after = places(&query.after)?.pop_last().unwrap_or((0, 0));
-    let before = places(&query.before)?.pop_first().unwrap_or((i64::MAX, i64::MAX));
+    let before = places(&query.before)?
+        .pop_first()
+        .unwrap_or((i64::MAX, i64::MAX));
     let is_selected = |place: Place| after < place && place < before && !hidden.hides(place);
     if !query.ids.is_empty() {
-        let mut places: Vec<Place> = places(&query.ids)?.into_iter().filter(|it| is_selected(*it)).collect();
+        let mut places: Vec<Place> = places(&query.ids)?
+            .into_iter()
+            .filter(|it| is_selected(*it))
+            .collect();
         if query.backwards {
             places.reverse();
         }
-        let mut statement = connection.prepare_cached(&format!("SELECT {COLUMNS} FROM rows WHERE number = ?"))?;
-        let rows = places.iter().map(|(_, number)| statement.query_row([number], |it| Ok(row(it)))?.map_err(Stop::Failed));
+        let mut statement =
+            connection.prepare_cached(&format!("SELECT {COLUMNS} FROM rows WHERE number = ?"))?;
+        let rows = places.iter().map(|(_, number)| {
+            statement
+                .query_row([number], |it| Ok(row(it)))?
+                .map_err(Stop::Failed)
+        });
         return fill(page, query, rows);
     }
     // A count without further conditions reads only the index.
@@ -97,7 +117,10 @@ pub(super) fn select(connection: &Connection, query: &Query, page: &mut Page) ->
         "SELECT {columns} FROM rows INDEXED BY places WHERE collection = ?1 AND time BETWEEN ?2 AND ?3 AND {peer}
          ORDER BY time {order}, number {order}"
     ))?;
-    let (start, end) = (signed(*query.times.start()).max(after.0), signed(*query.times.end()).min(before.0));
+    let (start, end) = (
+        signed(*query.times.start()).max(after.0),
+        signed(*query.times.end()).min(before.0),
+    );
     let mut found = statement.query(params![key, start, end, query.peer])?;
     if is_counted {
         let mut count = 0;
@@ -119,15 +142,26 @@ pub(super) fn select(connection: &Connection, query: &Query, page: &mut Page) ->
 }
 
 /// Makes the page from the rows before the first error.
-fn fill(page: &mut Page, query: &Query, rows: impl Iterator<Item = Result<Row, Stop>>) -> Result<(), Stop> {
+fn fill(
+    page: &mut Page,
+    query: &Query,
+    rows: impl Iterator<Item = Result<Row, Stop>>,
+) -> Result<(), Stop> {
     let mut result = Ok(());
     *page = query.page(rows.map_while(|row| row.map_err(|stop| result = Err(stop)).ok()));
     result
 }
 
-fn place(connection: &Connection, key: i64, id: RowId, hidden: &Hidden) -> rusqlite::Result<Option<Place>> {
+fn place(
+    connection: &Connection,
+    key: i64,
+    id: RowId,
+    hidden: &Hidden,
+) -> rusqlite::Result<Option<Place>> {
     let sql = "SELECT time, number FROM rows INDEXED BY places WHERE collection = ? AND time = ? AND tag = ? ORDER BY number DESC LIMIT 1";
-    let found = connection.prepare_cached(sql)?.query_row([key, signed(id.time), tag_key(id.tag)], |it| it.try_into());
+    let found = connection
+        .prepare_cached(sql)?
+        .query_row([key, signed(id.time), tag_key(id.tag)], |it| it.try_into());
     Ok(found.optional()?.filter(|it| !hidden.hides(*it)))
 }
 
@@ -135,12 +169,20 @@ fn place(connection: &Connection, key: i64, id: RowId, hidden: &Hidden) -> rusql
 const COLUMNS: &str = "time, number, collection, tag, checksum, peer, data";
 
 fn row(columns: &rusqlite::Row<'_>) -> Result<Row, Error> {
-    let (time, number, key, tag, sum, peer, data): (i64, i64, i64, i64, u32, String, Vec<u8>) = columns.try_into()?;
-    let id = RowId { time: time.cast_unsigned(), tag: tag_of(tag) };
+    let (time, number, key, tag, sum, peer, data): (i64, i64, i64, i64, u32, String, Vec<u8>) =
+        columns.try_into()?;
+    let id = RowId {
+        time: time.cast_unsigned(),
+        tag: tag_of(tag),
+    };
     if checksum(key, id, &peer, &data) != sum {
         return Err(Error::Damaged(format!("row {number} has a wrong checksum")));
     }
-    Ok(Row { id, peer, data: Data(data.into()) })
+    Ok(Row {
+        id,
+        peer,
+        data: Data(data.into()),
+    })
 }
 
 pub(super) fn batch(connection: &Connection, after: u64, through: u64) -> Result<Batch, Error> {
@@ -153,22 +195,34 @@ pub(super) fn batch(connection: &Connection, after: u64, through: u64) -> Result
     while let Some(it) = found.next()? {
         let record = erasure(it)?;
         bytes += record.size();
-        through = if bytes >= BATCH_BYTES { record.number } else { through };
+        through = if bytes >= BATCH_BYTES {
+            record.number
+        } else {
+            through
+        };
         records.push(record);
         if bytes >= BATCH_BYTES {
             break;
         }
     }
-    let mut rows = connection.prepare_cached(&format!("SELECT {COLUMNS} FROM rows WHERE number > ? AND number <= ? ORDER BY number"))?;
+    let mut rows = connection.prepare_cached(&format!(
+        "SELECT {COLUMNS} FROM rows WHERE number > ? AND number <= ? ORDER BY number"
+    ))?;
     let mut found = rows.query([signed(after), signed(through)])?;
-    let any = "SELECT EXISTS (SELECT 1 FROM pending_collections) OR EXISTS (SELECT 1 FROM pending_times)";
-    let is_any_pending: bool = connection.prepare_cached(any)?.query_row([], |it| it.get(0))?;
+    let any =
+        "SELECT EXISTS (SELECT 1 FROM pending_collections) OR EXISTS (SELECT 1 FROM pending_times)";
+    let is_any_pending: bool = connection
+        .prepare_cached(any)?
+        .query_row([], |it| it.get(0))?;
     let (mut bytes, mut seen) = (0, 0);
     while let Some(it) = found.next()? {
         let (place, key): (Place, i64) = ((it.get(0)?, it.get(1)?), it.get(2)?);
         let number = place.1.cast_unsigned();
         if !(is_any_pending && Hidden::of(connection, key)?.hides(place)) {
-            let record = Record { number, change: Change::Put(collection_of(key)?, row(it)?) };
+            let record = Record {
+                number,
+                change: Change::Put(collection_of(key)?, row(it)?),
+            };
             bytes += record.size();
             records.push(record);
         }
@@ -189,17 +243,36 @@ pub(super) fn batch(connection: &Connection, after: u64, through: u64) -> Result
         through = records[last].number;
         records.truncate(last + 1);
     }
-    Ok(Batch { after, through, records })
+    Ok(Batch {
+        after,
+        through,
+        records,
+    })
 }
 
 fn erasure(columns: &rusqlite::Row<'_>) -> Result<Record, Error> {
-    let (number, kind, key, time, first, last): (i64, i64, i64, i64, i64, i64) = columns.try_into()?;
+    let (number, kind, key, time, first, last): (i64, i64, i64, i64, i64, i64) =
+        columns.try_into()?;
     let (collection, time) = (collection_of(key)?, time.cast_unsigned());
     let change = match kind {
-        ROWS => Change::Erase(collection, RowId { time, tag: tag_of(first) }, tag_of(last)),
+        ROWS => Change::Erase(
+            collection,
+            RowId {
+                time,
+                tag: tag_of(first),
+            },
+            tag_of(last),
+        ),
         COLLECTION => Change::EraseAll(collection),
         TIME if key == content_key(collection.content) => Change::Expire(collection.content, time),
-        _ => return Err(Error::Damaged(format!("erasure {number} has no known kind"))),
+        _ => {
+            return Err(Error::Damaged(format!(
+                "erasure {number} has no known kind"
+            )));
+        }
     };
-    Ok(Record { number: number.cast_unsigned(), change })
+    Ok(Record {
+        number: number.cast_unsigned(),
+        change,
+    })
 }

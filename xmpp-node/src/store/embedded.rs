@@ -1,0 +1,148 @@
+//! The directory of the embedded store: `store` in the node's directory. All calls block.
+//!
+//! With `store.dir`, that name is a link to `store-<id of the node>` in the other directory. So whatever deletes the node's data or sets
+//! it aside ([`crate::identity`]) finds the store without the configuration, and a new member never meets the store of a former one.
+
+use std::fs::{self, DirBuilder, File};
+use std::io;
+use std::os::unix::fs::{DirBuilderExt as _, symlink};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use tracing::{info, warn};
+use xmpp_node_api::status::NodeId;
+use xmpp_store::{Database, Error, Sqlite};
+
+use crate::identity::{STORE, STORE_PREFIX, sync_parent};
+use crate::settings::Settings;
+
+/// Holds a damaged store until its successor is complete.
+const ASIDE: &str = "damaged";
+/// The files of SQLite, by their endings. Without the first there is no database, so it is the first to go.
+const ENDINGS: [&str; 3] = ["", "-wal", "-shm"];
+
+/// See the module documentation.
+#[derive(Debug, Clone)]
+pub(crate) struct Embedded {
+    dir: PathBuf,
+    /// Where `dir` shall lead.
+    elsewhere: Option<PathBuf>,
+    reserve: u64,
+}
+
+impl Embedded {
+    /// The store of the node with this id.
+    pub(crate) fn new(settings: &Settings, node: u64) -> Self {
+        let elsewhere = settings.store.dir.as_ref();
+        Self {
+            dir: settings.dir.join(STORE),
+            elsewhere: elsewhere.map(|it| it.join(format!("{STORE_PREFIX}{}", NodeId(node)))),
+            reserve: settings.store.reserve_bytes,
+        }
+    }
+
+    /// Opens the store of a cluster, and creates it if there is none.
+    pub(crate) fn open(&self, cluster: &str) -> Result<Arc<dyn Database>, Error> {
+        let failed =
+            |key, path: &Path, error| Error::Failed(format!("{key}: {}: {error}", path.display()));
+        match &self.elsewhere {
+            Some(target) => self
+                .link(target)
+                .map_err(|error| failed("store.dir", target, error))?,
+            None => create(&self.dir).map_err(|error| failed("node.dir", &self.dir, error))?,
+        }
+        Ok(Arc::new(Sqlite::open(&self.dir, cluster)?))
+    }
+
+    /// Makes the store's name lead to `target`, and moves the store there. After a crash at any step, the next call completes it.
+    fn link(&self, target: &Path) -> io::Result<()> {
+        let target = &std::path::absolute(target)?;
+        let old = fs::canonicalize(&self.dir).ok();
+        if old.is_some() && old == fs::canonicalize(target).ok() {
+            return Ok(());
+        }
+        if let Some(old) = old.as_ref().filter(|_| !target.exists()) {
+            info!(from = %old.display(), to = %target.display(), "the store moves");
+            let part = target.with_extension("part");
+            create(&part)?;
+            for name in names().iter().filter(|name| old.join(name).exists()) {
+                fs::copy(old.join(name), part.join(name))?;
+                File::open(part.join(name))?.sync_all()?;
+            }
+            File::open(&part)?.sync_all()?;
+            fs::rename(&part, target)?;
+            sync_parent(target)?;
+        }
+        create(target)?;
+        old.map_or(Ok(()), fs::remove_dir_all)?;
+        absent_is_fine(fs::remove_file(&self.dir))?;
+        symlink(target, &self.dir)?;
+        let neighbours = fs::read_dir(target.parent().unwrap_or(target))?.flatten();
+        for other in neighbours.filter(|it| {
+            it.file_name().to_string_lossy().starts_with(STORE_PREFIX) && it.path() != *target
+        }) {
+            warn!(path = %other.path().display(), "store.dir has the store of another or a former member; delete it if that member is gone");
+        }
+        sync_parent(&self.dir)
+    }
+
+    /// Refuses a write that would take space which the log and the next snapshots, of so many bytes each, need.
+    pub(super) fn require_space(&self, snapshot: u64) -> Result<(), Error> {
+        let disk = rustix::fs::statvfs(&self.dir).map_err(io::Error::from)?;
+        let free = disk.f_bavail.saturating_mul(disk.f_frsize);
+        let reserve = self.reserve
+            + if self.elsewhere.is_none() {
+                2 * snapshot
+            } else {
+                0
+            };
+        if free >= reserve {
+            return Ok(());
+        }
+        let (dir, free, reserve) = (self.dir.display(), free >> 20, reserve >> 20);
+        Err(Error::Full(format!(
+            "the disk of {dir} has {free} MiB free, and {reserve} MiB are reserved; enlarge it"
+        )))
+    }
+
+    /// Moves the files of a closed database out of the way. SQLite deletes a WAL that has no database.
+    pub(super) fn set_aside(&self) -> Result<(), Error> {
+        self.forget_aside()?;
+        create(&self.dir.join(ASIDE))?;
+        for name in names() {
+            absent_is_fine(fs::rename(
+                self.dir.join(&name),
+                self.dir.join(ASIDE).join(&name),
+            ))?;
+        }
+        Ok(File::open(&self.dir)?.sync_all()?)
+    }
+
+    /// Deletes what was set aside, since later erasures would not reach it.
+    pub(super) fn forget_aside(&self) -> Result<(), Error> {
+        Ok(absent_is_fine(fs::remove_dir_all(self.dir.join(ASIDE)))?)
+    }
+}
+
+fn names() -> [String; 3] {
+    ENDINGS.map(|ending| format!("{}{ending}", Sqlite::FILE))
+}
+
+/// Creates a directory unless it exists. Its parent must exist: it may be a volume that is not mounted.
+fn create(dir: &Path) -> io::Result<()> {
+    if dir.is_dir() {
+        return Ok(());
+    }
+    DirBuilder::new().mode(0o700).create(dir)?;
+    sync_parent(dir)
+}
+
+fn absent_is_fine(result: io::Result<()>) -> io::Result<()> {
+    result.or_else(|error| {
+        if error.kind() == io::ErrorKind::NotFound {
+            Ok(())
+        } else {
+            Err(error)
+        }
+    })
+}
