@@ -275,6 +275,12 @@ impl Store {
         })
     }
 
+    /// How many of the records that the journal has dropped this store lacks.
+    pub(crate) fn lacks(&self) -> u64 {
+        let trimmed = journal(&self.applied.router()).trimmed();
+        trimmed.saturating_sub(*self.written.borrow())
+    }
+
     /// Gives up the records that the journal has dropped, as far as no reachable member has them.
     pub(crate) fn accept_gap(&self) {
         let trimmed = journal(&self.applied.router()).trimmed();
@@ -326,6 +332,11 @@ impl Shared {
 async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, Error> + Send + 'static,
 ) -> Result<T, Error> {
+    #[cfg(test)]
+    if crate::simulation::is_running() {
+        sleep(crate::simulation::store::delay()).await;
+        return work();
+    }
     let ended = tokio::task::spawn_blocking(work).await;
     ended.unwrap_or_else(|error| Err(Error::Failed(error.to_string())))
 }

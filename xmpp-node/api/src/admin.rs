@@ -293,6 +293,8 @@ pub enum Request {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         ca: Option<String>,
     },
+    /// Lets a store that has a gap go on without the records that no reachable member has. Answers [`Response::Done`].
+    AcceptStoreGap {},
     /// Reads certificates and keys again. Answers [`Response::Done`] if all are good, or [`Response::Reloaded`] if
     /// the configuration file has changed too.
     Reload {},
@@ -360,6 +362,7 @@ names! {
     SetChat = "set_chat",
     ShowChat = "show_chat",
     MoveStore = "move_store",
+    AcceptStoreGap = "accept_store_gap",
     Reload = "reload",
 }
 
@@ -443,6 +446,7 @@ impl Request {
             | Self::RemoveJitsi {}
             | Self::SetChat(_)
             | Self::MoveStore { .. }
+            | Self::AcceptStoreGap {}
             | Self::DestroyRoom { .. } => {
                 Empty::deserialize(answer).map(|Empty {}| Response::Done {})
             }

@@ -21,6 +21,12 @@ pub(super) enum StoreCommand {
     Status,
     /// Move the store to another database while the cluster runs, or begin it there. Naming the present one ends a move.
     Move(Move),
+    /// Go on without the records that no reachable member has. They are lost for good.
+    AcceptGap {
+        /// Do not ask.
+        #[arg(long)]
+        yes: bool,
+    },
 }
 
 #[derive(Debug, Args)]
@@ -56,6 +62,16 @@ impl StoreCommand {
         match self {
             Self::Status => show(&client.status().await?, "", output),
             Self::Move(wanted) => wanted.execute(client, output).await,
+            Self::AcceptGap { yes } => {
+                if !yes {
+                    let warning = "Messages, items and files that only absent members have will be lost, also if those members return";
+                    prompt::confirmed(warning, "accept", "--yes")?;
+                }
+                let response = client.call(&Request::AcceptStoreGap {}).await?;
+                Answer::of(output, &response, || {
+                    "Success: the store goes on without the missing records\n".to_owned()
+                })
+            }
         }
     }
 }

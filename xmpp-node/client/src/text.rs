@@ -19,7 +19,7 @@ pub use self::store::{journal_text, store_text};
 #[must_use]
 pub fn loss(survivors: &Survivors) -> String {
     let name = &survivors.name;
-    match (survivors.lacks, survivors.led, survivors.until) {
+    let of_log = match (survivors.lacks, survivors.led, survivors.until) {
         (0, true, _) => format!(
             "{name} led the cluster and has everything that was accepted, unless the others went on without it"
         ),
@@ -39,6 +39,12 @@ pub fn loss(survivors: &Survivors) -> String {
         (lacks, _, None) => {
             format!("{name} lacks at least {lacks} entries of the log, which will be lost")
         }
+    };
+    match survivors.store_lacks {
+        0 => of_log,
+        lacks => format!(
+            "{of_log}; its store lacks {lacks} records of messages, items or files, which will be lost"
+        ),
     }
 }
 

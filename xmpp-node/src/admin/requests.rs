@@ -12,6 +12,7 @@ pub(crate) mod forwarding;
 mod jitsi;
 mod majority;
 mod rooms;
+mod stores;
 mod users;
 
 use futures::future::BoxFuture;
@@ -20,7 +21,7 @@ use std::io::BufRead;
 use tokio::time::timeout;
 use xmpp_core::router::{Command, Level};
 use xmpp_node_api::address::HostPort;
-use xmpp_node_api::admin::{AdminError, ErrorCode, Member as Named, Request, Response};
+use xmpp_node_api::admin::{AdminError, ErrorCode, Member as Named, Request, Response, Survivors};
 
 use super::{Control, WriteBackup};
 use crate::consensus::ConsensusError;
@@ -155,6 +156,7 @@ impl Node {
             Request::SetJitsi(wanted) => self.set_jitsi(&wanted).await?,
             Request::SetChat(wanted) => self.set_chat(&wanted).await?,
             Request::MoveStore { postgresql, ca } => self.move_store(postgresql, ca).await?,
+            Request::AcceptStoreGap {} => self.accept_store_gap()?,
             Request::ShowChat {} => return Ok(Response::Chat(Box::new(self.chat()))),
             Request::RemoveJitsi {} => self.remove_jitsi().await?,
             Request::ShowJitsi {} => return Ok(Response::Jitsi(Box::new(self.jitsi_details()))),
@@ -178,7 +180,11 @@ impl Node {
             }
             Request::Reach { addresses } => self.reach(&addresses).await?,
             Request::Survivors {} => {
-                return Ok(Response::Survivors(self.consensus.survivors().await));
+                let store_lacks = self.streams.store.lacks();
+                return Ok(Response::Survivors(Survivors {
+                    store_lacks,
+                    ..self.consensus.survivors().await
+                }));
             }
             Request::Recover {} => self.recover().await?,
             Request::AddLearner { id, name, peer } => {

@@ -28,6 +28,7 @@ use crate::consensus::recovery;
 use crate::identity::Identity;
 use crate::sealing::{self, SealingKey};
 use crate::settings::Settings;
+use crate::store::embedded::Embedded;
 
 /// How long a node waits for a leader before a backup.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -67,9 +68,19 @@ impl Recovery {
         let mut identity = Identity::open(dir)?;
         let local = super::parts::local(identity.id(), settings);
         match self {
-            Self::Recovered { led, witnesses } => recovery::recover(dir, &local, led, witnesses)
-                .await
-                .context("the cluster cannot go on with what this node has"),
+            Self::Recovered { led, witnesses } => {
+                let embedded = recovery::recover(dir, &local, led, witnesses)
+                    .await
+                    .context("the cluster cannot go on with what this node has")?;
+                // A store that cannot be opened stops no bridge. The node reports it when it runs.
+                if let Some((cluster, trimmed)) = embedded
+                    && let Err(error) =
+                        Embedded::new(settings, local.id).accept_gap(&cluster, trimmed)
+                {
+                    tracing::warn!(%error, "the store is not recovered");
+                }
+                Ok(())
+            }
             Self::Restored {
                 contents,
                 router,

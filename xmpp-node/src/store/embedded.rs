@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use tracing::{info, warn};
 use xmpp_node_api::status::NodeId;
-use xmpp_store::{Database, Error, Sqlite};
+use xmpp_store::{Batch, Database, Error, Sqlite};
 
 use crate::identity::{STORE, STORE_PREFIX, sync_parent};
 use crate::settings::Settings;
@@ -51,7 +51,30 @@ impl Embedded {
                 .map_err(|error| failed("store.dir", target, error))?,
             None => create(&self.dir).map_err(|error| failed("node.dir", &self.dir, error))?,
         }
+        #[cfg(test)]
+        if crate::simulation::is_running() {
+            return crate::simulation::store::open(&self.dir);
+        }
         Ok(Arc::new(Sqlite::open(&self.dir, cluster)?))
+    }
+
+    /// Gives up the records up to `through` that the store lacks, since the members that had them are lost. No node may run.
+    pub(crate) fn accept_gap(&self, cluster: &str, through: u64) -> Result<(), Error> {
+        let database = self.open(cluster)?;
+        let after = database.cursor()?;
+        if after < through {
+            warn!(
+                first = after + 1,
+                last = through,
+                "the store goes on without these records"
+            );
+            database.write(&Batch {
+                after,
+                through,
+                records: Vec::new(),
+            })?;
+        }
+        database.sync().map(drop)
     }
 
     /// Makes the store's name lead to `target`, and moves the store there. After a crash at any step, the next call completes it.
@@ -145,4 +168,61 @@ fn absent_is_fine(result: io::Result<()>) -> io::Result<()> {
             Err(error)
         }
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::identity::Identity;
+
+    fn store(node: &Path, volume: Option<&Path>, id: u64) -> Embedded {
+        let elsewhere = volume.map(|it| it.join(format!("{STORE_PREFIX}{id}")));
+        Embedded {
+            dir: node.join(STORE),
+            elsewhere,
+            reserve: 0,
+        }
+    }
+
+    fn cursor(store: &Embedded) -> Result<u64, Error> {
+        store.open("c")?.cursor()
+    }
+
+    fn entries(dir: &Path) -> usize {
+        fs::read_dir(dir).expect("listed").count()
+    }
+
+    #[test]
+    fn a_store_moves_to_another_volume_and_shares_the_fate_of_its_node() -> anyhow::Result<()> {
+        let [node, volume] = [tempfile::tempdir()?, tempfile::tempdir()?];
+        let (node, volume) = (node.path(), volume.path());
+        store(node, None, 1).accept_gap("c", 7)?;
+        let unmounted = cursor(&store(node, Some(&volume.join("absent")), 1));
+        assert!(matches!(unmounted, Err(Error::Failed(why)) if why.starts_with("store.dir: ")));
+        assert_eq!(cursor(&store(node, Some(volume), 1)), Ok(7));
+        assert!(node.join(STORE).is_symlink());
+        assert_eq!(cursor(&store(node, None, 1)), Ok(7));
+
+        Identity::set_aside(node)?;
+        assert_eq!(
+            (cursor(&store(node, Some(volume), 2)), entries(volume)),
+            (Ok(0), 2)
+        );
+        Identity::take_back(node)?;
+        assert_eq!(
+            (cursor(&store(node, Some(volume), 1)), entries(volume)),
+            (Ok(7), 1)
+        );
+
+        Identity::set_aside(node)?;
+        assert_eq!(cursor(&store(node, Some(volume), 3)), Ok(0));
+        Identity::wipe(node)?;
+        assert_eq!(entries(volume), 0);
+
+        let identity = Identity::open(node)?;
+        assert_eq!(cursor(&store(node, Some(volume), 4)), Ok(0));
+        identity.bury()?;
+        assert_eq!(entries(volume), 0);
+        Ok(())
+    }
 }

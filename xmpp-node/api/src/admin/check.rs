@@ -134,6 +134,7 @@ impl Request {
             | Self::ShowJitsi {}
             | Self::ShowChat {}
             | Self::RemoveJitsi {}
+            | Self::AcceptStoreGap {}
             | Self::Reload {} => None,
         }
     }

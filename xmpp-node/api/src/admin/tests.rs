@@ -123,6 +123,7 @@ fn the_tag_of_every_request_is_its_name() {
             postgresql: None,
             ca: None,
         },
+        Request::AcceptStoreGap {},
         Request::Reload {},
     ];
     assert_eq!(all.each_ref().map(Request::name), Request::NAMES);

@@ -36,6 +36,9 @@ const LOOKUP_BYTES: u64 = 256;
 /// The longest request that is kept with a lookup.
 const REQUEST_BYTES: usize = 8 << 10;
 
+/// More records and collections than a lost majority can have had beyond its survivor.
+const LEAP: u64 = 1 << 32;
+
 #[derive(Clone, Copy)]
 pub(crate) struct Store(());
 
@@ -97,6 +100,8 @@ impl Lookup {
 pub struct Journal {
     settings: Option<Settings>,
     trimmed: u64,
+    last: u64,
+    erased_at: u64,
     records: VecDeque<Record>,
     lookups: BTreeMap<(SessionId, u64), Lookup>,
     /// The last numbers that a collection and a lookup have got.
@@ -132,16 +137,22 @@ impl Journal {
         self.trimmed
     }
 
-    /// The number of the last record. The first one is 1.
+    /// The number of the last record. The first one is 1. After a recovery, many numbers are left out.
     #[must_use]
     pub fn last(&self) -> u64 {
-        self.trimmed + self.records.len() as u64
+        self.last
+    }
+
+    /// The index of the entry at which the journal last dropped the erasure of a whole collection, and with it the rows.
+    #[must_use]
+    pub fn erased_at(&self) -> u64 {
+        self.erased_at
     }
 
     /// The records after a cursor that the journal still has.
     pub fn after(&self, cursor: u64) -> impl Iterator<Item = &Record> {
         self.records
-            .range((cursor.clamp(self.trimmed, self.last()) - self.trimmed) as usize..)
+            .range(self.records.partition_point(|it| it.number <= cursor)..)
     }
 
     /// The lookups that wait, with their numbers.
@@ -201,7 +212,8 @@ impl Stored for Journal {
         self.settings.as_ref().map_or(0, |_| {
             checksum_numbers([
                 self.trimmed,
-                self.last(),
+                self.last,
+                self.erased_at,
                 collections,
                 lookups,
                 self.time,
@@ -249,10 +261,15 @@ impl Module for Store {
             })?,
             Command::Trim(last) => {
                 end_orphans(cx);
+                let (index, _) = cx.position();
                 cx.change_state(THIS, |it| {
+                    it.trimmed = last.clamp(it.trimmed, it.last);
                     while let Some(record) = it.records.pop_front_if(|record| record.number <= last)
                     {
-                        (it.trimmed, it.bytes) = (record.number, it.bytes - record.size());
+                        it.bytes -= record.size();
+                        if let Change::EraseAll(_) = record.change {
+                            it.erased_at = index;
+                        }
                     }
                 });
             }
@@ -267,6 +284,16 @@ impl Module for Store {
 
     fn digest_configuration(journal: &Journal, digest: &mut Digest) {
         journal.settings.iter().for_each(|it| digest.add(it));
+    }
+}
+
+/// The cluster goes on with one copy of the state. A store may have later records, so their numbers and collections are not used again.
+pub(crate) fn leap(cx: &mut Effects<'_>) {
+    if is_on(cx) {
+        cx.change_state(THIS, |it| {
+            it.last += LEAP;
+            it.counters.0 += LEAP;
+        });
     }
 }
 
@@ -330,8 +357,9 @@ pub(super) fn has_space(router: &Router, content: Content, bytes: usize) -> bool
 /// Appends a record. Rows need [`has_space`]; erasures are always taken.
 pub(super) fn append(cx: &mut Effects<'_>, change: Change) {
     cx.change_state(THIS, |it| {
+        it.last += 1;
         let record = Record {
-            number: it.last() + 1,
+            number: it.last,
             change,
         };
         if let Change::Put(_, row) = &record.change {

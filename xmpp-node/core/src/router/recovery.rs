@@ -28,6 +28,7 @@ impl Router {
         stamp: u64,
     ) {
         self.end_streams(led, index, stamp);
+        crate::modules::store::leap(&mut self.effects(&mut Context::new(index, stamp, Vec::new())));
         let known = std::mem::take(&mut self.nodes).into_keys();
         for node in known.chain(members).filter(|node| *node != keeper) {
             self.remember_removed(NodeRun {

@@ -9,6 +9,7 @@ use futures::future::{join, join_all};
 use xmpp_node_api::admin::{AdminError, Decision, ErrorCode};
 use xmpp_node_api::status::{Health, NodeStatus};
 
+use super::stores;
 use crate::node::Node;
 
 impl Node {
@@ -23,6 +24,8 @@ impl Node {
         }
         let status = self.examined(&others).await;
         let verdict = restart(&status, &others, name, self.streams.contact.is_open());
+        let verdict =
+            verdict.and_then(|reason| stores::restart(&status, id, &others).map(|()| reason));
         Decision {
             allowed: verdict.is_ok(),
             reason: verdict.unwrap_or_else(|reason| reason),
@@ -30,7 +33,7 @@ impl Node {
     }
 
     /// Refuses to take votes away if these voters would have no majority that can commit. Raft could neither finish such
-    /// a change nor take it back.
+    /// a change nor take it back. Their stores must be complete too.
     pub(super) async fn require_majority(&self, voters: &BTreeSet<u64>) -> Result<(), AdminError> {
         let members = self.consensus.members().into_iter().map(|(id, _)| id);
         let valid = !voters.is_empty() && voters.is_subset(&members.collect());
@@ -38,9 +41,14 @@ impl Node {
         if !self.leads() || !valid || self.consensus.voters().is_subset(voters) {
             return Ok(());
         }
-        majority(&self.examined(voters).await, voters).map_err(|text| {
+        let status = self.examined(voters).await;
+        majority(&status, voters).map_err(|text| {
             AdminError::new(ErrorCode::Unavailable, text)
                 .with_fix("repair or remove these members first; `xmpp doctor` says how")
+        })?;
+        stores::leave(&status, &(&self.consensus.voters() - voters), voters).map_err(|text| {
+            AdminError::new(ErrorCode::Unavailable, text)
+                .with_fix("wait until these stores are filled; `xmpp store status` on each member shows how far it is")
         })
     }
 
