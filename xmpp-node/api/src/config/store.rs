@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Store {
-    /// A directory that exists, such as a second volume. An existing store moves there at the next start. Default: `node.dir`.
+    /// A directory that exists, such as a second volume. An existing store moves there at the next start. Default `node.dir`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub dir: Option<PathBuf>,
     /// Bytes of its disk that the store leaves free. In `node.dir` it also leaves space for two snapshots. Default 268 435 456.

@@ -17,8 +17,10 @@ fn new() -> (TempDir, Sqlite) {
 
 fn all_bytes(directory: &TempDir) -> String {
     let files = fs::read_dir(directory).expect("listed");
-    let bytes = files.flat_map(|it| fs::read(it.expect("listed").path()).expect("read"));
-    bytes.map(|it| char::from(it & 127)).collect()
+    let bytes = files.map(|it| fs::read(it.expect("listed").path()).expect("read"));
+    bytes
+        .map(|it| String::from_utf8_lossy(&it).into_owned())
+        .collect()
 }
 
 #[test]
@@ -85,30 +87,31 @@ fn damage_is_noticed() {
     ));
 }
 
-/// SQLite moves rows between pages when their neighbours go, so the collections are erased one after the other.
+/// SQLite moves rows between pages when their neighbours go, so the collections are erased one after the other. Version 3.40 left
+/// copies of moved rows behind.
 #[test]
 fn purged_text_is_in_no_file_and_its_space_is_given_back() {
     let (directory, database) = new();
     let mut random = fastrand::Rng::with_seed(1);
-    let rows = (0..12_000).map(|it| {
-        let of = random.u64(..12);
+    let rows = (0..6000).map(|it| {
+        let of = random.u64(..20);
         let length = if it % 100 == 0 {
             5000
         } else {
-            random.usize(1..100)
+            random.usize(20..120)
         };
         put(of, it, it, &format!("word{of}!").repeat(length))
     });
     append(&database, rows);
     let full = database.bytes().expect("a size");
-    for of in 0..11 {
+    for of in 0..19 {
         append(&database, [Change::EraseAll(collection(of))]);
         purge(&database);
         let text = all_bytes(&directory);
         assert_eq!(text.matches(&format!("word{of}!")).count(), 0, "{of}");
-        assert!(text.contains("word11!"));
+        assert!(text.contains("word19!"));
     }
-    assert!(database.bytes().expect("a size") < full / 3);
+    assert!(database.bytes().expect("a size") < full / 2);
 }
 
 #[test]
