@@ -3,6 +3,7 @@
 //! Length: the harness that all tests of the router share.
 
 mod any_domain;
+mod archive;
 mod bridges;
 mod contacts;
 mod devices;
@@ -13,6 +14,8 @@ mod jitsi;
 mod levels;
 mod limits;
 mod modules;
+mod password;
+mod push;
 mod recovery;
 mod rooms;
 mod routing;
