@@ -3,6 +3,9 @@
 //! All calls block, so a node makes them on threads. A database keeps each erasure for ever, as a few numbers without text: so
 //! [`Database::read`] can bring a copy of any age up to date.
 
+#[cfg(feature = "postgresql")]
+mod postgresql;
+mod shared;
 mod sqlite;
 #[cfg(test)]
 mod suite;
@@ -12,6 +15,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use xmpp_core::modules::store::{Answer, Failure, Page, Query, Record};
 
+pub use self::shared::{Epoch, Owner, Shared, postgresql};
 pub use self::sqlite::Sqlite;
 
 /// [`Database::read`] takes no further record once it has so many bytes, counted by [`Record::size`].
