@@ -29,9 +29,9 @@ class Nodes(Trio):
 
     domain = DOMAIN
 
-    def __init__(self, directory):
-        hosts = [Host(name, f"127.0.3.{at + 1}", directory / name, []) for at, name in enumerate(NAMES)]
-        super().__init__(directory, binaries(), hosts, Host("others", "127.0.3.9", directory / "others", []))
+    def __init__(self, directory, net="127.0.3"):
+        hosts = [Host(name, f"{net}.{at + 1}", directory / name, []) for at, name in enumerate(NAMES)]
+        super().__init__(directory, binaries(), hosts, Host("others", f"{net}.9", directory / "others", []))
         self.ca, self.offset = self.authority.certificate, free_offset(PORT_OFFSET - 10_000)
         for host in hosts:
             host.component, host.client_direct = (host.address, 5223 + self.offset), (host.address, 5221 + self.offset)

@@ -72,6 +72,7 @@ pub struct AppliedState {
     index: watch::Sender<u64>,
     journal_end: watch::Sender<Option<u64>>,
     lookups_begun: watch::Sender<u64>,
+    store_backend: watch::Sender<Vec<u8>>,
     /// The streams of each session. There are two if a session is resumed on its own node, until the old one is over.
     streams: Mutex<HashMap<SessionId, Vec<Arc<Signal>>>>,
     requests: Mutex<HashMap<u64, oneshot::Sender<Result<(), ConfigureError>>>>,
@@ -91,6 +92,7 @@ impl AppliedState {
             index: watch::Sender::new(0),
             journal_end: watch::Sender::new(None),
             lookups_begun: watch::Sender::new(0),
+            store_backend: watch::Sender::default(),
             streams: Mutex::default(),
             requests: Mutex::default(),
             last_request: AtomicU64::new(0),
@@ -125,9 +127,17 @@ impl AppliedState {
         self.lookups_begun.subscribe()
     }
 
+    /// Where the store's rows are, and changes of that.
+    pub(crate) fn store_backend(&self) -> watch::Receiver<Vec<u8>> {
+        self.store_backend.subscribe()
+    }
+
     fn tell_store(&self, router: &Router) {
         let journal = store::journal(router);
-        if journal.settings().is_some() {
+        if let Some(settings) = journal.settings() {
+            if *self.store_backend.borrow() != settings.backend {
+                self.store_backend.send_replace(settings.backend.clone());
+            }
             let (last, begun) = (Some(journal.last()), journal.lookups_begun());
             self.journal_end
                 .send_if_modified(|it| std::mem::replace(it, last) != last);

@@ -212,6 +212,7 @@ impl Node {
             Arc::clone(&consensus),
             peers.clone(),
             Arc::clone(&metrics),
+            (Arc::clone(&contact), Arc::clone(&sealing)),
         );
         let streams = Arc::new(StreamContext {
             store,

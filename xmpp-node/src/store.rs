@@ -3,16 +3,22 @@
 //! - [`writer`] takes the records of the journal in batches, and syncs them. [`filling`] fetches those that the journal has dropped.
 //! - [`lookups`] answers the lookups of this node's sessions, by [`Store::query`]. [`remote`] asks and answers other members.
 //! - [`trimming`] lets the leader drop what the members' stores have synced.
-//! - [`embedded`] is the directory of SQLite.
+//! - [`embedded`] is the directory of SQLite, and [`external`] a database of PostgreSQL, which [`feeding`] writes on the leader.
+//! - [`backend`] says which database has the rows, and [`moving`] takes them to another one. [`backup`] writes and reads all of them.
 //!
 //! Decisions are made on the serving thread, and each call of the database runs on a blocking thread. Nothing else waits for them, so a
 //! store that fails or hangs stops no stanza. A cluster without a store, or at rest, wakes none of these tasks.
 //!
 //! Bounds: one thread writes, and those of [`Lanes`] read.
 
+pub(crate) mod backend;
+pub(crate) mod backup;
 pub(crate) mod embedded;
+pub(crate) mod external;
+mod feeding;
 mod filling;
 mod lookups;
+mod moving;
 mod remote;
 mod trimming;
 mod writer;
@@ -20,7 +26,8 @@ mod writer;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use futures::future::join3;
+use arc_swap::{ArcSwap, ArcSwapOption};
+use futures::future::join4;
 use tokio::sync::{Notify, Semaphore, watch};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use xmpp_core::modules::store::{Answer, Failure, Query, journal};
@@ -28,12 +35,15 @@ use xmpp_node_api::status::{StoreBackend, StoreState, StoreStatus};
 use xmpp_store::{Database, Error, QUERY_TIME};
 
 use self::embedded::Embedded;
+use self::external::{External, Plan};
 pub(crate) use self::remote::KIND;
 use crate::applied_state::AppliedState;
 use crate::consensus::Consensus;
+use crate::leader_contact::LeaderContact;
 use crate::metrics::Metrics;
 use crate::peer::Peers;
 use crate::proposals::Proposals;
+use crate::sealing::SealingKey;
 
 /// How long a query looks for a store that answers.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -56,6 +66,9 @@ pub struct Store {
     peers: Peers,
     metrics: Arc<Metrics>,
     embedded: Embedded,
+    contact: Arc<LeaderContact>,
+    sealing: Arc<ArcSwapOption<SealingKey>>,
+    plan: ArcSwap<Plan>,
     shared: Mutex<Shared>,
     /// The cursor that readers see. It may not be synced yet.
     written: watch::Sender<u64>,
@@ -103,6 +116,7 @@ impl Store {
         consensus: Arc<Consensus>,
         peers: Peers,
         metrics: Arc<Metrics>,
+        (contact, sealing): (Arc<LeaderContact>, Arc<ArcSwapOption<SealingKey>>),
     ) -> Arc<Self> {
         let lane = |threads| Arc::new(Semaphore::new(threads));
         Arc::new(Self {
@@ -112,6 +126,9 @@ impl Store {
             peers,
             metrics,
             embedded,
+            contact,
+            sealing,
+            plan: ArcSwap::default(),
             shared: Mutex::default(),
             written: watch::Sender::new(0),
             hurry: Notify::new(),
@@ -127,7 +144,8 @@ impl Store {
     pub(crate) async fn run(self: Arc<Self>) {
         // The sender lives as long as this does.
         drop(self.applied.journal_end().wait_for(Option::is_some).await);
-        join3(
+        join4(
+            moving::run(&self),
             writer::run(&self),
             lookups::run(&self),
             trimming::run(&self),
@@ -185,9 +203,13 @@ impl Store {
             _ => &self.lanes.pages,
         };
         let attempt = async {
-            self.catch_up(cursor).await?;
+            let external = self.plan().present.clone();
+            match &external {
+                Some(external) => drop(self.catch_up_external(external, cursor).await?),
+                None => self.catch_up(cursor).await?,
+            }
             let query = query.clone();
-            self.read(lane, move |database| database.query(&query))
+            self.read(external, lane, move |database| database.query(&query))
                 .await
         };
         timeout(ATTEMPT, attempt).await.ok()?
@@ -218,13 +240,19 @@ impl Store {
         }
     }
 
-    /// Calls the database on a thread of this lane; `None` if that fails.
+    /// Calls this database, or else the embedded one, on a thread of this lane; `None` if that fails.
     async fn read<T: Send + 'static>(
         &self,
+        external: Option<Arc<External>>,
         lane: &Arc<Semaphore>,
         work: impl FnOnce(&dyn Database) -> Result<T, Error> + Send + 'static,
     ) -> Option<T> {
         let permit = Arc::clone(lane).acquire_owned().await.ok()?;
+        if let Some(external) = external {
+            return external
+                .read(move |database| (work(database), permit).0)
+                .await;
+        }
         let database = self.lock().database.clone()?;
         // The thread keeps the permit, also if nobody waits for it any more.
         let result = blocking(move || (work(&*database), permit).0).await;
@@ -248,6 +276,10 @@ impl Store {
     /// The state of the store; `None` if the cluster has none. It locks the router.
     #[must_use]
     pub fn status(&self) -> Option<StoreStatus> {
+        Some(self.with_external(self.embedded_status()?))
+    }
+
+    fn embedded_status(&self) -> Option<StoreStatus> {
         let last = (*self.applied.journal_end().borrow())?;
         let trimmed = journal(&self.applied.router()).trimmed();
         let shared = self.lock();
@@ -278,7 +310,10 @@ impl Store {
     /// How many of the records that the journal has dropped this store lacks.
     pub(crate) fn lacks(&self) -> u64 {
         let trimmed = journal(&self.applied.router()).trimmed();
-        trimmed.saturating_sub(*self.written.borrow())
+        match self.plan().present {
+            Some(_) => 0,
+            None => trimmed.saturating_sub(*self.written.borrow()),
+        }
     }
 
     /// Gives up the records that the journal has dropped, as far as no reachable member has them.
@@ -320,6 +355,15 @@ struct Other {
     id: u64,
     name: String,
     store: StoreStatus,
+}
+
+impl Other {
+    /// The last record that it can give.
+    fn cursor(&self) -> u64 {
+        moving::embedded_cursor(&self.store)
+            .unwrap_or(0)
+            .max(self.store.cursor)
+    }
 }
 
 impl Shared {

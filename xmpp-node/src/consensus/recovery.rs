@@ -24,6 +24,8 @@ use super::runs::Runs;
 use super::snapshot::SnapshotStore;
 use super::state_machine::run_blocking;
 use super::types::{LogId, Member, Membership, Payload, SnapshotMeta, TypeConfig};
+use crate::sealing;
+use crate::store::backend::{self, Backend};
 
 /// The gap between the last known index of the former cluster and the first of the new one: more than a cluster writes
 /// in years. Numbers in JSON are exact for two million such gaps.
@@ -119,8 +121,11 @@ pub(crate) async fn recover(
         first = first.index,
         "the cluster goes on with this node alone"
     );
+    backend::begin_epoch(&mut router, u64::from_le_bytes(sealing::random()?));
     let journal = journal(&router);
-    let embedded = journal.settings().filter(|it| it.backend.is_empty());
+    let embedded = journal
+        .settings()
+        .filter(|it| Backend::decode(&it.backend).is_embedded());
     let embedded = embedded.map(|_| (router.cluster().to_owned(), journal.trimmed()));
     write(dir, local, first, router).await?;
     Record::delete(dir)?;

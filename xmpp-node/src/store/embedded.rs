@@ -18,6 +18,8 @@ use crate::settings::Settings;
 
 /// Holds a damaged store until its successor is complete.
 const ASIDE: &str = "damaged";
+/// Holds the store of a backup until the cluster begins with it.
+const RESTORED: &str = "restored";
 /// The files of SQLite, by their endings. Without the first there is no database, so it is the first to go.
 const ENDINGS: [&str; 3] = ["", "-wal", "-shm"];
 
@@ -43,6 +45,50 @@ impl Embedded {
 
     /// Opens the store of a cluster, and creates it if there is none.
     pub(crate) fn open(&self, cluster: &str) -> Result<Arc<dyn Database>, Error> {
+        self.prepare()?;
+        #[cfg(test)]
+        if crate::simulation::is_running() {
+            return crate::simulation::store::open(&self.dir);
+        }
+        Ok(Arc::new(Sqlite::open(&self.dir, cluster)?))
+    }
+
+    /// Begins an empty store for the rows of a backup.
+    pub(super) fn open_restored(&self, cluster: &str) -> Result<Sqlite, Error> {
+        self.prepare()?;
+        create(&self.dir.join(RESTORED))?;
+        Sqlite::open(&self.dir.join(RESTORED), cluster)
+    }
+
+    /// Makes the closed store of a backup that of the node.
+    pub(crate) fn adopt_restored(&self) -> Result<(), Error> {
+        self.delete()?;
+        for name in names() {
+            absent_is_fine(fs::rename(
+                self.dir.join(RESTORED).join(&name),
+                self.dir.join(&name),
+            ))?;
+        }
+        File::open(self.dir.join(Sqlite::FILE))?.sync_all()?;
+        self.forget_restored()?;
+        Ok(File::open(&self.dir)?.sync_all()?)
+    }
+
+    /// Deletes what a restoration that failed has left.
+    pub(crate) fn forget_restored(&self) -> io::Result<()> {
+        absent_is_fine(fs::remove_dir_all(self.dir.join(RESTORED)))
+    }
+
+    /// Deletes the files of a closed database.
+    pub(super) fn delete(&self) -> Result<(), Error> {
+        for name in names() {
+            absent_is_fine(fs::remove_file(self.dir.join(name)))?;
+        }
+        self.forget_aside()
+    }
+
+    /// Makes the directory.
+    fn prepare(&self) -> Result<(), Error> {
         let failed =
             |key, path: &Path, error| Error::Failed(format!("{key}: {}: {error}", path.display()));
         match &self.elsewhere {
@@ -51,11 +97,8 @@ impl Embedded {
                 .map_err(|error| failed("store.dir", target, error))?,
             None => create(&self.dir).map_err(|error| failed("node.dir", &self.dir, error))?,
         }
-        #[cfg(test)]
-        if crate::simulation::is_running() {
-            return crate::simulation::store::open(&self.dir);
-        }
-        Ok(Arc::new(Sqlite::open(&self.dir, cluster)?))
+
+        Ok(self.forget_restored()?)
     }
 
     /// Gives up the records up to `through` that the store lacks, since the members that had them are lost. No node may run.

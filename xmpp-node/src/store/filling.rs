@@ -19,8 +19,18 @@ impl Writer<'_> {
     /// Fetches and writes one page of the records up to `trimmed`. Returns whether the cursor has advanced.
     pub(super) async fn fill(&mut self, trimmed: u64) -> Result<bool, Error> {
         let (store, after) = (self.store, self.written);
+        if store.plan().present.is_some()
+            && let Some(batch) = store.read_here(after, trimmed).await
+        {
+            self.stuck_since = None;
+            store.set_obstacle(Some((
+                StoreState::Filling,
+                "it copies from PostgreSQL".to_owned(),
+            )));
+            return self.write(batch).await;
+        }
         let mut sources = store.others();
-        sources.retain(|it| it.store.cursor > after);
+        sources.retain(|it| it.cursor() > after);
         for source in &sources {
             if let Some(batch) = store.read_elsewhere(source.id, after, trimmed).await {
                 self.stuck_since = None;

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use tokio::time::timeout;
+
 use xmpp_core::modules::store::{Answer, Query};
 use xmpp_store::Batch;
 
@@ -18,6 +18,8 @@ enum Request {
     Query(u64, Query),
     /// The records after the first number, up to the second. Its answer is a [`Batch`].
     Read(u64, u64),
+    /// Asks the leader to write the records up to this one to PostgreSQL now. Its answer is the cursor.
+    Write(u64),
 }
 
 impl Store {
@@ -33,10 +35,11 @@ impl Store {
                     postcard::to_stdvec(&self.query_here(cursor, &query).await?).ok()
                 }
                 Request::Read(after, through) => {
-                    let read = self.read(&self.lanes.scans, move |database| {
-                        database.read(after, through)
-                    });
-                    postcard::to_stdvec(&timeout(ATTEMPT, read).await.ok()??).ok()
+                    postcard::to_stdvec(&self.read_here(after, through).await?).ok()
+                }
+                Request::Write(cursor) => {
+                    let external = self.plan().present.clone().filter(|_| self.leads())?;
+                    postcard::to_stdvec(&self.catch_up_external(&external, cursor).await?).ok()
                 }
             }
         };
@@ -63,6 +66,11 @@ impl Store {
     ) -> Option<Batch> {
         let batch: Batch = self.ask(member, &Request::Read(after, through)).await?;
         (batch.after == after && (after + 1..=through).contains(&batch.through)).then_some(batch)
+    }
+
+    /// The cursor of PostgreSQL, once the leader has written the records up to `cursor`.
+    pub(super) async fn written_elsewhere(&self, leader: u64, cursor: u64) -> Option<u64> {
+        self.ask(leader, &Request::Write(cursor)).await
     }
 
     async fn ask<T: DeserializeOwned>(&self, member: u64, request: &Request) -> Option<T> {

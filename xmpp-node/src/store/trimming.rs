@@ -1,14 +1,15 @@
 //! The leader drops records from the journal, by the cursors that the members tell with their health.
 //!
-//! A majority of the voters must have synced a record. While the journal has space, so must each member that keeps up, which else would
+//! PostgreSQL must have committed a record. With SQLite, a majority of the voters must have synced a record. While the journal has space, so must each member that keeps up, which else would
 //! have to be filled again and again. What was synced stays synced, so the command is right also after the term has ended.
 
 use std::time::Duration;
 
-use xmpp_core::modules::store::{Command, budget, journal};
+use xmpp_core::modules::store::{Settings, budget, journal};
 use xmpp_node_api::status::StoreState;
 
 use super::Store;
+use super::moving::embedded_cursor;
 use crate::ticks;
 
 const PERIOD: Duration = Duration::from_millis(250);
@@ -32,7 +33,7 @@ pub(super) async fn run(store: &Store) {
         let before = trimmed();
         drop(end.wait_for(|end| *end > Some(before)).await);
         ticks::next(PERIOD).await;
-        let voters = consensus.voters();
+        let (voters, plan) = (consensus.voters(), store.plan());
         let told = consensus.members().into_iter().filter_map(|(id, _)| {
             let (is_ready, status) = match id == own {
                 true => (true, store.status()?),
@@ -44,14 +45,27 @@ pub(super) async fn run(store: &Store) {
             Some(Told {
                 votes: voters.contains(&id),
                 keeps_up,
-                cursor: status.cursor,
+                cursor: embedded_cursor(&status).unwrap_or(0),
             })
         });
         let told: Vec<Told> = told.collect();
         let budget = budget(&store.applied.router());
-        let through = limit(&told, voters.len(), budget.used < budget.limit / 2);
+        let has_space = budget.used < budget.limit / 2;
+        let through = match &plan.present {
+            None => limit(&told, voters.len(), has_space),
+            // Stores that have reached the journal during a move need not be filled again.
+            Some(external) => {
+                let held = store
+                    .embedded_cursors(|_| true)
+                    .0
+                    .filter(|it| *it >= trimmed() && has_space);
+                external.trimmable(budget).min(held.unwrap_or(u64::MAX))
+            }
+        };
         if through > trimmed() && consensus.leader() == Some(own) {
-            let request = store.proposals.propose(&Command::Trim(through).into());
+            let request = store
+                .proposals
+                .propose(&Settings::trim(&plan.bytes, through).into());
             store.applied.wait_for(request).await;
         }
     }

@@ -18,7 +18,7 @@ use super::{Store, blocking};
 use crate::ticks;
 
 /// How long records gather. Each transaction writes a page of the index for each collection that it touches.
-const PERIOD: Duration = Duration::from_millis(250);
+pub(super) const PERIOD: Duration = Duration::from_millis(250);
 /// A little less than four periods, so that a late tick does not make them five.
 const SYNC: Duration = Duration::from_millis(900);
 /// The bytes of one transaction, unless one record has more.
@@ -46,10 +46,9 @@ pub(super) struct Writer<'a> {
 /// Writes for ever.
 pub(super) async fn run(store: &Store) {
     loop {
-        let error = match Writer::open(store).await {
-            Ok(mut writer) => writer.serve().await,
-            Err(error) => error,
-        };
+        store.await_embedded().await;
+        let served = async { Writer::open(store).await?.serve().await };
+        let Err(error) = served.await else { continue };
         let state = if matches!(error, Error::Full(_)) {
             StoreState::Full
         } else {
@@ -108,12 +107,12 @@ impl<'a> Writer<'a> {
         })
     }
 
-    async fn serve(&mut self) -> Error {
-        loop {
-            if let Err(error) = self.turn().await {
-                return error;
-            }
+    /// Ends when the rows have moved to another database.
+    async fn serve(&mut self) -> Result<(), Error> {
+        while self.store.plan().backend.has_embedded() {
+            self.turn().await?;
         }
+        Ok(())
     }
 
     async fn turn(&mut self) -> Result<(), Error> {
@@ -122,7 +121,7 @@ impl<'a> Writer<'a> {
                 self.store.lock().damage.clone().unwrap_or_default(),
             ));
         }
-        let has_more = match self.next() {
+        let has_more = match self.store.next_batch(self.written) {
             Ok((batch, has_more)) => {
                 let is_written = self.write(batch).await?;
                 if is_written {
@@ -142,30 +141,6 @@ impl<'a> Writer<'a> {
             self.wait().await;
         }
         Ok(())
-    }
-
-    /// The next records and whether more follow; or else the last record that the journal has dropped, and this store lacks.
-    fn next(&self) -> Result<(Batch, bool), u64> {
-        let router = self.store.applied.router();
-        let journal = journal(&router);
-        if self.written < journal.trimmed() {
-            return Err(journal.trimmed());
-        }
-        let mut batch = Batch {
-            after: self.written,
-            through: journal.last(),
-            records: Vec::new(),
-        };
-        let mut bytes = 0;
-        for record in journal.after(self.written) {
-            if bytes >= BATCH_BYTES {
-                batch.through = record.number - 1;
-                return Ok((batch, true));
-            }
-            bytes += record.size();
-            batch.records.push(record.clone());
-        }
-        Ok((batch, false))
     }
 
     /// Returns false if the disk has too little space. The store stays open then, to be read and purged.
@@ -266,6 +241,30 @@ impl<'a> Writer<'a> {
 }
 
 impl Store {
+    /// The records after a cursor and whether more follow; or else the last record that the journal has dropped, if that is above it.
+    pub(super) fn next_batch(&self, after: u64) -> Result<(Batch, bool), u64> {
+        let router = self.applied.router();
+        let journal = journal(&router);
+        if after < journal.trimmed() {
+            return Err(journal.trimmed());
+        }
+        let mut batch = Batch {
+            after,
+            through: journal.last(),
+            records: Vec::new(),
+        };
+        let mut bytes = 0;
+        for record in journal.after(after) {
+            if bytes >= BATCH_BYTES {
+                batch.through = record.number - 1;
+                return Ok((batch, true));
+            }
+            bytes += record.size();
+            batch.records.push(record.clone());
+        }
+        Ok((batch, false))
+    }
+
     /// Does work of the writer on a thread, and notes how long it takes.
     async fn work<T: Send + 'static>(
         &self,

@@ -9,7 +9,7 @@ pub struct StoreStatus {
     pub backend: StoreBackend,
     /// Whether it does its work.
     pub state: StoreState,
-    /// The cause of that state, such as the message of the database.
+    /// The cause of that state, such as the message of the database; for a complete store, what keeps a move from ending.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cause: Option<String>,
     /// The number of the last record that it has synced.

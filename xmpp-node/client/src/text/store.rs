@@ -9,11 +9,13 @@ pub fn store_text(store: &StoreStatus) -> String {
     let state = store
         .fault()
         .map_or_else(|| "complete".to_owned(), |fault| format!("it {fault}"));
+    let note = store.cause.as_ref().filter(|_| store.fault().is_none());
+    let note = note.map(|it| format!("; {it}")).unwrap_or_default();
     let moving = store
         .moving
         .map(|(to, cursor)| format!("; moving to {to}, at record {cursor} of {}", store.last));
     format!(
-        "{}, {}, {state}{}",
+        "{}, {}, {state}{}{note}",
         store.backend,
         ByteSize(store.bytes),
         moving.unwrap_or_default()

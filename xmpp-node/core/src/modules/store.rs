@@ -53,6 +53,17 @@ pub struct Settings {
     pub backend: Vec<u8>,
 }
 
+impl Settings {
+    /// The command that drops the records up to this number, unless the rows have moved by then.
+    #[must_use]
+    pub fn trim(backend: &[u8], last: u64) -> Command {
+        match backend {
+            [] => Command::Trim(last),
+            _ => Command::TrimFor(SipHasher24::new().hash(backend).as_u128(), last),
+        }
+    }
+}
+
 /// The commands of this module.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
@@ -60,10 +71,14 @@ pub enum Command {
     Start(u128),
     /// Replaces [`Settings::backend`], if that still is the first of these.
     SetBackend(Vec<u8>, Vec<u8>),
-    /// Drops the records up to this number from the journal.
+    /// Drops the records up to this number from the journal, while [`Settings::backend`] is empty.
     Trim(u64),
     /// Ends the lookup of a session that has this number.
     Answer(SessionId, u64, Answer),
+    /// As [`Self::Trim`], while [`Settings::backend`] has this hash. What one database has synced, the next one may lack.
+    TrimFor(u128, u64),
+    /// As [`Self::SetBackend`], for a database with this cursor. It is refused if the journal has dropped more.
+    Switch(Vec<u8>, Vec<u8>, u64),
 }
 
 impl From<Command> for crate::router::Command<'static> {
@@ -253,13 +268,22 @@ impl Module for Store {
                     backend: Vec::new(),
                 });
             }),
-            Command::SetBackend(expected, new) => cx.change_state(THIS, |it| {
-                let settings = it.settings.as_mut().filter(|it| it.backend == expected);
-                settings
-                    .map(|it| it.backend = new)
-                    .ok_or(ConfigureError::Changed)
-            })?,
-            Command::Trim(last) => {
+            Command::Switch(_, _, cursor) if cursor < journal(cx).trimmed => {
+                return Err(ConfigureError::Changed);
+            }
+            Command::Trim(last) | Command::TrimFor(_, last)
+                if journal(cx)
+                    .settings
+                    .as_ref()
+                    .is_some_and(|it| Settings::trim(&it.backend, last) != command) => {}
+            Command::SetBackend(expected, new) | Command::Switch(expected, new, _) => cx
+                .change_state(THIS, |it| {
+                    let settings = it.settings.as_mut().filter(|it| it.backend == expected);
+                    settings
+                        .map(|it| it.backend = new)
+                        .ok_or(ConfigureError::Changed)
+                })?,
+            Command::Trim(last) | Command::TrimFor(_, last) => {
                 end_orphans(cx);
                 let (index, _) = cx.position();
                 cx.change_state(THIS, |it| {

@@ -13,7 +13,16 @@ impl Node {
     /// Lets this node's store go on without the records that no reachable member has. The others then fill theirs from it.
     pub(super) fn accept_store_gap(&self) -> Result<(), AdminError> {
         let store = &self.streams.store;
-        if store.status().is_none_or(|it| it.state != StoreState::Gap) {
+        // A move away from a server that is lost for good would wait for ever.
+        let is_left = |it: &StoreStatus| {
+            it.backend == StoreBackend::Postgresql
+                && it.state == StoreState::Failed
+                && it.moving.is_some()
+        };
+        if store
+            .status()
+            .is_none_or(|it| it.state != StoreState::Gap && !is_left(&it))
+        {
             return Err(
                 AdminError::new(ErrorCode::Conflict, "the store of this node has no gap")
                     .with_fix("`xmpp store status` shows its state"),
