@@ -12,6 +12,7 @@ mod labels;
 mod register;
 mod store;
 mod syncs;
+mod upload;
 mod web;
 
 use std::sync::atomic::Ordering;
@@ -100,6 +101,7 @@ pub struct Metrics {
     raft: RaftMetrics,
     health: HealthMetrics,
     jitsi: JitsiMetrics,
+    pub(crate) upload: upload::UploadMetrics,
     pub(crate) store: store::StoreMetrics,
     sessions: SessionMetrics,
     reload_failures: Counter,
@@ -191,6 +193,7 @@ impl Metrics {
             raft: RaftMetrics::default(),
             health: HealthMetrics::default(),
             jitsi: JitsiMetrics::default(),
+            upload: upload::UploadMetrics::default(),
             store: store::StoreMetrics::default(),
             sessions: SessionMetrics::default(),
             reload_failures: Counter::default(),

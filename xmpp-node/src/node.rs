@@ -60,6 +60,7 @@ use crate::store::Store;
 use crate::store::embedded::Embedded;
 use crate::throttle::Throttle;
 use crate::tls;
+use crate::upload::Files;
 use membership::{Removed, adopt};
 use parts::{
     PeerPort, admission_bounds, client_rates, local, peer_port, peer_settings, ports,
@@ -321,7 +322,9 @@ impl Node {
         tasks: &TaskTracker,
     ) -> anyhow::Result<()> {
         let listen = &self.settings.listen;
+        let files = Files::new(Arc::clone(&self.streams), Arc::clone(&self.consensus));
         let shared = listener::Shared {
+            files: Arc::clone(&files),
             context: Arc::clone(&self.streams),
             admission: Arc::clone(&self.admission),
             shown: self.settings.tls.shown(),
@@ -340,6 +343,7 @@ impl Node {
         }
         self.spawn(tasks, async |node| node.admission.displace_slow().await);
         self.spawn(tasks, async move |_| bosh.displace_slow().await);
+        self.spawn(tasks, |_| files.run());
         let socket = admin::listen::socket(&listen.socket)
             .await
             .with_context(|| {

@@ -23,6 +23,7 @@ modules! {
     delivery::Delivery,
     private_xml::PrivateXml,
     password::Password,
+    upload::Upload,
     extdisco::ExternalServices,
     disco::Discovery,
     ping::Ping,

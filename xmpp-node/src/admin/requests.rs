@@ -13,6 +13,7 @@ mod jitsi;
 mod majority;
 mod rooms;
 mod stores;
+mod upload;
 mod users;
 
 use futures::future::BoxFuture;

@@ -66,6 +66,33 @@ impl Default for Upload {
     }
 }
 
+impl Upload {
+    /// [`Self::file_bytes`], or its default.
+    #[must_use]
+    pub fn file_limit(&self) -> u64 {
+        let default = if self.bucket.is_some() {
+            1 << 30
+        } else {
+            10 << 20
+        };
+        self.file_bytes.unwrap_or(default)
+    }
+
+    /// [`Self::daily_bytes`], or its default.
+    #[must_use]
+    pub fn daily_limit(&self) -> u64 {
+        self.daily_bytes
+            .unwrap_or_else(|| self.file_limit().saturating_mul(10))
+    }
+
+    /// [`Self::total_bytes`], or its default; `None` if there is no limit.
+    #[must_use]
+    pub fn total_limit(&self) -> Option<u64> {
+        self.total_bytes
+            .or_else(|| self.bucket.is_none().then_some(4 << 30))
+    }
+}
+
 /// A bucket of S3 for uploaded files.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -79,6 +106,6 @@ pub struct UploadBucket {
     pub region: Option<String>,
     /// The id of the access key.
     pub access_key_id: String,
-    /// The access key.
+    /// The access key. A node shows it as empty, and keeps the one in force if it gets an empty one with the same id.
     pub secret_access_key: Secret,
 }

@@ -3,6 +3,7 @@
 mod chat;
 mod domains;
 mod store;
+mod upload;
 
 use super::{BridgeLimits, DomainPart, KnownBridge, Request, RoomSettings, Secret};
 use crate::config::{Fault, cluster_id_fault, domain_fault, international_fault, name_fault};

@@ -54,7 +54,9 @@ impl Module for Discovery {
             (Target::Server, ..) => {
                 // A request to a bridge without a session could only be answered by an error.
                 let bridges = cx.bridges().filter(|(_, it)| it.session.is_some());
-                let components = cx.services().chain(bridges.map(|(domain, _)| domain));
+                let upload = super::upload::listed(cx, iq.domain);
+                let services = cx.services().chain(upload.as_deref());
+                let components = services.chain(bridges.map(|(domain, _)| domain));
                 query.children(
                     components
                         .filter(|it| cx.domain_above(it) == iq.domain)

@@ -13,7 +13,7 @@ impl Node {
             archive: archive::settings(&router).is_on,
             archive_days: archive::settings(&router).days,
             pep: pep::is_on(&router),
-            upload: None,
+            upload: self.upload(&router),
             push: push::is_on(&router),
             password_change: password::is_on(&router),
         }
@@ -21,6 +21,8 @@ impl Node {
 
     pub(super) async fn set_chat(&self, wanted: &Chat) -> Result<(), AdminError> {
         let old = self.chat();
+        // A bucket that cannot be used must leave everything as it is.
+        let upload = self.upload_command(wanted.upload.as_ref()).await?;
         if wanted.archive || wanted.archive_days.is_some() || wanted.pep || wanted.upload.is_some()
         {
             self.require_store().await?;
@@ -38,6 +40,9 @@ impl Node {
         if wanted.pep != old.pep {
             self.configure_cluster(&pep::Command::Enable(wanted.pep).into())
                 .await?;
+        }
+        if let Some(upload) = upload {
+            self.configure_cluster(&upload.into()).await?;
         }
         if wanted.push != old.push {
             self.configure_cluster(&push::Command::Enable(wanted.push).into())
