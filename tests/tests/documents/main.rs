@@ -12,7 +12,7 @@ use anyhow::{Context as _, Result};
 
 /// The documents with commands to run, in this order. The page of the admin API shows generations of secrets, which
 /// need a cluster without removed bridges.
-const DOCUMENTS: [&str; 41] = [
+const DOCUMENTS: [&str; 42] = [
     "README.md",
     "docs/demo.md",
     "docs/one-node.md",
@@ -48,6 +48,7 @@ const DOCUMENTS: [&str; 41] = [
     "docs/store.md",
     "docs/postgresql.md",
     "docs/domains.md",
+    "docs/files.md",
     "docs/monitoring.md",
     "docs/limits.md",
     "docs/conditions.md",
