@@ -158,8 +158,13 @@ async def test_all_members_are_replaced_under_traffic_and_nothing_is_missing(nod
     sent = []
 
     def replace(host, through):
-        # It is refused while the last new member's store is not complete.
-        wait_until(lambda: nodes.ask(through, "remove_member", {"member": {"name": host.name}}) or True, "the member is removed")
+        def is_removed():
+            if is_member := host.name in (peer["name"] for peer in nodes.status(through)["peers"]):
+                # It is refused while the last new member's store is not complete.
+                nodes.ask(through, "remove_member", {"member": {"name": host.name}})
+            return not is_member
+
+        wait_until(is_removed, "the member is removed")
         nodes.stop(host)
         nodes.forget(host)
         nodes.start(host)
