@@ -12,8 +12,9 @@ from pathlib import Path
 
 import pytest
 from conftest import PORT_OFFSET, binaries, free_offset
-from harness import Bridge, client_stream, component_stream, eventually, wait_until
+from harness import Bridge, ClientStream, client_stream, component_stream, eventually, wait_until
 from hosts import Host
+from stream import stanza_error
 from trio import DOMAIN, NAMES, Trio
 
 pytestmark = pytest.mark.harms
@@ -100,11 +101,16 @@ async def say(stream, to, bodies):
     assert not [it for it in await stream.fence(stream.jid, DOMAIN) if it.get("type") == "error"]
 
 
-async def archive(stream):
+def ask(stream, after=""):
+    stream.send(f"<iq type='set' id='mam'><query xmlns='{MAM}'><set xmlns='{RSM}'><max>100</max>{after}</set></query></iq>")
+
+
+async def archive(stream, has_asked=False):
     """The bodies of a whole archive."""
     bodies, after = [], ""
     while True:
-        stream.send(f"<iq type='set' id='mam'><query xmlns='{MAM}'><set xmlns='{RSM}'><max>100</max>{after}</set></query></iq>")
+        if after or not has_asked:
+            ask(stream, after)
         while (answer := await stream.next(within=20)).get("id") != "mam":
             if (result := answer.find(f"{{{MAM}}}result")) is not None:
                 bodies.append(result.findtext(".//{jabber:client}body"))
@@ -275,7 +281,21 @@ async def test_stores_that_are_all_lost_go_on_when_the_administrator_says_so(nod
     await aside(nodes.leader)
     await say(await nodes.login(ann, nodes.hosts[0]), bob, ["waits"])
     await eventually(lambda: all(nodes.state(host) == "gap" for host in nodes.hosts), "the gap is named", 30)
+    phone = await nodes.login(bob, nodes.hosts[0])
+    session = await phone.enable()
+    for _ in range(3):
+        ask(phone)
+    assert [stanza_error(await phone.next(within)) for within in (15, 5, 5)] == ["resource-constraint"] * 3
+    # A query that waits is answered by the node at which its session is resumed.
+    ask(phone)
+    await phone.fence(phone.jid, DOMAIN)
+    phone.abort()
+    resumed = await ClientStream.proved(nodes, nodes.hosts[2], bob, PASSWORD)
+    await resumed.resume(session, phone.handled)
+    nodes.stop(nodes.hosts[0])
     nodes.xmpp(nodes.hosts[1], "store accept-gap --yes")
+    assert await archive(resumed, has_asked=True) == ["waits"]
+    await aside(nodes.start, nodes.hosts[0])
     await aside(nodes.settle)
     for host in nodes.hosts:
         assert await archive(await nodes.login(bob, host)) == ["waits"]

@@ -30,7 +30,7 @@ use arc_swap::{ArcSwap, ArcSwapOption};
 use futures::future::join4;
 use tokio::sync::{Notify, Semaphore, watch};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
-use xmpp_core::modules::store::{Answer, Failure, Query, journal};
+use xmpp_core::modules::store::{Answer, Failure, Query, budget, journal};
 use xmpp_node_api::status::{StoreBackend, StoreState, StoreStatus};
 use xmpp_store::{Database, Error, QUERY_TIME};
 
@@ -55,7 +55,7 @@ const ATTEMPT: Duration = CATCH_UP
     .saturating_add(Duration::from_secs(1));
 /// The pause after no store has answered.
 const RETRY: Duration = Duration::from_millis(100);
-/// A store is slow while one call of its writer has taken so long.
+/// A store is slow while one call of its writer has taken so long, or the writer has been behind for so long.
 const SLOW: Duration = Duration::from_secs(5);
 
 /// See the module documentation.
@@ -89,7 +89,9 @@ struct Shared {
     damage: Option<String>,
     /// When the writer's present call began.
     busy_since: Option<Instant>,
-    /// The records up to this one are given up if no member has them.
+    /// Since when each batch has left records behind.
+    behind_since: Option<Instant>,
+    /// The next attempt to fill the store gives up the records up to this one, if no member has any.
     waived: u64,
 }
 
@@ -293,6 +295,10 @@ impl Store {
                 )
             }
             (Some((state, cause)), ..) => (*state, Some(cause.clone())),
+            _ if shared.behind_since.is_some_and(|it| it.elapsed() >= SLOW) => (
+                StoreState::Slow,
+                Some("records come faster than it writes them".to_owned()),
+            ),
             _ if *self.written.borrow() < trimmed => (StoreState::Filling, None),
             _ => (StoreState::Complete, None),
         };
@@ -305,6 +311,12 @@ impl Store {
             bytes: shared.bytes,
             moving: None,
         })
+    }
+
+    /// Whether records should leave the journal sooner than usual. Files may take only a quarter of it.
+    fn is_journal_filling(&self) -> bool {
+        let budget = budget(&self.applied.router());
+        budget.used > budget.limit / 16
     }
 
     /// How many of the records that the journal has dropped this store lacks.

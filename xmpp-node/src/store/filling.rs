@@ -29,6 +29,11 @@ impl Writer<'_> {
             )));
             return self.write(batch).await;
         }
+        store.lock().behind_since = None;
+        if self.is_still_full().await {
+            return Ok(false);
+        }
+        let waived = std::mem::take(&mut store.lock().waived);
         let mut sources = store.others();
         sources.retain(|it| it.cursor() > after);
         for source in &sources {
@@ -44,7 +49,7 @@ impl Writer<'_> {
                 return Ok(is_written);
             }
         }
-        let through = store.lock().waived.min(trimmed);
+        let through = waived.min(trimmed);
         if through > after {
             warn!(
                 first = after + 1,

@@ -5,6 +5,7 @@
 
 use std::time::Duration;
 
+use tokio::time::timeout;
 use xmpp_core::modules::store::{Settings, budget, journal};
 use xmpp_node_api::status::StoreState;
 
@@ -33,6 +34,10 @@ pub(super) async fn run(store: &Store) {
         let before = trimmed();
         drop(end.wait_for(|end| *end > Some(before)).await);
         ticks::next(PERIOD).await;
+        if store.is_journal_filling() {
+            // A member that does not answer in time counts with what it said before.
+            let _ = timeout(PERIOD, consensus.ask_all()).await;
+        }
         let (voters, plan) = (consensus.voters(), store.plan());
         let told = consensus.members().into_iter().filter_map(|(id, _)| {
             let (is_ready, status) = match id == own {

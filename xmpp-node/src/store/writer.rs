@@ -1,7 +1,8 @@
 //! Feeds the database from the journal.
 //!
-//! A record wakes the writer only after a time of rest. Under traffic it takes all new records every [`PERIOD`], at a moment at which
-//! the node is awake anyway, or at once if a query waits. It syncs every [`SYNC`], and deletes erased rows between its writes.
+//! A record wakes the writer only after a time of rest. Under traffic it looks every [`PERIOD`], when the node is awake anyway. It writes
+//! if a query waits, if [`WORTH`] records have gathered, and before each sync. It syncs every [`SYNC`], or at each look while the journal
+//! fills. It deletes erased rows between its writes.
 //!
 //! After an error it opens the database again and goes on at its cursor, so no record is written twice or left out.
 
@@ -17,8 +18,10 @@ use xmpp_store::{Batch, Database, Error};
 use super::{Store, blocking};
 use crate::ticks;
 
-/// How long records gather. Each transaction writes a page of the index for each collection that it touches.
+/// How long records gather at least.
 pub(super) const PERIOD: Duration = Duration::from_millis(250);
+/// Each transaction writes a page of the index for each collection that it touches, so few records are not worth one.
+const WORTH: u64 = 512;
 /// A little less than four periods, so that a late tick does not make them five.
 const SYNC: Duration = Duration::from_millis(900);
 /// The bytes of one transaction, unless one record has more.
@@ -54,13 +57,19 @@ pub(super) async fn run(store: &Store) {
         } else {
             StoreState::Failed
         };
+        store.lock().behind_since = None;
         store.set_obstacle(Some((state, error.to_string())));
         if let Error::Damaged(_) | Error::Foreign(_) = error {
             store.note_damage(&error);
         }
         // Closing may wait for the disk.
         let database = store.lock().database.take();
-        let _ = store.work(move || Ok(drop(database))).await;
+        let _ = store
+            .work(move || {
+                drop(database);
+                Ok(())
+            })
+            .await;
         if store.is_replaceable() {
             let embedded = store.embedded.clone();
             match store.work(move || embedded.set_aside()).await {
@@ -121,17 +130,21 @@ impl<'a> Writer<'a> {
                 self.store.lock().damage.clone().unwrap_or_default(),
             ));
         }
+        let began = Instant::now();
         let has_more = match self.store.next_batch(self.written) {
             Ok((batch, has_more)) => {
                 let is_written = self.write(batch).await?;
                 if is_written {
                     self.note_complete().await?;
                 }
+                let mut shared = self.store.lock();
+                shared.behind_since =
+                    (is_written && has_more).then(|| shared.behind_since.unwrap_or(began));
                 is_written && has_more
             }
             Err(trimmed) => self.fill(trimmed).await?,
         };
-        if self.synced.0 < self.written && self.synced.1.elapsed() >= SYNC {
+        if self.synced.0 < self.written && self.is_sync_due(began) {
             self.sync().await?;
         }
         if self.purge_at.is_some_and(|at| at <= Instant::now()) {
@@ -141,6 +154,31 @@ impl<'a> Writer<'a> {
             self.wait().await;
         }
         Ok(())
+    }
+
+    fn is_sync_due(&self, now: Instant) -> bool {
+        now >= self.synced.1
+            + if self.store.is_journal_filling() {
+                PERIOD / 2
+            } else {
+                SYNC
+            }
+    }
+
+    /// Whether the last write has found the disk full, and it still is.
+    pub(super) async fn is_still_full(&self) -> bool {
+        let was_full = matches!(self.store.lock().obstacle, Some((StoreState::Full, _)));
+        let (embedded, snapshot) = (
+            self.store.embedded.clone(),
+            self.store.consensus.snapshot_bytes(),
+        );
+        was_full
+            && matches!(
+                self.store
+                    .work(move || embedded.require_space(snapshot))
+                    .await,
+                Err(Error::Full(_))
+            )
     }
 
     /// Returns false if the disk has too little space. The store stays open then, to be read and purged.
@@ -230,7 +268,12 @@ impl<'a> Writer<'a> {
                         .await,
                 );
             }
-            ticks::next(PERIOD).await;
+            let end = self.store.applied.journal_end();
+            let is_worth = || *end.borrow() >= Some(self.written + WORTH);
+            ticks::next(if is_hindered { RETRY } else { PERIOD }).await;
+            while !is_hindered && !is_worth() && !self.is_sync_due(Instant::now()) {
+                ticks::next(PERIOD).await;
+            }
         };
         tokio::select! {
             () = records => {}

@@ -6,8 +6,9 @@
 use std::collections::BTreeSet;
 
 use futures::future::{join, join_all};
+use xmpp_core::modules::store::journal;
 use xmpp_node_api::admin::{AdminError, Decision, ErrorCode};
-use xmpp_node_api::status::{Health, NodeStatus};
+use xmpp_node_api::status::{Health, NodeStatus, StoreState};
 
 use super::stores;
 use crate::node::Node;
@@ -75,6 +76,7 @@ impl Node {
     /// The status, after these members were examined.
     async fn examined(&self, ids: &BTreeSet<u64>) -> NodeStatus {
         let consensus = &self.consensus;
+        let trimmed = journal(&self.streams.applied.router()).trimmed();
         let others = ids.iter().filter(|id| **id != consensus.local.id);
         let others = join_all(others.map(async |id| (*id, consensus.examine(*id).await)));
         let own = async {
@@ -84,7 +86,14 @@ impl Node {
         };
         let (answers, ()) = join(others, own).await;
         let mut status = self.status();
-        for (id, health) in answers {
+        for (id, mut health) in answers {
+            // A member that still applies old entries does not know yet what its store lacks.
+            let store = health.as_mut().and_then(|it| it.store.as_mut());
+            if let Some(store) =
+                store.filter(|it| it.state == StoreState::Complete && it.cursor < trimmed)
+            {
+                store.state = StoreState::Filling;
+            }
             let peer = status.peers.iter_mut().find(|peer| peer.id.0 == id);
             if let Some(peer) = peer {
                 peer.health = health;
