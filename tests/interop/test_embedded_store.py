@@ -14,7 +14,6 @@ import pytest
 from conftest import PORT_OFFSET, binaries, free_offset
 from harness import Bridge, ClientStream, client_stream, component_stream, eventually, wait_until
 from hosts import Host
-from stream import stanza_error
 from trio import DOMAIN, NAMES, Trio
 
 pytestmark = pytest.mark.harms
@@ -44,6 +43,10 @@ class Nodes(Trio):
 
     def join(self, host, through):
         self.xmpp(host, f"cluster join {through.address}:{7222 + self.offset}")
+
+    @staticmethod
+    def pid(host):
+        return int((host.directory / "data/lock").read_text())
 
     def state(self, host):
         return self.status(host)["store"]["state"]
@@ -133,7 +136,7 @@ async def test_another_node_answers_with_all_that_was_accepted_also_while_the_se
         await say(sender, bob, [number])
         assert await archive(readers[number % 2]) == list(map(str, range(number + 1)))
     await say(sender, bob, ["last"])
-    pid = int((leader.directory / "data/lock").read_text())
+    pid = nodes.pid(leader)
     os.kill(pid, signal.SIGSTOP)
     try:
         assert (await archive(readers[0]))[-1] == "last"
@@ -171,6 +174,7 @@ async def test_all_members_are_replaced_under_traffic_and_nothing_is_missing(nod
             return not is_member
 
         wait_until(is_removed, "the member is removed")
+        os.kill(nodes.pid(host), signal.SIGKILL)
         nodes.stop(host)
         nodes.forget(host)
         nodes.start(host)
@@ -181,8 +185,8 @@ async def test_all_members_are_replaced_under_traffic_and_nothing_is_missing(nod
         reader.send("<presence/>")
         replaced = asyncio.ensure_future(aside(replace, host, nodes.hosts[at - 1]))
         while not replaced.done():
-            sent += (bodies := [f"{len(sent) + number} {'x' * 2000}" for number in range(3)])
-            await say(sender, bob, bodies)
+            sent.append(f"{len(sent)} {'x' * 4000}")
+            await say(sender, bob, sent[-1:])
             await asyncio.wait([replaced], timeout=0.05)
         await replaced
     await aside(nodes.settle)
@@ -285,7 +289,8 @@ async def test_stores_that_are_all_lost_go_on_when_the_administrator_says_so(nod
     session = await phone.enable()
     for _ in range(3):
         ask(phone)
-    assert [stanza_error(await phone.next(within)) for within in (15, 5, 5)] == ["resource-constraint"] * 3
+    for within in 15, 5, 5:
+        assert (await phone.next(within)).find(".//{*}resource-constraint") is not None
     # A query that waits is answered by the node at which its session is resumed.
     ask(phone)
     await phone.fence(phone.jid, DOMAIN)
