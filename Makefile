@@ -24,7 +24,7 @@ test-quick: ## run the tests that need no cluster and no foreign software
 interop: ## run only the tests with foreign software
 	@scripts/require test && scripts/claim && scripts/test interop
 
-interop-slow: ## run the slow tests: crowded rooms, proxies, an upgrade with clients; needs nginx and traefik
+interop-slow: ## run the slow tests: crowded rooms, proxies, an upgrade with clients; needs nginx, traefik and micromamba
 	@scripts/require test && scripts/claim && XMPP_RELEASES=$$(scripts/releases) PYTEST_ADDOPTS='-m slow -s' scripts/test interop
 
 conformance: ## compare component streams and rooms of this server, Prosody and ejabberd, and write docs/conformance.md

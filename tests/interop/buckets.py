@@ -53,13 +53,18 @@ class Bucket:
         query = (query or {}) | {f"X-Amz-{name}": it for name, it in (fields | {"Expires": "60", "SignedHeaders": "host"}).items()}
         query["X-Amz-Signature"] = signature(method, path, query, {"host": host})
         url, kind = f"http://{host}{path}?{urllib.parse.urlencode(query)}", {"Content-Type": "application/octet-stream"}
-        with urllib.request.urlopen(urllib.request.Request(url, body, kind, method=method), timeout=CEILING) as answer:
+        with urllib.request.urlopen(urllib.request.Request(url, body, kind, method=method), timeout=6 * CEILING) as answer:
             return answer.read().decode()
 
     def paths(self) -> set[str]:
         """Those of all objects; the mock shows only the first two."""
         listed = self.ask("GET", f"/{NAME}/", query={"list-type": "2"})
         return {f"/{NAME}/{key}" for key in re.findall("<Key>(.*?)</Key>", listed)}
+
+    def has_only(self, *paths: str) -> bool:
+        found = self.paths()
+        assert found == set(paths), found
+        return True
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -140,6 +145,10 @@ def seaweedfs(port: int, directory: Path) -> Iterator[Bucket]:
         try:
             bucket = Bucket(port)
             wait_until(lambda: [bucket.ask("PUT", f"/{NAME}")], "SeaweedFS has the bucket", within=6 * CEILING)
+            # Its first write makes a volume, and the second waits about ten seconds for the others.
+            for _ in range(2):
+                bucket.ask("PUT", f"/{NAME}/first", bytes(4096))
+            bucket.ask("DELETE", f"/{NAME}/first")
             yield bucket
         finally:
             process.kill()

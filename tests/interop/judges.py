@@ -45,7 +45,7 @@ def debian(package):
 #: Software: version, language, what it is and does here.
 JUDGES = {
     "Smack": (lambda: maven("smack-integration-test"), "Java", "its own integration tests, connections spread over three nodes"),
-    "slixmpp": (lambda: python("slixmpp"), "Python", "components and clients: traffic, stanza errors, kills, resumption"),
+    "slixmpp": (lambda: python("slixmpp"), "Python", "components and clients: traffic, stanza errors, kills, resumption, an upload"),
     "slixmpp with a certificate": (lambda: python("slixmpp"), "Python", "a client that authenticates by EXTERNAL"),
     "aioxmpp": (lambda: python("aioxmpp"), "Python", "clients: messages, contacts, service discovery, a kill"),
     "xmpp.js client": (lambda: npm("@xmpp/client"), "JavaScript", "a client whose node is killed under it"),
@@ -53,7 +53,7 @@ JUDGES = {
     "xmpp.js component": (lambda: npm("@xmpp/component"), "JavaScript", "a component behind the sidecar, its node killed"),
     "tokio-xmpp": (lambda: crate("tokio-xmpp"), "Rust", "a client with SCRAM-SHA-256-PLUS whose node is killed under it"),
     "libstrophe": (lambda: debian("libstrophe0"), "C", "a client whose node is killed under it"),
-    "go-sendxmpp": (lambda: debian("go-sendxmpp"), "Go", "a client that sends its password itself (PLAIN)"),
+    "go-sendxmpp": (lambda: debian("go-sendxmpp"), "Go", "a client that sends its password itself (PLAIN), and uploads a file"),
     "biboumi": (lambda: debian("biboumi"), "C++", "an IRC gateway, unmodified, behind the sidecar; leader and nodes killed"),
     "slidge": (slidge, "Python", "gateways to other networks, unmodified, behind the sidecar: registration, chats; leader and nodes killed"),
     "testssl.sh": (lambda: debian("testssl.sh"), "", "what TLS of the client ports is worth"),

@@ -26,6 +26,7 @@ from web import browser
 demo = pytest.fixture(scope="module")(conftest.demo.__wrapped__)
 
 PIXEL = base64.b64decode("iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mP8z8BQDwAEhQGAhKmMIQAAAABJRU5ErkJggg==")
+OFFLINE = "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.*"
 SCRIPT = "localStorage.ran = 1"
 PAGE = f"<!doctype html><script>{SCRIPT}</script>"
 SVG = f"<svg xmlns='http://www.w3.org/2000/svg'><script>{SCRIPT}</script></svg>"
@@ -163,7 +164,7 @@ async def test_chromium_uploads_and_shows_a_picture_but_runs_no_file(cluster: Cl
     async def app(route: Route) -> None:
         await route.fulfill(content_type="text/html", body=PAGE if route.request.url.endswith("/trusted") else "<!doctype html>")
 
-    async with browser(cluster, "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.*") as visit:
+    async with browser(cluster, OFFLINE) as visit:
         visited = await visit(origin)
         page = visited.page
         await page.route("**/app/*", app)
@@ -184,7 +185,8 @@ async def test_chromium_uploads_and_shows_a_picture_but_runs_no_file(cluster: Cl
         for kind in ("image/png", "text/plain"):
             await page.goto(await upload(PAGE, kind))
         await visited.to("/app/")
-        load = "src => new Promise(end => document.head.append(Object.assign(document.createElement('script'), {src, onload: end, onerror: end})))"
+        script = "Object.assign(document.createElement('script'), {src, onload: end, onerror: end})"
+        load = f"src => new Promise(end => document.head.append({script}))"
         for kind in ("text/javascript", "text/plain"):
             assert await page.evaluate(f"{load}.then(it => it.type)", await upload(SCRIPT, kind)) == "error"
         assert await page.evaluate("localStorage.ran") is None

@@ -15,8 +15,9 @@ import buckets
 from buckets import SECRET, Bucket
 from harness import Cluster, Harness, SingleNode, eventually
 from meeting import Refused, admin
-from test_upload import PAGE, demo  # noqa: F401
+from test_upload import OFFLINE, PAGE, PIXEL, demo  # noqa: F401
 from uploads import Web, person, slot
+from web import browser
 
 DAY = 86_400
 
@@ -81,7 +82,7 @@ async def test_clients_use_signed_urls_and_a_new_leader_deletes_the_files_of_a_u
     await eventually(lambda: cluster.node(leader.name).pid != leader.pid, "the node runs again")
     await cluster.whole()
     bucket.is_down = False
-    await eventually(lambda: bucket.paths() == {path_of(location)}, "only the file of the other user is left", within=40)
+    await eventually(lambda: bucket.has_only(path_of(location)), "only the file of the other user is left", within=40)
     assert (await web.ask("GET", location)).body == large
 
 
@@ -105,7 +106,7 @@ async def test_files_expire_in_the_bucket_and_in_the_store(harness: Harness, buc
         assert [(await web.ask("GET", it)).status for it in (embedded, old[0].get)] == [200, 302]
 
         admin(node, "set_chat", upload={"url": url, "days": 1})
-        await eventually(lambda: bucket.paths() == {"/files/backup", path_of(new.put)}, "the old files are deleted")
+        await eventually(lambda: bucket.has_only("/files/backup", path_of(new.put)), "the old files are deleted")
         assert [(await web.ask("GET", it)).status for it in (embedded, old[0].get, new.get)] == [404, 404, 302]
 
 
@@ -142,3 +143,18 @@ async def test_a_bucket_that_anybody_can_read_is_refused(harness: Harness) -> No
             with pytest.raises(Refused, match="anybody can read it"):
                 admin(node, "set_chat", upload={"url": "https://chat.example.test", "bucket": bucket.settings()})
         assert bucket.objects == {}
+
+
+@pytest.mark.slow
+async def test_chromium_follows_a_link_to_a_picture_and_only_saves_a_page(harness: Harness, bucket: Bucket) -> None:
+    async with node_with_clock(harness) as (node, url):
+        admin(node, "set_chat", upload={"url": url, "bucket": bucket.settings()})
+        web, stream = Web(node), await person(node)
+        async with browser(node, OFFLINE) as visit:
+            page = (await visit(url)).page
+            async with page.expect_download():
+                await page.evaluate("url => { location = url }", await web.upload(stream, PAGE.encode(), "a.html", "text/html"))
+            for kind in ("image/png", "text/plain", "video/mp4"):
+                await page.goto(await web.upload(stream, PAGE.encode(), "a.html", kind))
+            await page.goto(await web.upload(stream, PIXEL, "a.png", "image/png"))
+            assert await page.evaluate("[location.port, document.images[0].naturalWidth, localStorage.ran]") == [str(bucket.port), 1, None]

@@ -24,6 +24,7 @@ mod sessions;
 mod simulation;
 mod snapshots;
 mod traffic;
+mod upload;
 mod users;
 mod with_store;
 

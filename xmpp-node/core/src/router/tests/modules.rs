@@ -59,6 +59,7 @@ fn used() -> Place {
         &crate::modules::jitsi::Command::Set(Some(site.into())).into(),
     );
     place.enter("ann");
+    upload::use_upload(&mut place);
     place.forget();
     place
 }
