@@ -2,7 +2,7 @@
 //! users all follow from the list in this file.
 //!
 //! Hooks run in the order of the list, so the order is a rule that all nodes must share. A module that only answers IQs can go anywhere.
-//! Among the others, `blocking` must come before all that deliver, `archive` before `carbons`, `jitsi` before `muc`, and all that ask whether a leaving client was available must
+//! Among the others, `blocking` must come before all that deliver, `archive` before `carbons`, `pep` before `caps` and `jitsi`, `jitsi` before `muc`, and all that ask whether a leaving client was available must
 //! come before `presence`.
 
 use crate::module::{Entry, Listed, Module, modules};
@@ -14,6 +14,7 @@ modules! {
     carbons::Carbons,
     roster::Rosters,
     pep::Pep,
+    caps::Capabilities,
     jitsi::Jitsi,
     muc::Muc,
     last_activity::LastActivity,

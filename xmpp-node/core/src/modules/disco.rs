@@ -77,6 +77,7 @@ impl Module for Discovery {
                 let ids = (cx.level() >= Level::CONFORMANCE).then_some(ns::STANZA_ID);
                 query.children([
                     identity.empty(),
+                    super::pep::identity(cx, user),
                     features(
                         [ns::DISCO_INFO]
                             .into_iter()

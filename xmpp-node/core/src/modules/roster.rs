@@ -104,6 +104,12 @@ pub(super) fn has_contact(router: &Router, user: BareJid<'_>, contact: &str) -> 
         .is_some_and(|it| it.get(contact).is_some())
 }
 
+/// The groups into which a user has put a contact.
+pub(super) fn groups_of<'a>(router: &'a Router, user: BareJid<'_>, contact: &str) -> &'a [String] {
+    let contact = router.user_state(THIS, user).and_then(|it| it.get(contact));
+    contact.map_or(&[], |it| &it.groups)
+}
+
 /// The JIDs of the chosen contacts of a user.
 pub(super) fn contacts(
     router: &Router,

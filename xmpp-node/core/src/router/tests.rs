@@ -15,6 +15,7 @@ mod levels;
 mod limits;
 mod modules;
 mod password;
+mod pep;
 mod push;
 mod recovery;
 mod rooms;

@@ -7,11 +7,12 @@
 use serde::{Deserialize, Serialize};
 
 use super::admin::check_space_for_affiliation;
-use super::broadcast::{broadcast_each, send_final_to_all};
+use super::broadcast::{broadcast_each, broadcast_occupant, send_final_to_all};
 use super::departures::{end_if_empty, remove_full};
 use super::history::HistoryEntry;
 use super::join::put_new_room;
 use super::owner::configure_room;
+use super::presence::change_occupant;
 use super::{
     Affiliation, Occupant, ROOMS, RoomSettings, THIS, change_room, find_occupant, find_room,
 };
@@ -156,6 +157,19 @@ pub(in crate::modules) fn set_subject(cx: &mut Effects<'_>, room: BareJid<'_>, s
     };
     change_room(cx, room, |room| room.subject = Some(entry));
     send_to_each(cx, room, &stanza, |_, _| true);
+}
+
+/// Replaces the presence of an occupant if `change` returns another one, and tells the room.
+pub(in crate::modules) fn renew_presence(
+    cx: &mut Effects<'_>,
+    room: BareJid<'_>,
+    nick: &str,
+    change: impl FnOnce(&RoutedStanza) -> Option<RoutedStanza>,
+) {
+    if let Some(new) = find_occupant(cx, room, nick).and_then(|it| change(&it.presence)) {
+        change_occupant(cx, room, nick, |it| it.presence = new.into());
+        broadcast_occupant(cx, room, nick, ("", ""));
+    }
 }
 
 /// Sends a stanza without `to` to the occupants that `chosen` accepts. Those who have no space for it leave.

@@ -8,7 +8,7 @@ use std::borrow::Cow;
 use super::admin::{handle_admin_get, handle_admin_set};
 use super::broadcast::{broadcast_each, occupant_id, send_final};
 use super::departures::remove_full;
-use super::discovery::{describe_room, list_occupants};
+use super::discovery::{describe_room, known_room, list_occupants};
 use super::errors::handle_error;
 use super::guards::{guard_request, has_guards};
 use super::history::HistoryEntry;
@@ -17,12 +17,15 @@ use super::owner::{handle_owner_iq, show_settings};
 use super::presence::is_ours;
 use super::registration::{register, show_registration};
 use super::shared_nicks::copy_private;
-use super::{Occupant, Role, RoomRequest, THIS, bare_address, change_room, find_room, may_replace};
+use super::{
+    Affiliation, Occupant, Role, RoomRequest, THIS, bare_address, change_room, find_room,
+    may_replace,
+};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::Outcome;
 use crate::modules::presence::PRESENCE_BYTES;
-use crate::modules::{archive, blocking as blocklists, push};
+use crate::modules::{archive, blocking as blocklists, pep, push};
 use crate::ns;
 use crate::router::{Effects, Level, Router, SessionId};
 use crate::stanza::{Kind, RoutedStanza};
@@ -65,6 +68,17 @@ pub(super) fn handle_iq(
             (Some("set"), ns::MUC_OWNER) => handle_owner_iq(cx, request),
             (Some("get"), ns::REGISTER) => show_registration(cx, request),
             (Some("set"), ns::REGISTER) => register(cx, request),
+            (Some("get" | "set"), pep::VCARD) if pep::is_on(cx) => {
+                known_room(cx, request)?;
+                let is_owner = request.affiliation(cx) == Affiliation::Owner;
+                Ok(pep::ask_room(
+                    cx,
+                    request.sender,
+                    stanza,
+                    request.room,
+                    is_owner,
+                ))
+            }
             _ => Err(StanzaCondition::ServiceUnavailable),
         };
     };
@@ -232,6 +246,11 @@ pub(super) fn pass_on(
         .ok_or(StanzaCondition::ItemNotFound)?;
     if has_guards(cx) && blocklists::has_blocked(cx, target.address.as_str(), &from) {
         return Err(StanzaCondition::ServiceUnavailable);
+    }
+    if target.session.is_some()
+        && let Some(outcome) = pep::ask_occupant(cx, request.sender, request.stanza)
+    {
+        return Ok(outcome);
     }
     // An IQ has exactly one child (RFC 6120, 8.2.3).
     let insert = match message {

@@ -48,6 +48,7 @@ fn used() -> Place {
         place.ask("ann", kind, ANN, payload);
     }
     use_chat(&mut place);
+    pep::use_pep(&mut place);
     set_contacts(&mut place, "admin", &["xmpp:admin@example.test"]);
     let site = crate::modules::jitsi::Site {
         domain: DOMAIN.to_owned(),
