@@ -60,6 +60,9 @@ JUDGES = {
     "sslscan": (lambda: debian("sslscan"), "", "versions and ciphers of TLS"),
     "xmpp-dns": (lambda: debian("xmpp-dns"), "Go", "SRV records of clients, and a connection to each node both ways"),
     "Converse.js": (lambda: npm("converse.js", "converse"), "JavaScript", "two people in a chat room; the node of one is killed"),
+    "Converse.js and slixmpp-omemo": (
+        lambda: python("slixmpp-omemo"), "", "OMEMO and pictures between strangers; the leader is killed; history on a second device"
+    ),
     "lib-jitsi-meet": (jitsi, "JavaScript", "a call of two browsers; lobby, moderation, breakout rooms, statistics; nodes are killed"),
     "lib-jitsi-meet of 2022": (
         lambda: jitsi("test_jitsi_library.py"), "JavaScript", "lobby, moderation, breakout rooms and statistics; the leader is killed"

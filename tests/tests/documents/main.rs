@@ -12,7 +12,7 @@ use anyhow::{Context as _, Result};
 
 /// The documents with commands to run, in this order. The page of the admin API shows generations of secrets, which
 /// need a cluster without removed bridges.
-const DOCUMENTS: [&str; 42] = [
+const DOCUMENTS: [&str; 43] = [
     "README.md",
     "docs/demo.md",
     "docs/one-node.md",
@@ -47,6 +47,7 @@ const DOCUMENTS: [&str; 42] = [
     "docs/jitsi.md",
     "docs/store.md",
     "docs/postgresql.md",
+    "docs/pep.md",
     "docs/domains.md",
     "docs/files.md",
     "docs/monitoring.md",

@@ -188,8 +188,14 @@ impl Module for Pep {
             _ if !is_on(router) => &[],
             Entity::Room(_) => &[VCARD],
             Entity::User(user) if router.is_anonymous(user) => &[],
-            // Some clients ask the domain, and others their own JID.
-            _ => discovery::FEATURES,
+            Entity::User(_) => discovery::FEATURES,
+            // The domain has no nodes, but some clients ask it what the nodes of its users can do.
+            Entity::Server(_) => &[
+                PUBSUB,
+                "http://jabber.org/protocol/pubsub#access-whitelist",
+                "http://jabber.org/protocol/pubsub#publish-options",
+                VCARD,
+            ],
         }
     }
 

@@ -109,7 +109,8 @@ impl List {
                 )
             });
             match item.filter(|it| it.inline().is_some_and(|it| it.len() <= READ_BYTES)) {
-                Some(item) if !seen.insert(item.id.clone()) => {}
+                // The older form may name a room twice, such as with two nicks.
+                Some(item) if !seen.insert(item.id.clone()) => rest += Xml::checked(child.whole),
                 Some(item) if items.len() < ITEMS.into() => items.push(item),
                 other => {
                     is_cut |= other.is_some();

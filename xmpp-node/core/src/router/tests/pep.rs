@@ -195,6 +195,7 @@ fn announce(place: &mut Place, user: &str, hash: &str, nodes: &[&str]) -> bool {
     else {
         return false;
     };
+    drop(queue);
     let features = nodes
         .iter()
         .map(|it| format!("<feature var='{it}+notify'/>"))

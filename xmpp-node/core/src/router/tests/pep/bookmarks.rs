@@ -99,6 +99,17 @@ fn xep_0402_5_3_an_older_client_changes_only_what_it_means_to_change() {
 }
 
 #[test]
+fn private_storage_keeps_a_second_bookmark_of_one_room() {
+    let mut world = World::new();
+    let both = private(
+        "<conference jid='a@m' autojoin='true'></conference><conference jid='a@m' name='B'/>",
+    );
+    world.request("ann", "set", ANN, &both);
+    assert_eq!(world.request("ann", "get", ANN, &private("")), both);
+    assert_eq!(world.ids("ann", NODE), "a@m");
+}
+
+#[test]
 fn bookmarks_are_private_whatever_a_client_asks_for() {
     let mut world = World::new();
     world.befriend("bob");
