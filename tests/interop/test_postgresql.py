@@ -201,6 +201,9 @@ async def restored_is_equal(nodes: Nodes, server: Postgres | None, users: list[s
             with pytest.raises(AssertionError, match="has the store of another cluster, original"):
                 move(twin, server)
             assert stored(server, "twin") == 0
+        # A planned stop would wait for the streams.
+        for host in first, second:
+            os.kill(pid(host), signal.SIGKILL)
 
 
 async def test_the_store_moves_back_to_sqlite_and_keeps_it_when_the_log_is_applied_again(nodes: Nodes, server: Postgres) -> None:

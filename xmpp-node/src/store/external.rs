@@ -21,6 +21,8 @@ use crate::sealing::{SealingError, SealingKey};
 
 /// How long the journal keeps what a server has committed, while it has space. So a standby that takes over gets the last commits again.
 const KEPT: Duration = Duration::from_secs(10);
+/// How the cause in the status of a complete store begins if the target of a move does not do its work.
+pub(super) const WAITS: &str = "the move waits: ";
 /// What a sealed login is bound to. No bridge or user has this name.
 const LABEL: &str = "the store's database";
 
@@ -286,7 +288,7 @@ impl Store {
         let (moving, waits) = match (&plan.target, &plan.backend.target) {
             (Some(it), _) => (
                 Some((StoreBackend::Postgresql, it.cursor())),
-                it.seen().obstacle.clone().map(|it| it.1),
+                it.obstacle().map(|it| it.1),
             ),
             (None, Some(_)) => (
                 Some((StoreBackend::Sqlite, embedded.cursor)),
@@ -314,7 +316,7 @@ impl Store {
                 .former
                 .first()
                 .map(|it| format!("PostgreSQL at {} is still to be emptied", it.server.place));
-            status.cause = waits.map(|it| format!("the move waits: {it}")).or(left);
+            status.cause = waits.map(|it| format!("{WAITS}{it}")).or(left);
         }
         status
     }

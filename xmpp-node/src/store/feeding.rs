@@ -12,7 +12,7 @@ use xmpp_core::modules::store::{Change, journal};
 use xmpp_node_api::status::StoreState;
 use xmpp_store::{Batch, Error};
 
-use super::external::{External, Plan};
+use super::external::{External, Plan, WAITS};
 use super::writer::{PERIOD, RETRY};
 use super::{PATIENCE, Store};
 use crate::ticks;
@@ -160,15 +160,30 @@ impl Feeder<'_> {
         if batch.through > after {
             self.write(batch).await?;
         }
-        self.external.set_obstacle(None);
         if self.is_target && !has_more {
-            self.store.arrive(self.plan, self.external.cursor()).await;
-            self.look_at = Instant::now() + RETRY;
+            self.finish().await;
+        } else {
+            self.external.set_obstacle(None);
         }
         if self.must_purge {
             self.must_purge = self.external.work(|it| it.purge()).await?;
         }
         Ok(has_more || self.must_purge)
+    }
+
+    /// Ends the move once the other members have reached the target too, since each of them may lead next.
+    async fn finish(&mut self) {
+        let others = self.store.others();
+        let hindered = others.iter().find_map(|it| {
+            let cause = it.store.cause.as_ref()?.strip_prefix(WAITS)?;
+            Some((StoreState::Slow, format!("{}: {cause}", it.name)))
+        });
+        let is_ready = hindered.is_none() && others.iter().all(|it| it.store.moving.is_some());
+        self.external.set_obstacle(hindered);
+        if is_ready {
+            self.store.arrive(self.plan, self.external.cursor()).await;
+        }
+        self.look_at = Instant::now() + PERIOD;
     }
 
     /// Records that the journal has dropped: those of the present database, or none in place of those that an administrator has given up.

@@ -144,18 +144,19 @@ async fn scan(
     let peer = query.peer.as_deref().map(str::as_bytes);
     let numbers: Vec<i64> = named.iter().map(|(_, number)| *number).collect();
     let wanted = query.limit.min(PAGE_ROWS) as usize;
-    let (order, most) = (
-        if query.backwards {
-            "time DESC, number DESC"
-        } else {
-            "time, number"
-        },
-        if query.words.is_empty() {
-            wanted + 1
-        } else {
-            ROWS
-        },
-    );
+    // Rows with known numbers are sorted, and not looked for in the order of the whole collection.
+    let time = if numbers.is_empty() {
+        "time"
+    } else {
+        "time + 0"
+    };
+    let direction = if query.backwards { "DESC" } else { "ASC" };
+    let order = &format!("{time} {direction}, number {direction}");
+    let most = if query.words.is_empty() {
+        wanted + 1
+    } else {
+        ROWS
+    };
     loop {
         // Only numbers are written into the statement. The plain range of times lets the index end the scan.
         let selected = format!(

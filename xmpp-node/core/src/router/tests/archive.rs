@@ -1,5 +1,6 @@
 //! The archives of users. Those of rooms are in `rooms`.
 
+mod moves;
 mod rooms;
 
 use std::ops::{Deref, DerefMut};
