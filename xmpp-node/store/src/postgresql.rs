@@ -181,7 +181,7 @@ impl Database for Postgresql {
             Ok(Some(cursor))
         };
         loop {
-            if let Some(cursor) = self.writing(&step)? {
+            if let Some(cursor) = self.writing(step)? {
                 return Ok(cursor);
             }
         }

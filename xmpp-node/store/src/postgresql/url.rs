@@ -63,11 +63,8 @@ impl Server {
             return Err("the URL must name a user and a host".to_owned());
         }
         let roots = ca.map(roots).transpose()?;
-        let mode = mode.unwrap_or(if ca.is_some() {
-            "verify-full"
-        } else {
-            "prefer"
-        });
+        let default = ca.map_or("prefer", |_| "verify-full");
+        let mode = mode.unwrap_or(default);
         config.ssl_mode(match mode {
             "disable" => SslMode::Disable,
             "allow" | "prefer" => SslMode::Prefer,
