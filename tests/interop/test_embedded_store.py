@@ -6,6 +6,7 @@ import re
 import shutil
 import signal
 import tempfile
+from collections.abc import Awaitable, Callable, Iterable, Iterator
 from contextlib import ExitStack
 from itertools import count
 from pathlib import Path
@@ -29,32 +30,32 @@ class Nodes(Trio):
 
     domain = DOMAIN
 
-    def __init__(self, directory, net="127.0.3"):
+    def __init__(self, directory: Path, net: str = "127.0.3") -> None:
         hosts = [Host(name, f"{net}.{at + 1}", directory / name, []) for at, name in enumerate(NAMES)]
         super().__init__(directory, binaries(), hosts, Host("others", f"{net}.9", directory / "others", []))
         self.ca, self.offset = self.authority.certificate, free_offset(PORT_OFFSET - 10_000)
         for host in hosts:
             host.component, host.client_direct = (host.address, 5223 + self.offset), (host.address, 5221 + self.offset)
 
-    def configure(self, host, more=""):
+    def configure(self, host: Host, more: str = "") -> None:
         super().configure(host, more)
         file = host.directory / "node.toml"
         file.write_text(re.sub(r'"(?:\[::\]|[\d.]+):(\d+)"', lambda it: f'"{host.address}:{int(it[1]) + self.offset}"', file.read_text()))
 
-    def join(self, host, through):
+    def join(self, host: Host, through: Host) -> None:
         self.xmpp(host, f"cluster join {through.address}:{7222 + self.offset}")
 
     @staticmethod
-    def pid(host):
+    def pid(host: Host) -> int:
         return int((host.directory / "data/lock").read_text())
 
-    def state(self, host):
+    def state(self, host: Host) -> str:
         return self.status(host)["store"]["state"]
 
-    def settle(self, hosts=None):
+    def settle(self, hosts: list[Host] | None = None) -> None:
         """Waits until these stores have all records, and the journal has dropped them."""
 
-        def settled():
+        def settled() -> bool:
             for status in map(self.status, hosts or self.hosts):
                 store = status["store"]
                 assert store["state"] == "complete" and store["cursor"] == store["last"], store
@@ -63,22 +64,22 @@ class Nodes(Trio):
 
         wait_until(settled, "the journal is empty")
 
-    def users(self):
+    def users(self) -> list[str]:
         names = [f"user{next(NUMBERS)}" for _ in range(2)]
         for name in names:
             self.ask(self.hosts[0], "put_user", {"name": name, "password": PASSWORD})
         return [f"{name}@{DOMAIN}" for name in names]
 
-    def login(self, jid, host):
+    def login(self, jid: str, host: Host) -> Awaitable[ClientStream]:
         return client_stream(self, jid, PASSWORD, at=host)
 
-    def with_text(self, text):
+    def with_text(self, text: str) -> list[str]:
         files = (path for host in self.hosts for path in (host.directory / "data").rglob("*") if path.is_file())
         return [str(path.relative_to(self.directory)) for path in files if text.encode() in path.read_bytes()]
 
 
 @pytest.fixture(scope="module")
-def nodes():
+def nodes() -> Iterator[Nodes]:
     directory = Path(tempfile.mkdtemp(prefix="store-", dir="/tmp"))
     with ExitStack() as stack:
         stack.callback(shutil.rmtree, directory, ignore_errors=True)
@@ -97,18 +98,18 @@ def nodes():
         yield made
 
 
-async def say(stream, to, bodies):
+async def say(stream: ClientStream, to: str, bodies: Iterable[object]) -> None:
     """Returns when the messages are accepted."""
     for body in bodies:
         stream.send(f"<message type='chat' to='{to}'><body>{body}</body></message>")
     assert not [it for it in await stream.fence(stream.jid, DOMAIN) if it.get("type") == "error"]
 
 
-def ask(stream, after=""):
+def ask(stream: ClientStream, after: str = "") -> None:
     stream.send(f"<iq type='set' id='mam'><query xmlns='{MAM}'><set xmlns='{RSM}'><max>100</max>{after}</set></query></iq>")
 
 
-async def archive(stream, has_asked=False):
+async def archive(stream: ClientStream, has_asked: bool = False) -> list[str]:
     """The bodies of a whole archive."""
     bodies, after = [], ""
     while True:
@@ -123,12 +124,12 @@ async def archive(stream, has_asked=False):
             return bodies
 
 
-def aside(work, *arguments):
+def aside(work: Callable[..., object], *arguments: object) -> Awaitable:
     """Runs what blocks, and has a loop of its own, beside the streams."""
     return asyncio.to_thread(work, *arguments)
 
 
-async def test_another_node_answers_with_all_that_was_accepted_also_while_the_senders_node_is_silent(nodes):
+async def test_another_node_answers_with_all_that_was_accepted_also_while_the_senders_node_is_silent(nodes: Nodes) -> None:
     ann, bob = nodes.users()
     leader, *others = await aside(nodes.leader)
     sender, readers = await nodes.login(ann, leader), [await nodes.login(bob, host) for host in others]
@@ -146,7 +147,7 @@ async def test_another_node_answers_with_all_that_was_accepted_also_while_the_se
     await aside(nodes.leader)
 
 
-async def test_an_erased_word_is_in_no_file(nodes):
+async def test_an_erased_word_is_in_no_file(nodes: Nodes) -> None:
     ann, bob = nodes.users()
     await say(await nodes.login(ann, nodes.hosts[0]), bob, ["unforgettable"] * 50)
     assert len(await archive(await nodes.login(bob, nodes.hosts[1]))) == 50
@@ -155,19 +156,19 @@ async def test_an_erased_word_is_in_no_file(nodes):
     for user in ann, bob:
         nodes.ask(nodes.hosts[0], "remove_user", {"name": user})
 
-    def is_gone():
+    def is_gone() -> bool:
         assert not (files := nodes.with_text("unforgettable")), files
         return True
 
     await eventually(is_gone, "the word is gone", 60)
 
 
-async def test_all_members_are_replaced_under_traffic_and_nothing_is_missing(nodes):
+async def test_all_members_are_replaced_under_traffic_and_nothing_is_missing(nodes: Nodes) -> None:
     ann, bob = nodes.users()
     sent = []
 
-    def replace(host, through):
-        def is_removed():
+    def replace(host: Host, through: Host) -> None:
+        def is_removed() -> bool:
             if is_member := host.name in (peer["name"] for peer in nodes.status(through)["peers"]):
                 # It is refused while the last new member's store is not complete.
                 nodes.ask(through, "remove_member", {"member": {"name": host.name}})
@@ -195,7 +196,7 @@ async def test_all_members_are_replaced_under_traffic_and_nothing_is_missing(nod
             assert await archive(await nodes.login(user, host)) == sent
 
 
-async def test_a_damaged_file_is_set_aside_and_filled_again(nodes):
+async def test_a_damaged_file_is_set_aside_and_filled_again(nodes: Nodes) -> None:
     ann, bob = nodes.users()
     await say(await nodes.login(ann, nodes.hosts[0]), bob, ["before", "needle", "after"])
     await aside(nodes.settle)
@@ -212,12 +213,12 @@ async def test_a_damaged_file_is_set_aside_and_filled_again(nodes):
     assert any(path.startswith(f"{host.name}/data/store") for path in nodes.with_text("needle"))
 
 
-async def test_failed_stores_stop_no_bridge_and_keep_the_last_complete_one_from_leaving(nodes):
+async def test_failed_stores_stop_no_bridge_and_keep_the_last_complete_one_from_leaving(nodes: Nodes) -> None:
     ann, bob = nodes.users()
     leader, full, broken = await aside(nodes.leader)
     nodes.ask(leader, "put_bridge", {"name": "cb1", "secret": PASSWORD})
 
-    def restart(more):
+    def restart(more: list[str]) -> None:
         for host, text in zip((full, broken), more, strict=True):
             nodes.configure(host, text)
             nodes.restart(host)
@@ -243,7 +244,7 @@ async def test_failed_stores_stop_no_bridge_and_keep_the_last_complete_one_from_
 
 
 @pytest.mark.slow
-async def test_a_survivor_with_a_gap_says_so_and_goes_on(nodes):
+async def test_a_survivor_with_a_gap_says_so_and_goes_on(nodes: Nodes) -> None:
     ann, bob = nodes.users()
     *lost, survivor = await aside(nodes.leader)
     await say(await nodes.login(ann, survivor), bob, ["before"])
@@ -270,7 +271,7 @@ async def test_a_survivor_with_a_gap_says_so_and_goes_on(nodes):
 
 
 @pytest.mark.slow
-async def test_stores_that_are_all_lost_go_on_when_the_administrator_says_so(nodes):
+async def test_stores_that_are_all_lost_go_on_when_the_administrator_says_so(nodes: Nodes) -> None:
     ann, bob = nodes.users()
     await say(await nodes.login(ann, nodes.hosts[0]), bob, ["lost"])
     await aside(nodes.settle)

@@ -222,7 +222,9 @@ impl Store {
         let is_behind = *self.written.borrow() < cursor;
         {
             let shared = self.lock();
-            (!shared.is_slow() && !(is_behind && shared.obstacle.is_some())).then_some(())?;
+            if shared.is_slow() || (is_behind && shared.obstacle.is_some()) {
+                return None;
+            }
         }
         let (mut end, mut written) = (self.applied.journal_end(), self.written.subscribe());
         let caught_up = async {

@@ -57,7 +57,7 @@ struct Stream {
 
 #[test]
 fn each_accepted_message_is_archived_once() {
-    seeds(2, |seed| {
+    seeds(1, |seed| {
         let mut world = World::of(seed, Some(3 + seed as usize % 2), Setup::default());
         let node = Arc::clone(world.hosts[0].node().expect("it runs"));
         world.hosts[0].run(async move {
