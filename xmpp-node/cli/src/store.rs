@@ -164,6 +164,8 @@ fn text(status: &NodeStatus) -> String {
             format!("{} of {}", ByteSize(it.used), ByteSize(it.most)),
         )
     }));
+    let others = status.stores().filter(|(name, _)| *name != status.name);
+    rows.extend(others.map(|(name, store)| ("Member", format!("{name}: {}", store_text(store)))));
     rows.iter()
         .map(|(label, value)| format!("{label:<8}: {value}\n"))
         .collect()

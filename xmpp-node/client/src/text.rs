@@ -13,7 +13,7 @@ use xmpp_node_api::status::{
 };
 
 pub use self::duration::{age, milliseconds};
-pub use self::store::{journal_text, store_text};
+pub use self::store::store_text;
 
 /// What is lost if a cluster goes on with one member alone.
 #[must_use]
@@ -139,11 +139,8 @@ pub fn node_status(status: &NodeStatus) -> String {
             row("Other version", format!("{version} on {}", peer.name));
         }
     }
-    if let Some(store) = &status.store {
-        row("Store", store_text(store));
-    }
-    if let Some(journal) = status.filling_journal() {
-        row("Journal", journal_text(journal));
+    for (label, value) in store::rows(status) {
+        row(label, value);
     }
     if let Some(jitsi) = &status.jitsi {
         let focus = if jitsi.focus_connected {

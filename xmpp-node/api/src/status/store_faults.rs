@@ -1,21 +1,33 @@
-//! What is wrong with a store, and what helps, in the words that all programs use.
+//! What is wrong with a store, in the words that all programs use.
 
 use std::fmt;
 
 use super::{LimitUsage, NodeStatus, StoreBackend, StoreState, StoreStatus};
 
+impl StoreState {
+    /// The state as words that follow "the store".
+    #[must_use]
+    pub const fn words(self) -> &'static str {
+        match self {
+            Self::Complete => "is complete",
+            Self::Filling => "is being filled",
+            Self::Slow => "is slow",
+            Self::Full => "is full",
+            Self::Failed => "has failed",
+            Self::Gap => "lacks records that no member has",
+        }
+    }
+}
+
 impl StoreStatus {
     /// What is wrong, as words that follow "the store".
     #[must_use]
     pub fn fault(&self) -> Option<String> {
-        let lacks = self.last.saturating_sub(self.cursor);
+        let (words, lacks) = (self.state.words(), self.last.saturating_sub(self.cursor));
         let state = match self.state {
             StoreState::Complete => return None,
-            StoreState::Filling => format!("is being filled, {lacks} records are left"),
-            StoreState::Slow => format!("is slow, {lacks} records behind"),
-            StoreState::Full => "is full".to_owned(),
-            StoreState::Failed => "has failed".to_owned(),
-            StoreState::Gap => "lacks records that no member has".to_owned(),
+            StoreState::Filling | StoreState::Slow => format!("{words}, {lacks} records behind"),
+            StoreState::Full | StoreState::Failed | StoreState::Gap => words.to_owned(),
         };
         Some(match &self.cause {
             Some(cause) => format!("{state}: {cause}"),
@@ -25,6 +37,17 @@ impl StoreStatus {
 }
 
 impl NodeStatus {
+    /// The store of this node, and those of the members that it reaches, by their own word; each with the member's name.
+    pub fn stores(&self) -> impl Iterator<Item = (&str, &StoreStatus)> {
+        let peers = self.peers.iter().filter(|it| it.reachable);
+        let peers =
+            peers.filter_map(|it| Some((it.name.as_str(), it.health.as_ref()?.store.as_ref()?)));
+        self.store
+            .iter()
+            .map(|it| (self.name.as_str(), it))
+            .chain(peers)
+    }
+
     /// How full the journal is, which holds what the stores have not synced yet; none without a store.
     #[must_use]
     pub fn journal(&self) -> Option<&LimitUsage> {

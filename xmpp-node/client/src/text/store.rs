@@ -1,7 +1,7 @@
 //! The store of a node in words.
 
 use bytesize::ByteSize;
-use xmpp_node_api::status::{LimitUsage, StoreStatus};
+use xmpp_node_api::status::{LimitUsage, NodeStatus, StoreStatus};
 
 /// The store of a node in one line, such as `SQLite, 1.2 MiB, complete`.
 #[must_use]
@@ -22,9 +22,22 @@ pub fn store_text(store: &StoreStatus) -> String {
     )
 }
 
-/// A journal that fills, in one line.
-#[must_use]
-pub fn journal_text(journal: &LimitUsage) -> String {
+/// The rows of `xmpp status`: the node's own store, and what is wrong with those of other members and with the journal.
+pub(super) fn rows(status: &NodeStatus) -> impl Iterator<Item = (&'static str, String)> {
+    let stores = status
+        .stores()
+        .filter_map(|(name, store)| match name == status.name {
+            true => Some(("Store", store_text(store))),
+            false => Some(("Other store", format!("that of {name} {}", store.fault()?))),
+        });
+    stores.chain(
+        status
+            .filling_journal()
+            .map(|it| ("Journal", journal_text(it))),
+    )
+}
+
+fn journal_text(journal: &LimitUsage) -> String {
     let (used, most) = (ByteSize(journal.used), ByteSize(journal.most));
     format!(
         "{used} of {most} wait for the stores; when it is full, what would be stored is refused"
