@@ -9,11 +9,11 @@ TARGET := $(or $(CARGO_TARGET_DIR),target)
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "make %-15s %s\n", $$1, $$2 }' Makefile
 
-demo: ## run three nodes and three bridges on loopback for a minute; ARGS='--fault leader' is passed on
+demo: ## run three nodes and three bridges on loopback for a minute; ARGS='--fault leader' or ARGS=--chat is passed on
 	@scripts/require && scripts/claim
 	@[ -e "$$CARGO_BUILD_BUILD_DIR/demo/deps" ] || echo 'Compiling about 270 crates: 3 minutes on two cores, this once' >&2
 	cargo build --locked --profile demo --no-default-features --package xmpp-demo --package xmpp-node --bin xmpp-demo --bin xmpp-node
-	$(TARGET)/demo/xmpp-demo --for 60s $(ARGS)
+	$(TARGET)/demo/xmpp-demo $(if $(filter --chat,$(ARGS)),,--for 60s) $(ARGS)
 
 test: ## run all but the slow tests, also those on a real Kubernetes, and print a table of what ran
 	@scripts/require test && scripts/claim && scripts/test
