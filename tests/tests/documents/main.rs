@@ -12,7 +12,7 @@ use anyhow::{Context as _, Result};
 
 /// The documents with commands to run, in this order. The page of the admin API shows generations of secrets, which
 /// need a cluster without removed bridges.
-const DOCUMENTS: [&str; 43] = [
+const DOCUMENTS: [&str; 44] = [
     "README.md",
     "docs/demo.md",
     "docs/one-node.md",
@@ -35,6 +35,7 @@ const DOCUMENTS: [&str; 43] = [
     "docs/metrics.md",
     "docs/operator.md",
     "docs/operator-bridges.md",
+    "docs/operator-chat.md",
     "docs/operator-clients.md",
     "docs/operator-customizing.md",
     "docs/operator-jitsi.md",
