@@ -12,7 +12,7 @@ use anyhow::{Context as _, Result};
 
 /// The documents with commands to run, in this order. The page of the admin API shows generations of secrets, which
 /// need a cluster without removed bridges.
-const DOCUMENTS: [&str; 44] = [
+const DOCUMENTS: [&str; 45] = [
     "README.md",
     "docs/demo.md",
     "docs/one-node.md",
@@ -46,6 +46,7 @@ const DOCUMENTS: [&str; 44] = [
     "docs/upgrade.md",
     "docs/rooms.md",
     "docs/jitsi.md",
+    "docs/chat.md",
     "docs/store.md",
     "docs/postgresql.md",
     "docs/pep.md",

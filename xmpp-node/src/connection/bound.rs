@@ -20,7 +20,7 @@ use super::fan_out::{Share, Turn};
 use super::flood::Flood;
 use super::lost::why_ended;
 use super::outgoing::Outgoing;
-use super::password_change;
+
 use super::rate_limit::RateLimit;
 use super::window::{Window, shown};
 use super::{StreamContext, Welcome};
@@ -155,17 +155,7 @@ impl Bound {
         to: &str,
         mut reject: Option<StanzaCondition>,
     ) {
-        let password = self
-            .name
-            .local()
-            .and_then(|_| stanza.take_password(&self.name, password_change::ticket));
-        let changes_password = password.is_some();
-        if let Some((ticket, password)) = password.filter(|_| reject.is_none()) {
-            match self.change_password(context, ticket, &password) {
-                Ok(task) => self.deriving = Some(task),
-                Err(condition) => reject = Some(condition),
-            }
-        }
+        let changes_password = self.take_password(context, &mut stanza, &mut reject);
         let router = context.applied.router();
         // An invalid recipient has no domain yet.
         let has_rooms = |domain: &str| router.room_service_at(domain).is_some();

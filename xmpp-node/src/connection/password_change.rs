@@ -9,6 +9,7 @@ use tokio::task::JoinHandle;
 use xmpp_core::error::StanzaCondition;
 use xmpp_core::modules::password::{self, Command};
 use xmpp_core::scram::{Credentials, DEFAULT_ITERATIONS, Password};
+use xmpp_core::stanza::Stanza;
 use xmpp_node_api::admin::MAX_SECRET_BYTES;
 
 use super::StreamContext;
@@ -17,7 +18,7 @@ use crate::workers::{Rank, Requester};
 use crate::{passwords, sealing};
 
 /// What stands for a password in the log.
-pub(super) fn ticket() -> String {
+fn ticket() -> String {
     sealing::random()
         .map(u64::from_le_bytes)
         .unwrap_or_default()
@@ -25,8 +26,31 @@ pub(super) fn ticket() -> String {
 }
 
 impl Bound {
-    /// Begins to derive the keys. The caller must propose the request before it awaits anything, so that it precedes them in the log.
-    pub(super) fn change_password(
+    /// Takes the password out of a request to change it, and returns whether it had one. The caller must then propose the request before
+    /// it awaits anything, so that it precedes the keys in the log.
+    pub(super) fn take_password(
+        &mut self,
+        context: &StreamContext,
+        stanza: &mut Stanza,
+        reject: &mut Option<StanzaCondition>,
+    ) -> bool {
+        let Some((ticket, password)) = self
+            .name
+            .local()
+            .and_then(|_| stanza.take_password(&self.name, ticket))
+        else {
+            return false;
+        };
+        if reject.is_none() {
+            match self.derive(context, ticket, &password) {
+                Ok(task) => self.deriving = Some(task),
+                Err(condition) => *reject = Some(condition),
+            }
+        }
+        true
+    }
+
+    fn derive(
         &self,
         context: &StreamContext,
         ticket: String,
