@@ -245,11 +245,10 @@ impl World {
         }
         self.until("all are members again", REST / 2, Self::is_complete);
         let settled = self.now - began;
-        let chat = self
-            .chat
-            .is_some()
-            .then(|| Chat::end(&mut self) + ", ")
-            .unwrap_or_default();
+        let chat = match self.chat.is_some() {
+            true => Chat::end(&mut self) + ", ",
+            false => String::new(),
+        };
         format!(
             "{chat}{}, in order after {settled} ms; {faults}",
             self.end()
