@@ -5,12 +5,14 @@ import json
 import os
 import struct
 import urllib.parse
+import xml.etree.ElementTree as ET
 import zlib
 from pathlib import Path
 
 import conftest
 import omemo.storage
 import pytest
+import twomemo.etree
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from playwright.async_api import Locator, expect
 from slixmpp import JID, Message
@@ -27,6 +29,8 @@ from web import browser
 #: A cluster keeps its store for ever, so this test has one of its own.
 demo = pytest.fixture(scope="module")(conftest.demo.__wrapped__)
 
+#: Converse.js asks for more from outside hosts than its settings switch off.
+LOOPBACK_ONLY = "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"
 PATIENCE = 3 * CEILING
 DEVICES = "eu.siacs.conversations.axolotl.devicelist"
 
@@ -46,13 +50,13 @@ class Keys(omemo.storage.Storage):
         super().__init__()
         self.values = {}
 
-    async def _load(self, key):
+    async def _load(self, key: str) -> omemo.storage.Maybe:
         return omemo.storage.Just(self.values[key]) if key in self.values else omemo.storage.Nothing()
 
-    async def _store(self, key, value) -> None:
+    async def _store(self, key: str, value: object) -> None:
         self.values[key] = value
 
-    async def _delete(self, key) -> None:
+    async def _delete(self, key: str) -> None:
         self.values.pop(key, None)
 
 
@@ -61,7 +65,7 @@ class Omemo(XEP_0384):
 
     storage, _btbv_enabled = Keys(), True
 
-    async def _prompt_manual_trust(self, *_) -> None:
+    async def _prompt_manual_trust(self, *_: object) -> None:
         raise AssertionError("nobody has verified a key")
 
 
@@ -71,7 +75,7 @@ register_plugin(Omemo)
 class Bot(Client):
     """`read` has what it has decrypted."""
 
-    def __init__(self, *arguments) -> None:
+    def __init__(self, *arguments: object) -> None:
         super().__init__(*arguments)
         self.read = []
         self.register_plugin("xep_0363")
@@ -79,27 +83,36 @@ class Bot(Client):
         self.add_event_handler("message", self.decrypt)
 
     async def decrypt(self, message: Message) -> None:
-        if self["xep_0384"].is_encrypted(message):
-            plain, _ = await self["xep_0384"].decrypt_message(message)
+        """Converse.js writes the newer OMEMO, whose envelope the plugin does not open yet. The bot writes the older one."""
+        encrypted = message.xml.find("{urn:xmpp:omemo:2}encrypted")
+        if encrypted is not None and encrypted.find(f".//{{*}}keys[@jid='{self.boundjid.bare}']") is None:
+            message.xml.remove(encrypted)  # It is only for ann's other device.
+        elif encrypted is not None:
+            sessions = await self.plugin["xep_0384"].get_session_manager()
+            envelope, *_ = await sessions.decrypt(twomemo.etree.parse_message(encrypted, message["from"].bare))
+            self.read += [body.text for body in ET.fromstring(envelope or "<none/>").iter("{jabber:client}body")]
+            return
+        if self.plugin["xep_0384"].is_encrypted(message):
+            plain, _ = await self.plugin["xep_0384"].decrypt_message(message)
             self.read.append(plain["body"])
 
     async def write(self, to: str, text: str) -> None:
-        message, errors = await self["xep_0384"].encrypt_message(self.make_message(to, text, mtype="chat"), JID(to))
+        message, errors = await self.plugin["xep_0384"].encrypt_message(self.make_message(to, text, mtype="chat"), JID(to))
         assert not errors
         assert text not in str(message)
         message["type"] = "chat"
         message.send()
 
     async def devices(self, of: str) -> int:
-        answer = await self["xep_0060"].get_items(of, DEVICES)
+        answer = await self.plugin["xep_0060"].get_items(of, DEVICES)
         return len(answer.xml.findall(".//{*}device"))
 
     async def share(self, web: Web, to: str, content: bytes) -> None:
         """Sends a file as XEP-0454 says."""
         key, nonce = os.urandom(32), os.urandom(12)
         sealed = AESGCM(key).encrypt(nonce, content, None)
-        service = await self["xep_0363"].find_upload_service()
-        slot = (await self["xep_0363"].request_slot(service["from"], "bob.png", len(sealed)))["http_upload_slot"]
+        service = await self.plugin["xep_0363"].find_upload_service()
+        slot = (await self.plugin["xep_0363"].request_slot(service["from"], "bob.png", len(sealed)))["http_upload_slot"]
         assert (await web.ask("PUT", slot["put"]["url"], body=sealed)).status == 201
         await self.write(to, f"{slot['get']['url'].replace('https', 'aesgcm', 1)}#{(nonce + key).hex()}")
 
@@ -130,7 +143,7 @@ async def test_strangers_exchange_secrets_and_pictures_while_a_node_dies(cluster
     cluster.xmpp(second, "chat", "enable", "--upload-url", "https://{}:{}".format(*second.websocket))
     ann, bob = (cluster.user(name, PASSWORD) for name in ("ann", "bob"))
     web, bot = Web(cluster), await Bot(cluster, bob, PASSWORD, leader).start()
-    await bot["xep_0384"].get_session_manager()
+    await bot.plugin["xep_0384"].get_session_manager()
 
     async def knows_devices(count: int) -> None:
         async with asyncio.timeout(PATIENCE):
@@ -138,7 +151,7 @@ async def test_strangers_exchange_secrets_and_pictures_while_a_node_dies(cluster
                 await asyncio.sleep(0.1)
 
     fronts = [Front(cluster, leader), Front(cluster, second)]
-    async with browser(cluster) as visit, fronts[0].open() as one, fronts[1].open() as two:
+    async with browser(cluster, LOOPBACK_ONLY) as visit, fronts[0].open() as one, fronts[1].open() as two:
         settings = {"jid": ann, "password": PASSWORD, "auto_join_private_chats": [bob], "omemo_default": True}
         # Converse.js would ask outside hosts for these two.
         settings |= {"autocomplete_providers_url": None, "emoji_image_path": "/"}

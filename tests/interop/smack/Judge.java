@@ -63,6 +63,7 @@ public final class Judge {
         System.clearProperty("sinttest.disabledTests");
 
         beforeEachTest(leftovers::await);
+        OrderlyConnection.beforeQuery = () -> Assertions.assertDoesNotThrow(leftovers::await);
         for (String alone : KEEP_CONTACTS) {
             System.setProperty("sinttest.enabledTests", alone);
             run(arguments);
