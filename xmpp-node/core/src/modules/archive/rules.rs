@@ -5,9 +5,7 @@ use crate::stanza::RoutedStanza;
 
 /// Elements that belong to a conversation also without a body: encrypted content, reactions, corrections, retractions, receipts,
 /// markers, calls and invitations.
-const CONTENT: [&str; 12] = [
-    "eu.siacs.conversations.axolotl",
-    "urn:xmpp:omemo:2",
+const CONTENT: [&str; 10] = [
     "urn:xmpp:openpgp:0",
     "urn:xmpp:eme:0",
     "urn:xmpp:reactions:0",
@@ -36,6 +34,10 @@ pub(super) fn is_conversation(message: &RoutedStanza) -> bool {
             (Some(ns::HINTS), "no-store" | "no-permanent-store") => return false,
             (None, "body" | "subject") | (Some(ns::HINTS), "store") => true,
             (Some(ns::MUC_USER), "x") => child.child("invite").is_some(),
+            // Without a payload, it only keeps a session of OMEMO going.
+            (Some("eu.siacs.conversations.axolotl" | "urn:xmpp:omemo:2"), _) => {
+                child.child("payload").is_some()
+            }
             // These only ask for a receipt or a marker.
             (_, "request" | "markable") | (None, _) => false,
             (Some(namespace), _) => CONTENT.contains(&namespace),

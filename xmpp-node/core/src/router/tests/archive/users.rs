@@ -87,7 +87,7 @@ fn xep_0313_6_1_conversations_are_archived_once_and_nothing_else() {
         ),
         (
             "chat",
-            "<encrypted xmlns='eu.siacs.conversations.axolotl'/>".to_owned(),
+            "<encrypted xmlns='eu.siacs.conversations.axolotl'><payload/></encrypted>".to_owned(),
             1,
         ),
         (
