@@ -305,3 +305,34 @@ async def test_stores_that_are_all_lost_go_on_when_the_administrator_says_so(nod
     await aside(nodes.settle)
     for host in nodes.hosts:
         assert await archive(await nodes.login(bob, host)) == ["waits"]
+
+
+async def test_a_new_password_works_at_another_node_and_is_in_no_file(nodes: Nodes) -> None:
+    ann, _ = nodes.users()
+    stream, other = [await nodes.login(ann, host) for host in nodes.hosts[:2]]
+    for password, kind in [("", "error"), ("unheard of", "result")]:
+        stream.send(f"<iq type='set' id='new' to='{DOMAIN}'><query xmlns='jabber:iq:register'><password>{password}</password></query></iq>")
+        assert (await stream.next()).get("type") == kind
+    await other.error()
+    await client_stream(nodes, ann, "unheard of", at=nodes.hosts[2])
+    with pytest.raises(AssertionError, match="not-authorized"):
+        await nodes.login(ann, nodes.hosts[2])
+    assert not nodes.with_text("unheard of")
+
+
+async def test_a_phone_is_woken_once_across_a_change_of_leader(nodes: Nodes) -> None:
+    ann, bob = nodes.users()
+    leader, one, other = await aside(nodes.leader)
+    nodes.ask(leader, "put_bridge", {"name": "push", "secret": PASSWORD})
+    jid = f"push.{DOMAIN}"
+    app_server, phone = await component_stream(nodes, Bridge("push", jid, PASSWORD), at=one), await nodes.login(bob, other)
+    phone.send(f"<iq type='set' id='on'><enable xmlns='urn:xmpp:push:0' jid='{jid}' node='n'/></iq>")
+    assert (await phone.next()).get("type") == "result"
+    await phone.enable()
+    await phone.deafen()
+    await say(await nodes.login(ann, one), phone.jid, ["wake up"])
+    await aside(nodes.restart, leader)
+    request = await app_server.next(within=30)
+    assert [len(it) for it in request.iter("{urn:xmpp:push:0}notification")] == [0]
+    await aside(nodes.leader)
+    assert await app_server.fence(jid, DOMAIN) == []
