@@ -207,6 +207,6 @@ fn xep_0486_an_owner_gives_a_room_an_avatar_which_ends_with_the_room() {
             world.request("dan", "get", ROOM, GET),
             world.model.rows.len()
         ),
-        (card(""), 0)
+        (GET.to_owned(), 0)
     );
 }

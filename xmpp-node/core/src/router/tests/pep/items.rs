@@ -323,7 +323,7 @@ fn a_full_account_budget_or_journal_refuses_only_what_would_grow() {
     };
     limit(&mut world, "pep");
     assert_eq!(
-        world.publish("n0", "longer-than-before", &payload("s", 100), &[]),
+        world.publish("n0", &"i".repeat(200), &small, &[]),
         "resource-constraint"
     );
     assert_eq!(world.publish("n0", "j", &large, &[]), "");
