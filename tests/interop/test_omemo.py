@@ -1,6 +1,7 @@
 """Two people who are not contacts, with Converse.js and slixmpp-omemo, exchange encrypted messages and pictures while a node dies."""
 
 import asyncio
+import base64
 import json
 import os
 import struct
@@ -13,6 +14,7 @@ import conftest
 import omemo.storage
 import pytest
 import twomemo.etree
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from playwright.async_api import Locator, expect
 from slixmpp import JID, Message
@@ -30,7 +32,7 @@ from web import browser
 demo = pytest.fixture(scope="module")(conftest.demo.__wrapped__)
 
 #: Converse.js asks for more from outside hosts than its settings switch off.
-LOOPBACK_ONLY = "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"
+LOOPBACK_ONLY = "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.*"
 PATIENCE = 3 * CEILING
 DEVICES = "eu.siacs.conversations.axolotl.devicelist"
 
@@ -48,7 +50,10 @@ def picture(width: int, height: int, colour: bytes) -> bytes:
 class Keys(omemo.storage.Storage):
     def __init__(self) -> None:
         super().__init__()
-        self.values = {}
+        # Converse.js refuses the signatures of every other identity key: those whose Ed25519 form has its highest bit set.
+        keys = iter(Ed25519PrivateKey.generate, None)
+        seed = next(it for it in keys if it.public_key().public_bytes_raw()[-1] < 128).private_bytes_raw()
+        self.values = {"/ikp/is_seed": True, "/ikp/key": base64.urlsafe_b64encode(seed).decode()}
 
     async def _load(self, key: str) -> omemo.storage.Maybe:
         return omemo.storage.Just(self.values[key]) if key in self.values else omemo.storage.Nothing()
