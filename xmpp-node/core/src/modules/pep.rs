@@ -284,7 +284,7 @@ fn directory<'a>(router: &'a Router, user: BareJid<'_>) -> &'a Directory {
 
 fn existing<'a>(router: &'a Router, user: BareJid<'_>, name: &str) -> Result<&'a Node, Refusal> {
     let node = directory(router, user).node(name);
-    node.ok_or(StanzaCondition::ItemNotFound.into())
+    node.ok_or_else(|| StanzaCondition::ItemNotFound.into())
 }
 
 /// Changes a node, which is created with the defaults for its name if it does not exist.

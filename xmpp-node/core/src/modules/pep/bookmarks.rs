@@ -263,7 +263,7 @@ pub(super) fn legacy_payload(
     (bare(reader) == user.as_str())
         .then(list)
         .flatten()
-        .ok_or(StanzaCondition::ItemNotFound.into())
+        .ok_or_else(|| StanzaCondition::ItemNotFound.into())
 }
 
 pub(super) fn publish_legacy(

@@ -171,8 +171,8 @@ impl Config {
                 let refusal = Refusal::unacceptable(
                     "pubsub#access_model must be open, presence, roster or whitelist",
                 );
-                self.access =
-                    named(&ACCESS, value).ok_or(refusal.with("unsupported-access-model"))?;
+                self.access = named(&ACCESS, value)
+                    .ok_or_else(|| refusal.with("unsupported-access-model"))?;
             }
             "pubsub#send_last_published_item" => {
                 self.send_last = named(&SEND_LAST, value).ok_or(Refusal::unacceptable(

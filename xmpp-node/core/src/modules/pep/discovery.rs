@@ -55,9 +55,11 @@ pub(super) const FEATURES: &[&str] = &[
 /// The identity by which the clients of a user know that it has PEP.
 pub(in crate::modules) fn identity(router: &Router, user: BareJid<'_>) -> Xml {
     let has_pep = is_on(router) && !router.is_anonymous(user);
-    has_pep
-        .then(|| of_type("pubsub", "pep"))
-        .unwrap_or_default()
+    if has_pep {
+        of_type("pubsub", "pep")
+    } else {
+        Xml::default()
+    }
 }
 
 /// `None` for what `disco` answers.

@@ -139,7 +139,7 @@ pub(super) fn list_own_affiliations(router: &Router, request: &Request<'_>, name
             .get(request.from.bare_str())
             .copied()
             .map(affiliation);
-        let own = own.or(request.is_of_owner().then_some("owner"))?;
+        let own = own.or_else(|| request.is_of_owner().then_some("owner"))?;
         Some(
             element("affiliation")
                 .attr("node", name)
