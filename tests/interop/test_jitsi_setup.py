@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 from websockets.asyncio.client import connect
 
-from harness import CEILING, SASL, Authority, ClientStream, Harness, client_header, eventually, need, trusting, wait_until
+from harness import CEILING, SASL, Authority, ClientStream, Ended, Harness, client_header, eventually, need, trusting, wait_until
 
 pytestmark = [pytest.mark.harms, pytest.mark.judge("HAProxy")]
 
@@ -133,6 +133,13 @@ async def announced(site: Site, user: str, nick: str) -> tuple[ClientStream, str
     return stream, session
 
 
+async def is_open(stream: ClientStream) -> bool:
+    """Whether a node answers on a stream before HAProxy closes it."""
+    with suppress(Ended):
+        return not stream.listening.done() and await stream.fence(stream.jid, "auth.meet.jitsi") is not None
+    return False
+
+
 async def reconnected(site: Site, user: str) -> ClientStream:
     """Tries again as Jitsi's programs do: HAProxy closes new connections while the other nodes elect a leader."""
     async with asyncio.timeout(2 * CEILING):
@@ -142,19 +149,20 @@ async def reconnected(site: Site, user: str) -> ClientStream:
 
 
 async def programs_outlive_a_silent_node(site: Site) -> None:
-    # HAProxy gives each node one of them.
+    # HAProxy gives each node one of them, or xmpp1 two if another node was not ready at its first check.
     programs = [(user, *await announced(site, user, nick)) for user, nick in [("focus", "focus"), ("jvb", "one"), ("jvb", "two")]]
     for _ in NAMES:
         assert await guest_logs_in(site.proxy)
     await eventually(lambda: site.xmpp("xmpp2", "jitsi status").count("Videobridge : ") == 2, "both videobridges are shown")
     os.kill(site.processes["xmpp1"].pid, signal.SIGSTOP)
     await eventually(lambda: any(stream.listening.done() for _, stream, _ in programs), "HAProxy closes a connection", 2 * CEILING)
-    [(user, lost, session)] = [it for it in programs if it[1].listening.done()]
-    stream = await reconnected(site, user)
-    assert (await stream.resume(session, lost.handled)).tag.endswith("}resumed")
+    for user, old, session in programs:
+        if not await is_open(old):
+            stream = await reconnected(site, user)
+            assert (await stream.resume(session, old.handled)).tag.endswith("}resumed")
     for _ in NAMES:
         assert await guest_logs_in(site.proxy)
-    status = json.loads(site.xmpp("xmpp2", "-o json jitsi status"))["status"]
+    status = json.loads(await eventually(lambda: site.xmpp("xmpp2", "-o json jitsi status"), "all programs are connected"))["status"]
     assert [(it["connected"], it["seen_by_focus"]) for it in status["videobridges"]] == [(True, True)] * 2
 
 
