@@ -276,7 +276,6 @@ fn concerns_pods(spec: &XmppClusterSpec) -> Value {
             "updateWindow",
             "hibernated",
             "rooms",
-            "chat",
             "domains",
             "roomServices",
         ] {

@@ -256,7 +256,6 @@ impl Node {
                 .filter(|it| it.replicated)
                 .collect(),
             jitsi: self.jitsi_status(),
-            store: health.store,
         }
     }
 

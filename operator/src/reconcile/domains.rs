@@ -15,7 +15,7 @@ use crate::backup::Told;
 use crate::domains::{self, Fault, Kind, Origin, Record, Thing, Wanted};
 
 /// The level of a cluster from which it has all this.
-pub(super) const LEVEL: u16 = 5;
+const LEVEL: u16 = 5;
 /// Key of the cluster's record: the [`Record`] of domains.
 const RECORD: &str = "domains";
 
@@ -286,27 +286,20 @@ fn stays(ctx: &ReconcileContext<'_>, thing: &Thing, refused: &AdminError) -> Fau
     ("DomainHasUsers", message)
 }
 
-pub(super) fn level(leader: &NodeStatus) -> u16 {
+fn level(leader: &NodeStatus) -> u16 {
     leader.level.as_ref().map_or(0, |level| level.current)
 }
 
 fn waits(wanted: &Wanted, leader: &NodeStatus) -> (Kind, Fault) {
-    (
-        wanted.thing.kind,
-        needs_level(&wanted.thing.field(), leader),
-    )
-}
-
-/// The fault of a field that the level of the cluster does not allow yet.
-pub(super) fn needs_level(field: &str, leader: &NodeStatus) -> Fault {
     let blocked = leader.level.as_ref().map(|it| it.blocked_by.join("; "));
     let why = blocked.filter(|it| !it.is_empty());
     let message = format!(
-        "{field}: needs level {LEVEL} of the cluster, which members of release 0.3.0 reach, and it is at level {}: {}",
+        "{}: needs level {LEVEL} of the cluster, which members of release 0.3.0 reach, and it is at level {}: {}",
+        wanted.thing.field(),
         level(leader),
         why.as_deref().unwrap_or("see `xmpp cluster level`")
     );
-    ("WaitsForLevel", message)
+    (wanted.thing.kind, ("WaitsForLevel", message))
 }
 
 /// The fault of a member that cannot get the keys of tokens from their URL.

@@ -12,7 +12,7 @@ use anyhow::{Context as _, Result};
 
 /// The documents with commands to run, in this order. The page of the admin API shows generations of secrets, which
 /// need a cluster without removed bridges.
-const DOCUMENTS: [&str; 45] = [
+const DOCUMENTS: [&str; 39] = [
     "README.md",
     "docs/demo.md",
     "docs/one-node.md",
@@ -35,7 +35,6 @@ const DOCUMENTS: [&str; 45] = [
     "docs/metrics.md",
     "docs/operator.md",
     "docs/operator-bridges.md",
-    "docs/operator-chat.md",
     "docs/operator-clients.md",
     "docs/operator-customizing.md",
     "docs/operator-jitsi.md",
@@ -46,12 +45,7 @@ const DOCUMENTS: [&str; 45] = [
     "docs/upgrade.md",
     "docs/rooms.md",
     "docs/jitsi.md",
-    "docs/chat.md",
-    "docs/store.md",
-    "docs/postgresql.md",
-    "docs/pep.md",
     "docs/domains.md",
-    "docs/files.md",
     "docs/monitoring.md",
     "docs/limits.md",
     "docs/conditions.md",

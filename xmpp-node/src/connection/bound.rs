@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use tokio::task::JoinHandle;
 use tokio::time::Instant;
 use tracing::debug;
 use xmpp_core::error::{StanzaCondition, StreamCondition, StreamError};
@@ -20,7 +19,6 @@ use super::fan_out::{Share, Turn};
 use super::flood::Flood;
 use super::lost::why_ended;
 use super::outgoing::Outgoing;
-
 use super::rate_limit::RateLimit;
 use super::window::{Window, shown};
 use super::{StreamContext, Welcome};
@@ -78,8 +76,6 @@ pub(super) struct Bound {
     pub(super) detach_seconds: Option<u32>,
     /// The user ends with its session.
     pub(super) temporary: bool,
-    /// The task that derives the keys for a new password.
-    pub(super) deriving: Option<JoinHandle<()>>,
 }
 
 impl Bound {
@@ -155,7 +151,6 @@ impl Bound {
         to: &str,
         mut reject: Option<StanzaCondition>,
     ) {
-        let changes_password = self.take_password(context, &mut stanza, &mut reject);
         let router = context.applied.router();
         // An invalid recipient has no domain yet.
         let has_rooms = |domain: &str| router.room_service_at(domain).is_some();
@@ -213,9 +208,6 @@ impl Bound {
         let grown = (self.packer.len() - before).saturating_sub(stanza.sent_len() + FREE_BYTES);
         self.rate_limit.read(grown);
         self.rate_limit.took_stanza();
-        if changes_password {
-            self.submit(&context.proposals);
-        }
     }
 
     pub(super) fn submit(&mut self, proposals: &Proposals) {

@@ -17,7 +17,6 @@ impl Node {
             },
             draining: *self.draining.borrow(),
             pending: self.consensus.pending_write(),
-            store: self.streams.store.status(),
         }
     }
 

@@ -22,7 +22,6 @@ data:
     [clients]
     listen = "[::]:5222"
     direct_listen = "[::]:5221"
-    websocket_listen = "[::]:5443"
     on_conflict = "replace"
     resources = 16
     users = 10000
@@ -92,7 +91,6 @@ data:
     [clients]
     listen = "[::]:5222"
     direct_listen = "[::]:5221"
-    websocket_listen = "[::]:5443"
     on_conflict = "replace"
     resources = 16
     users = 10000
@@ -162,7 +160,6 @@ data:
     [clients]
     listen = "[::]:5222"
     direct_listen = "[::]:5221"
-    websocket_listen = "[::]:5443"
     on_conflict = "replace"
     resources = 16
     users = 10000
@@ -232,7 +229,6 @@ data:
     [clients]
     listen = "[::]:5222"
     direct_listen = "[::]:5221"
-    websocket_listen = "[::]:5443"
     on_conflict = "replace"
     resources = 16
     users = 10000
@@ -302,7 +298,6 @@ data:
     [clients]
     listen = "[::]:5222"
     direct_listen = "[::]:5221"
-    websocket_listen = "[::]:5443"
     on_conflict = "replace"
     resources = 16
     users = 10000
@@ -372,7 +367,6 @@ data:
     [clients]
     listen = "[::]:5222"
     direct_listen = "[::]:5221"
-    websocket_listen = "[::]:5443"
     on_conflict = "replace"
     resources = 16
     users = 10000
@@ -442,7 +436,6 @@ data:
     [clients]
     listen = "[::]:5222"
     direct_listen = "[::]:5221"
-    websocket_listen = "[::]:5443"
     on_conflict = "replace"
     resources = 16
     users = 10000
@@ -604,40 +597,6 @@ spec:
     port: 5221
     protocol: TCP
     targetPort: 5221
-  - name: xmpp-websocket
-    port: 5443
-    protocol: TCP
-    targetPort: 5443
-  selector:
-    app.kubernetes.io/instance: xmpp
-    app.kubernetes.io/name: xmpp-node
-    xmppcluster.dev/serving: "true"
----
-apiVersion: v1
-kind: Service
-metadata:
-  labels:
-    app.kubernetes.io/component: member
-    app.kubernetes.io/instance: xmpp
-    app.kubernetes.io/managed-by: xmpp-operator
-    app.kubernetes.io/name: xmpp-node
-    app.kubernetes.io/part-of: xmpp-cluster
-    example.com/team: calls
-  name: xmpp-websocket
-  namespace: calls
-  ownerReferences:
-  - apiVersion: xmppcluster.dev/v1alpha1
-    controller: true
-    kind: XmppCluster
-    name: xmpp
-    uid: 11111111-2222-3333-4444-555555555555
-spec:
-  ports:
-  - appProtocol: kubernetes.io/wss
-    name: xmpp-websocket
-    port: 5443
-    protocol: TCP
-    targetPort: 5443
   selector:
     app.kubernetes.io/instance: xmpp
     app.kubernetes.io/name: xmpp-node
@@ -679,10 +638,6 @@ spec:
     port: 5221
     protocol: TCP
     targetPort: 5221
-  - name: xmpp-websocket
-    port: 5443
-    protocol: TCP
-    targetPort: 5443
   selector:
     app.kubernetes.io/instance: xmpp
     app.kubernetes.io/name: xmpp-node
@@ -725,10 +680,6 @@ spec:
     port: 5221
     protocol: TCP
     targetPort: 5221
-  - name: xmpp-websocket
-    port: 5443
-    protocol: TCP
-    targetPort: 5443
   selector:
     app.kubernetes.io/instance: xmpp
     app.kubernetes.io/name: xmpp-node
@@ -771,10 +722,6 @@ spec:
     port: 5221
     protocol: TCP
     targetPort: 5221
-  - name: xmpp-websocket
-    port: 5443
-    protocol: TCP
-    targetPort: 5443
   selector:
     app.kubernetes.io/instance: xmpp
     app.kubernetes.io/name: xmpp-node
@@ -817,10 +764,6 @@ spec:
     port: 5221
     protocol: TCP
     targetPort: 5221
-  - name: xmpp-websocket
-    port: 5443
-    protocol: TCP
-    targetPort: 5443
   selector:
     app.kubernetes.io/instance: xmpp
     app.kubernetes.io/name: xmpp-node
@@ -863,10 +806,6 @@ spec:
     port: 5221
     protocol: TCP
     targetPort: 5221
-  - name: xmpp-websocket
-    port: 5443
-    protocol: TCP
-    targetPort: 5443
   selector:
     app.kubernetes.io/instance: xmpp
     app.kubernetes.io/name: xmpp-node
@@ -921,8 +860,6 @@ spec:
     - port: 5222
       protocol: TCP
     - port: 5221
-      protocol: TCP
-    - port: 5443
       protocol: TCP
   - ports:
     - port: 9090
@@ -1014,7 +951,7 @@ spec:
     metadata:
       annotations:
         kubectl.kubernetes.io/default-container: xmpp-node
-        xmppcluster.dev/configuration: a25ffa80d67bda9e6f54117a9afad847
+        xmppcluster.dev/configuration: 99646c29a8016c00c0d98d11c75eb6ed
       labels:
         app.kubernetes.io/component: member
         app.kubernetes.io/instance: xmpp
@@ -1069,9 +1006,6 @@ spec:
           protocol: TCP
         - containerPort: 5221
           name: xmpps-client
-          protocol: TCP
-        - containerPort: 5443
-          name: xmpp-websocket
           protocol: TCP
         - containerPort: 7222
           name: xmpp-peer

@@ -131,7 +131,6 @@ mod tests {
             bridges: 0,
             users: 0,
             waiting: 0,
-            store: None,
             sealing_key: Secret::new(String::new()),
         }
     }
