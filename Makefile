@@ -9,11 +9,11 @@ TARGET := $(or $(CARGO_TARGET_DIR),target)
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "make %-15s %s\n", $$1, $$2 }' Makefile
 
-demo: ## run three nodes and three bridges on loopback for a minute; ARGS='--fault leader' is passed on
+demo: ## run three nodes and three bridges on loopback for a minute; ARGS='--fault leader' or ARGS=--chat is passed on
 	@scripts/require && scripts/claim
 	@[ -e "$$CARGO_BUILD_BUILD_DIR/demo/deps" ] || echo 'Compiling about 270 crates: 3 minutes on two cores, this once' >&2
-	cargo build --locked --profile demo --package xmpp-demo --package xmpp-node --bin xmpp-demo --bin xmpp-node
-	$(TARGET)/demo/xmpp-demo --for 60s $(ARGS)
+	cargo build --locked --profile demo --no-default-features --package xmpp-demo --package xmpp-node --bin xmpp-demo --bin xmpp-node
+	$(TARGET)/demo/xmpp-demo $(if $(filter --chat,$(ARGS)),,--for 60s) $(ARGS)
 
 test: ## run all but the slow tests, also those on a real Kubernetes, and print a table of what ran
 	@scripts/require test && scripts/claim && scripts/test
@@ -24,7 +24,7 @@ test-quick: ## run the tests that need no cluster and no foreign software
 interop: ## run only the tests with foreign software
 	@scripts/require test && scripts/claim && scripts/test interop
 
-interop-slow: ## run the slow tests: crowded rooms, proxies, an upgrade with clients; needs nginx and traefik
+interop-slow: ## run the slow tests: crowded rooms, proxies, an upgrade with clients; needs nginx, traefik and micromamba
 	@scripts/require test && scripts/claim && XMPP_RELEASES=$$(scripts/releases) PYTEST_ADDOPTS='-m slow -s' scripts/test interop
 
 conformance: ## compare component streams and rooms of this server, Prosody and ejabberd, and write docs/conformance.md

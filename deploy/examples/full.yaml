@@ -75,6 +75,31 @@ spec:
       - juliet@calls.example.test
     owners:
       - admin@calls.example.test
+  # History, OMEMO, avatars, files, push and the change of passwords. `chat: {}` is enough.
+  chat:
+    archive: true
+    archiveDays: 365
+    pep: true
+    push: true
+    passwordChange: false
+    upload:
+      url: https://files.calls.example.test
+      fileSize: 100Mi
+      dailySize: 1Gi
+      totalSize: 1Ti
+      days: 90
+      # Without it, files are in the store.
+      s3:
+        bucket: files
+        endpoint: https://s3.example.test
+        credentialsRef:
+          name: files-s3
+    # Without it, each member has the store on its volume.
+    postgresql:
+      secretName: chat-db-app
+      ca:
+        secretRef:
+          name: chat-db-ca
   # Further domains of users. Each allows passwords, anonymous users, tokens, or several of these.
   domains:
     - name: staff.example.test

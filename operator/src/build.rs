@@ -13,7 +13,7 @@ mod proxy;
 mod services;
 mod template;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
@@ -24,6 +24,7 @@ use crate::release::Release;
 
 pub use self::config::{BRIDGES_CA, CLIENTS_CA};
 pub use self::integrations::{Integration, integrations};
+pub(crate) use self::network::port_of;
 pub use self::pods::{ClaimTemplate, container_security, pod_security};
 pub use self::proxy::jitsi_proxy;
 pub use self::services::zone_lines;
@@ -43,6 +44,8 @@ pub struct Inputs {
     pub lacks_keys: bool,
     /// The releases of the images that members run.
     pub releases: BTreeMap<String, Release>,
+    /// The ports to which members connect for the database of the store and the bucket of files.
+    pub outgoing: BTreeSet<u16>,
 }
 
 impl Inputs {
@@ -90,7 +93,7 @@ pub fn objects(cluster: &Cluster, inputs: &Inputs) -> anyhow::Result<Vec<Value>>
         template::merge_metadata(&mut service["metadata"], given, at)?;
     }
     objects.extend(services);
-    objects.push(network::policy(cluster));
+    objects.push(network::policy(cluster, &inputs.outgoing));
     objects.push(pods::disruption_budget(cluster));
     let set = pods::stateful_set(cluster, inputs, &configuration)?;
     objects.extend(complete.then_some(set));

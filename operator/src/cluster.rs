@@ -63,6 +63,7 @@ impl Cluster {
             // Jitsi's programs and participants are clients.
             spec.clients.get_or_insert_default().enabled = true;
         }
+        spec.complete_for_chat();
         Self {
             names,
             uid: meta.uid.clone().unwrap_or_default(),

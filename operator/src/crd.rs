@@ -7,11 +7,13 @@
 mod backups;
 mod bounds;
 mod browsers;
+mod chat;
 mod clients;
 mod domains;
 mod expose;
 mod jitsi;
 pub mod status;
+mod storage;
 mod template;
 mod tls;
 mod updates;
@@ -26,6 +28,7 @@ pub use self::browsers::{
     AnonymousSpec, GatewayRef, HttpRouteSpec, IngressSpec, RelayKind, RelaySpec, RelayTransport,
     RoomsSpec, TokenSpec, WebSocketSpec,
 };
+pub use self::chat::{ChatSpec, PostgresqlSpec, UploadS3Spec, UploadSpec};
 pub use self::clients::{CaKeyRef, CaRef, ClientsSpec, UsersFrom};
 pub use self::domains::{
     DomainSpec, DomainTls, RoomDefaults, RoomServiceSpec, TokenKeyRef, TokensSpec, UserSource,
@@ -36,6 +39,7 @@ pub use self::jitsi::{
 };
 
 pub use self::status::XmppClusterStatus;
+pub use self::storage::{Retention, StorageSpec};
 pub use self::template::{PodTemplate, ServiceTemplate, TemplateMetadata};
 pub use self::tls::{Generated, IssuerRef, SecretRef, TlsSpec};
 pub use self::updates::{UpdatePolicy, UpdateWindow};
@@ -87,9 +91,10 @@ pub use self::updates::{UpdatePolicy, UpdateWindow};
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(
     validation = Rule::new("!has(self.storage) || !has(self.storage.storageClassName) || (has(oldSelf.storage) && has(oldSelf.storage.storageClassName) && self.storage.storageClassName == oldSelf.storage.storageClassName)").message("storage.storageClassName is immutable, and cannot be added later: volumes do not move between classes").field_path(".storage"),
-    validation = Rule::new("quantity(has(self.storage) && has(self.storage.size) ? self.storage.size : '1Gi').compareTo(quantity(has(oldSelf.storage) && has(oldSelf.storage.size) ? oldSelf.storage.size : '1Gi')) >= 0").message("storage.size must not shrink: volumes only grow").field_path(".storage"),
+    validation = Rule::new("quantity(has(self.storage) && has(self.storage.size) ? self.storage.size : has(self.chat) ? '10Gi' : '1Gi').compareTo(quantity(has(oldSelf.storage) && has(oldSelf.storage.size) ? oldSelf.storage.size : has(oldSelf.chat) ? '10Gi' : '1Gi')) >= 0").message("storage.size must not shrink: volumes only grow; its default is 1Gi, and 10Gi with chat").field_path(".storage"),
     validation = Rule::new("!has(self.jitsi) || !has(self.clients) || self.clients.enabled").message("jitsi needs clients: set clients.enabled to true, or remove clients"),
-    validation = Rule::new("!has(self.domains) || size(self.domains) == 0 || has(self.jitsi) || (has(self.clients) && self.clients.enabled)").message("domains need clients: set clients.enabled to true")
+    validation = Rule::new("!has(self.chat) || !has(self.clients) || self.clients.enabled").message("chat needs clients: set clients.enabled to true, or remove clients"),
+    validation = Rule::new("!has(self.domains) || size(self.domains) == 0 || has(self.jitsi) || has(self.chat) || (has(self.clients) && self.clients.enabled)").message("domains need clients: set clients.enabled to true")
 )]
 pub struct XmppClusterSpec {
     /// The XMPP domain, a DNS name in lower case and ASCII form. The address of a bridge is `<bridge>.<domain>`. Immutable.
@@ -137,6 +142,12 @@ pub struct XmppClusterSpec {
     /// Chat rooms. Without this field, the operator leaves them as they are.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rooms: Option<RoomsSpec>,
+
+    /// History, OMEMO, avatars, files, push and the change of passwords; `{}` switches all of them on. Where the spec does not say
+    /// otherwise, it also brings clients, rooms, the port for browsers with an Ingress, and volumes of `10Gi`. Removing the field switches
+    /// the services off; what is stored stays.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub chat: Option<ChatSpec>,
 
     /// Further domains of users, at most 32. A change replaces no pod. Deleting an entry removes the domain, if the operator created it
     /// and it has no users.
@@ -262,38 +273,6 @@ pub struct SecretKeyRef {
     pub key: Option<String>,
 }
 
-/// A member's volume.
-#[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct StorageSpec {
-    /// Size of each volume, at least `64Mi`. It can grow if the storage class allows that, and cannot shrink. Default `1Gi`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(
-        length(min = 1, max = 32),
-        regex(pattern = r"^[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|k|M|G|T)?$")
-    )]
-    #[x_kube(validation = Rule::new("quantity(self).compareTo(quantity('64Mi')) >= 0").message("storage.size must be at least 64Mi"))]
-    pub size: Option<String>,
-    /// Storage class of the volumes. It cannot be changed or added later; without it, existing volumes stay as they are. Default: the default class of the Kubernetes cluster.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 1, max = 253))]
-    pub storage_class_name: Option<String>,
-    /// Whether volumes, CAs and the cluster's id are kept (`Retain`) or deleted (`Delete`) together with this resource. Default
-    /// `Retain`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub when_deleted: Option<Retention>,
-}
-
-/// Whether the data of a deleted cluster is kept.
-#[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Retention {
-    /// The data is kept. A new resource of the same name continues with it.
-    #[default]
-    Retain,
-    /// The data is deleted.
-    Delete,
-}
-
 /// When the kubelet pulls an image.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PullPolicy {
@@ -306,26 +285,6 @@ pub enum PullPolicy {
 }
 
 impl XmppClusterSpec {
-    /// Size of a member's volume.
-    #[must_use]
-    pub fn volume_size(&self) -> &str {
-        let size = self
-            .storage
-            .as_ref()
-            .and_then(|storage| storage.size.as_deref());
-        size.unwrap_or("1Gi")
-    }
-
-    /// Whether the cluster's data is kept when the resource is deleted.
-    #[must_use]
-    pub fn retention(&self) -> Retention {
-        let asked = self
-            .storage
-            .as_ref()
-            .and_then(|storage| storage.when_deleted);
-        asked.unwrap_or_default()
-    }
-
     /// Whether members serve XMPP clients.
     #[must_use]
     pub fn serves_clients(&self) -> bool {
@@ -351,6 +310,7 @@ impl XmppClusterSpec {
             .chain(self.given_for_browsers())
             .chain(self.given_for_backups("Secret"))
             .map(str::to_owned)
+            .chain(self.given_for_chat())
             .chain(self.jitsi.iter().flat_map(JitsiSpec::given_secrets))
     }
 
@@ -363,7 +323,10 @@ impl XmppClusterSpec {
     }
 
     fn given_cas(&self, wanted: &'static str) -> impl Iterator<Item = &str> {
-        let places = [self.bridge_ca(), self.client_ca()].into_iter().flatten();
+        let of_database = self.postgresql().and_then(|it| it.ca.as_ref());
+        let places = [self.bridge_ca(), self.client_ca(), of_database]
+            .into_iter()
+            .flatten();
         places
             .map(CaRef::place)
             .filter_map(move |(kind, name, _)| (kind == wanted).then_some(name))

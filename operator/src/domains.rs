@@ -204,7 +204,7 @@ fn given<'a>(secrets: &'a Secrets, name: &str) -> Option<&'a Data> {
 }
 
 /// The text in a key of a Secret, without line ends at its end.
-fn value(at: &str, secrets: &Secrets, name: &str, key: &str) -> Result<Secret, Fault> {
+pub(crate) fn value(at: &str, secrets: &Secrets, name: &str, key: &str) -> Result<Secret, Fault> {
     let at = format!("{at}: Secret {name}");
     let content = keyring::content(given(secrets, name), key);
     let content = content.map_err(|(reason, what)| (reason, format!("{at} {what}")))?;
@@ -217,7 +217,7 @@ fn value(at: &str, secrets: &Secrets, name: &str, key: &str) -> Result<Secret, F
 }
 
 /// The field of the spec that corresponds to a field of a request.
-fn field_of(key: &str) -> String {
+pub(crate) fn field_of(key: &str) -> String {
     let mut words = key.trim_start_matches("login.").split('_');
     let mut field = words.next().unwrap_or_default().to_owned();
     for word in words {

@@ -391,7 +391,7 @@ mod users;
 
 pub(crate) use self::browsers::content;
 pub use self::browsers::{ClientKeys, client_keys, relay_file, token_file};
-pub use self::cas::{Ca, Cas, ca_fault, cas};
+pub use self::cas::{Ca, Cas, ca_fault, cas, read_ca};
 pub use self::given::{
     NOT_ISSUED, certificate_ends, certificate_fault, domain_certificate, is_other_ca, secret_name,
     wanted_secret,

@@ -8,7 +8,7 @@
 //! | [`names`], [`cluster`], [`release`] | names, labels and ports; the resource with the operator's settings; releases of members |
 //! | [`model`] | the values that the steps hand to each other |
 //! | [`observe`], [`members`] | *reads*: the cluster's objects, the members' status |
-//! | [`view`], [`plan`], [`build`], [`keyring`], [`bridges`], [`users`], [`domains`] | *pure*: the state of the members, the next step, and everything that there should be |
+//! | [`view`], [`plan`], [`build`], [`keyring`], [`bridges`], [`users`], [`domains`], [`chat`] | *pure*: the state of the members, the next step, and everything that there should be |
 //! | [`backup`] | backups on a schedule, a cluster that begins with one, and the recovery from the last member that is left |
 //! | [`pod_diagnosis`], [`refusals`], [`dns`], [`report`] | *pure*, but for the look-up of SRV records: everything that is wrong, and the status that reports it |
 //! | [`reconcile`] | one reconciliation, and all of its steps that write |
@@ -22,6 +22,7 @@ pub mod api;
 pub mod backup;
 pub mod bridges;
 pub mod build;
+pub mod chat;
 pub mod cluster;
 pub mod controller;
 #[expect(

@@ -28,6 +28,8 @@
 //!
 //! **A member whose state differs** is neither removed nor replaced before an administrator confirms that its stanzas are saved.
 //!
+//! **A store that is still needed** keeps its volume: see `stores`.
+//!
 //! **Members join one at a time.** Each new voter raises the number of live members together with the majority that is needed. A
 //! cluster on its way from three members over four to five therefore never survives fewer failures than it did before.
 //!
@@ -122,7 +124,8 @@ fn next(names: &Names, view: &View) -> Next {
     // A step that is possible now comes before one that has to wait. Otherwise two steps could wait for each other for ever.
     let mut waits = None;
     for step in steps {
-        match step(names, view, &group).map(|next| divergence::guard(names, view, next)) {
+        let next = step(names, view, &group).map(|next| divergence::guard(names, view, next));
+        match next.map(|next| stores::guard(view, &group, next)) {
             Some((Step::Wait(what), why)) => waits = waits.or(Some((Step::Wait(what), why))),
             Some(found) => return found,
             None => {}
@@ -277,6 +280,7 @@ mod divergence;
 mod group;
 #[cfg(test)]
 mod simulation;
+mod stores;
 #[cfg(test)]
 pub(crate) mod tests;
 

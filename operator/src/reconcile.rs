@@ -13,7 +13,7 @@
 //! | 7 | retain | `retention` | *writes* owners of objects that must last, and records the cluster's id, domain, image and level | `Observed` | |
 //! | 8 | apply | `apply`, `trust` | *writes* these objects, **the StatefulSet included** | objects | [`Done`] |
 //! | 9 | grow | `volumes` | *writes* the size of PVCs | `Observed` | `Done` |
-//! | 10 | reconcile | `bridges`, `domains`, `users`, `rooms`, `backups`, `integrations`, `proxy` | *writes* bridges, domains, Jitsi, users and rooms, to the leader; the schedule of backups; objects for other controllers; and the proxy for Jitsi | `Observed`, `View` | `Done` |
+//! | 10 | reconcile | `bridges`, `domains`, `users`, `rooms`, `chat`, `backups`, `integrations`, `proxy` | *writes* bridges, domains, Jitsi, users, rooms and chat, to the leader; the schedule of backups; objects for other controllers; and the proxy for Jitsi | `Observed`, `View` | `Done` |
 //! | 11 | take | `step` | *writes* one change of the membership, the leadership or a pod | `Plan` | `Plan`, `Done` |
 //! | 12 | look up | [`crate::dns`] | *reads* the SRV records, if nothing else is to be done | `Cluster` | `DnsFinding` |
 //! | 13 | conclude | `conclude` | *pure*: everything that is wrong | all of the above | [`Findings`] |
@@ -51,6 +51,7 @@ mod apply;
 mod backups;
 mod bridges;
 mod build;
+mod chat;
 mod conclude;
 mod conflicts;
 mod create;
@@ -75,6 +76,7 @@ mod volumes;
 use self::apply::Applied;
 use self::backups::Refusal;
 use self::bridges::BridgesResult;
+use self::chat::ChatResult;
 use self::conclude::conclude;
 use self::conflicts::stands_back;
 use self::domains::DomainsResult;
@@ -126,6 +128,7 @@ struct Done {
     domains: DomainsResult,
     users: UsersResult,
     rooms: RoomsResult,
+    chat: ChatResult,
     integrations: IntegrationsResult,
     /// The condition of the proxy for Jitsi.
     proxy: Option<Told>,
@@ -277,6 +280,9 @@ impl Reconciler {
             other => other?,
         };
         done.rooms = self.reconcile_rooms(ctx).await?;
+        done.chat = done
+            .note(self.reconcile_chat(ctx).await)?
+            .unwrap_or_default();
         if built.complete {
             let refusal = done.note(self.reconcile_backups(ctx).await)?;
             done.backups = refusal.flatten();
@@ -340,6 +346,7 @@ impl Done {
             || self.domains.changed
             || self.users.changed
             || self.rooms.changed
+            || self.chat.changed
     }
 }
 

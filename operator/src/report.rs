@@ -21,7 +21,8 @@ use crate::update::{Update, Waits};
 use crate::view::{Group, Pod, View};
 
 /// The conditions that `Ready` needs, if the spec asks for what they are about.
-pub(crate) const SERVED: [&str; 4] = [
+pub(crate) const SERVED: [&str; 5] = [
+    "ChatReady",
     "JitsiReady",
     "DomainsReady",
     "RoomServicesReady",
@@ -75,7 +76,7 @@ impl Findings<'_> {
         update.is_some_and(|update| matches!(update.waits, Waits::Time(_)))
     }
 
-    /// The first condition by which a domain, a room service or Jitsi is not as the spec says. A key server or a Node that fails
+    /// The first condition by which a domain, a room service, chat or Jitsi is not as the spec says. A key server or a Node that fails
     /// is no fault of the cluster.
     #[must_use]
     pub fn unserved(&self) -> Option<&Told> {

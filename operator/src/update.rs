@@ -276,6 +276,7 @@ fn concerns_pods(spec: &XmppClusterSpec) -> Value {
             "updateWindow",
             "hibernated",
             "rooms",
+            "chat",
             "domains",
             "roomServices",
         ] {

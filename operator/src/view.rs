@@ -7,6 +7,7 @@ use xmpp_node_api::status::{Health, MemberRole, NodeId, NodeRole, NodeStatus};
 use crate::model::{Diagnosis, Record, Restoring, SurvivingMembers};
 
 mod judge;
+mod store;
 
 pub use self::judge::judge;
 

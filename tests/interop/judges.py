@@ -45,7 +45,7 @@ def debian(package):
 #: Software: version, language, what it is and does here.
 JUDGES = {
     "Smack": (lambda: maven("smack-integration-test"), "Java", "its own integration tests, connections spread over three nodes"),
-    "slixmpp": (lambda: python("slixmpp"), "Python", "components and clients: traffic, stanza errors, kills, resumption"),
+    "slixmpp": (lambda: python("slixmpp"), "Python", "components and clients: traffic, stanza errors, kills, resumption, an upload"),
     "slixmpp with a certificate": (lambda: python("slixmpp"), "Python", "a client that authenticates by EXTERNAL"),
     "aioxmpp": (lambda: python("aioxmpp"), "Python", "clients: messages, contacts, service discovery, a kill"),
     "xmpp.js client": (lambda: npm("@xmpp/client"), "JavaScript", "a client whose node is killed under it"),
@@ -53,13 +53,16 @@ JUDGES = {
     "xmpp.js component": (lambda: npm("@xmpp/component"), "JavaScript", "a component behind the sidecar, its node killed"),
     "tokio-xmpp": (lambda: crate("tokio-xmpp"), "Rust", "a client with SCRAM-SHA-256-PLUS whose node is killed under it"),
     "libstrophe": (lambda: debian("libstrophe0"), "C", "a client whose node is killed under it"),
-    "go-sendxmpp": (lambda: debian("go-sendxmpp"), "Go", "a client that sends its password itself (PLAIN)"),
+    "go-sendxmpp": (lambda: debian("go-sendxmpp"), "Go", "a client that sends its password itself (PLAIN), and uploads a file"),
     "biboumi": (lambda: debian("biboumi"), "C++", "an IRC gateway, unmodified, behind the sidecar; leader and nodes killed"),
     "slidge": (slidge, "Python", "gateways to other networks, unmodified, behind the sidecar: registration, chats; leader and nodes killed"),
     "testssl.sh": (lambda: debian("testssl.sh"), "", "what TLS of the client ports is worth"),
     "sslscan": (lambda: debian("sslscan"), "", "versions and ciphers of TLS"),
     "xmpp-dns": (lambda: debian("xmpp-dns"), "Go", "SRV records of clients, and a connection to each node both ways"),
     "Converse.js": (lambda: npm("converse.js", "converse"), "JavaScript", "two people in a chat room; the node of one is killed"),
+    "Converse.js and slixmpp-omemo": (
+        lambda: python("slixmpp-omemo"), "", "OMEMO and pictures between strangers; the leader is killed; history on a second device"
+    ),
     "lib-jitsi-meet": (jitsi, "JavaScript", "a call of two browsers; lobby, moderation, breakout rooms, statistics; nodes are killed"),
     "lib-jitsi-meet of 2022": (
         lambda: jitsi("test_jitsi_library.py"), "JavaScript", "lobby, moderation, breakout rooms and statistics; the leader is killed"

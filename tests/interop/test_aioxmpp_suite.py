@@ -17,13 +17,15 @@ PASSWORD = "correct horse"
 #: Seconds of all of them; they take about six.
 CEILING = 100
 #: Why a test leaves itself out; `SM` stands for XEP-0198, which is offered.
-LEFT_OUT = ("does not provide a peer", "no peer could provide", "does not support PEP", "this test breaks with SM")
+LEFT_OUT = ("does not provide a peer", "no peer could provide", "this test breaks with SM")
+#: How many tests with these names must pass. They would leave themselves out if service discovery lacked their feature.
+OFFERED = {"TestMuc.": 17, "TestPEP.": 4, "Test_register_pep_node_Descriptor.": 1, "TestAvatar.": 2, "TestE2E.test_upload": 1}
 
 CONFIGURATION = """
 [global]
 timeout=15
-provisioner=aioxmpp.e2etest.provision.StaticPasswordProvisioner
-[aioxmpp.e2etest.provision.StaticPasswordProvisioner]
+provisioner=provisioner.Tidy
+[provisioner.Tidy]
 host={host}
 port={port}
 domain={domain}
@@ -41,6 +43,7 @@ def suite():
 async def test_aioxmpps_own_tests_find_what_is_expected(suite, cluster, tmp_path, free_ports, record_property):
     async with lone(tmp_path, cluster.binaries, free_ports) as node:
         node.xmpp("room", "serve")
+        node.xmpp("chat", "enable", "--upload-url", "https://files.example.test")
         users = [f"user{number}" for number in range(4)]
         for user in users:
             node.user(user, PASSWORD)
@@ -53,6 +56,7 @@ async def test_aioxmpps_own_tests_find_what_is_expected(suite, cluster, tmp_path
         command += [f"--e2etest-config={tmp_path / 'e2e.ini'}", f"--junitxml={report}", "--import-mode=importlib"]
         command += sorted(path.relative_to(suite) for path in suite.glob("tests/**/test_e2e.py"))
         environment = {**os.environ, "SSL_CERT_FILE": str(node.ca), "PYTHONDONTWRITEBYTECODE": "1"}
+        environment["PYTHONPATH"] = str(foreign.HERE / "bots/aioxmpp")
         done = subprocess.run(command, cwd=suite, env=environment, capture_output=True, text=True, timeout=CEILING)
         assert report.exists(), done.stdout[-2000:] + done.stderr[-2000:]
     found = {"passed": [], "failed": [], "left out": []}
@@ -68,6 +72,7 @@ async def test_aioxmpps_own_tests_find_what_is_expected(suite, cluster, tmp_path
             surprises.append(f"{name}: {failed[0].get('message')}")
     assert surprises == []
     assert len(found["passed"]) >= 25, "all of them were run"
-    assert sum(name.startswith("TestMuc.") for name in found["passed"]) == 17, "rooms are offered"
+    for prefix, count in OFFERED.items():
+        assert sum(name.startswith(prefix) for name in found["passed"]) == count, f"{prefix} is of what is offered"
     counts = {verdict: len(names) for verdict, names in found.items()}
     record_property("note", "%(passed)d of its own tests pass, %(left out)d are of what is not offered" % counts)

@@ -9,6 +9,7 @@ import os
 import subprocess
 from pathlib import Path
 
+import conftest
 import pytest
 
 import foreign
@@ -20,6 +21,9 @@ PASSWORD = "correct horse"
 CEILING = 300
 #: The optimising compiler of Java takes more time than it saves in so short a run.
 QUICK_START = "-XX:TieredStopAtLevel=1"
+
+#: A cluster keeps its store for ever, so these tests have one of their own.
+demo = pytest.fixture(scope="module")(conftest.demo.__wrapped__)
 
 
 def expected():
@@ -35,6 +39,7 @@ def test_smack_finds_what_is_expected(cluster, rooms, tmp_path, record_property)
     path = foreign.maven(HERE)
     cluster.user("admin", PASSWORD)
     node = cluster.nodes[0]
+    cluster.xmpp(node, "chat", "enable", "--upload-url", "https://%s:%d" % node.websocket)
     maker = "\n".join(map(str, [cluster.binaries / "xmpp", "--socket", node.socket, "user"]))
     options = {
         "judge.user": maker,
@@ -66,8 +71,7 @@ def test_smack_finds_what_is_expected(cluster, rooms, tmp_path, record_property)
     surprises += [f"not run: {test}" for test in allowed if test not in found]
     assert not surprises, "\n".join(surprises)
     counts = {verdict: sum(1 for other, _ in found.values() if other == verdict) for verdict in ("passed", "failed")}
-    offered = "for extensions that are not offered, or by faults of its own"
-    record_property("note", f"{counts['passed']} of Smack's pass, {counts['failed']} fail as expected, {offered}")
+    record_property("note", f"{counts['passed']} of Smack's pass, {counts['failed']} fail by faults of its own")
 
 
 def play(cluster: Cluster, program: str, *more: str) -> None:

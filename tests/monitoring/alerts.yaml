@@ -272,6 +272,35 @@ tests:
               summary: No replica of the XMPP operator in xmpp-operator acts, so failed members are not replaced.
               runbook_url: monitoring.md#xmppoperatoridle
 
+  # A store is slow for three minutes; later it fails.
+  - interval: 1m
+    input_series:
+      - {series: 'xmpp_store_healthy{namespace="calls", xmpp_cluster="xmpp", instance="a"}', values: 0x3 1x6 0x10}
+    alert_rule_test:
+      - {eval_time: 6m, alertname: XmppStoreUnhealthy}
+      - eval_time: 18m
+        alertname: XmppStoreUnhealthy
+        exp_alerts:
+          - exp_labels: {namespace: calls, xmpp_cluster: xmpp, instance: a, severity: warning}
+            exp_annotations:
+              summary: The store of the XMPP node a has been slow, full, damaged or without some records for five minutes.
+              runbook_url: monitoring.md#xmppstoreunhealthy
+
+  # Files may take a quarter of the journal.
+  - interval: 1m
+    input_series:
+      - {series: 'xmpp_store_journal_bytes{namespace="calls", xmpp_cluster="xmpp", instance="a"}', values: 25x5 60x5}
+      - {series: 'xmpp_store_journal_limit_bytes{namespace="calls", xmpp_cluster="xmpp", instance="a"}', values: 100x11}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: XmppJournalFills}
+      - eval_time: 8m
+        alertname: XmppJournalFills
+        exp_alerts:
+          - exp_labels: {namespace: calls, xmpp_cluster: xmpp, severity: critical}
+            exp_annotations:
+              summary: The stores of the XMPP cluster xmpp do not keep up, and messages will soon be refused.
+              runbook_url: monitoring.md#xmppjournalfills
+
   # The operator's pods are gone, and their metrics with them.
   - interval: 1m
     input_series:

@@ -97,7 +97,7 @@ def set_up_jitsi(demo: Path) -> bool:
 def ask(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[[str], list[dict]]]:
     """Asks a Prometheus that scrapes a demo cluster; the answer is the list of series."""
     folder = tmp_path_factory.mktemp("monitoring")
-    demo = [Path(os.environ["XMPP_BIN"]) / "xmpp-demo", "--for", "30m", "--rate", "50", "--port-offset", "9000"]
+    demo = [Path(os.environ["XMPP_BIN"]) / "xmpp-demo", "--for", "30m", "--rate", "50", "--chat", "--port-offset", "9000"]
     started = [subprocess.Popen([*demo, "--dir", folder / "demo"], stdout=subprocess.DEVNULL)]
     recorded = functools.partial(Recorded, directory=HERE / "testdata")
     server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), recorded)

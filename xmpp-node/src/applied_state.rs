@@ -14,6 +14,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
 use tokio::sync::{Notify, oneshot, watch};
+use xmpp_core::modules::store;
 use xmpp_core::router::{
     ApplyEvent, ConfigureError, NodeRun, Refusal, Router, SessionId, Unreadable,
 };
@@ -69,6 +70,9 @@ pub struct AppliedState {
     refusals: Arc<Refusals>,
     router: Mutex<Router>,
     index: watch::Sender<u64>,
+    journal_end: watch::Sender<Option<u64>>,
+    lookups_begun: watch::Sender<u64>,
+    store_backend: watch::Sender<Vec<u8>>,
     /// The streams of each session. There are two if a session is resumed on its own node, until the old one is over.
     streams: Mutex<HashMap<SessionId, Vec<Arc<Signal>>>>,
     requests: Mutex<HashMap<u64, oneshot::Sender<Result<(), ConfigureError>>>>,
@@ -86,6 +90,9 @@ impl AppliedState {
             refusals,
             router: Mutex::new(Router::new()),
             index: watch::Sender::new(0),
+            journal_end: watch::Sender::new(None),
+            lookups_begun: watch::Sender::new(0),
+            store_backend: watch::Sender::default(),
             streams: Mutex::default(),
             requests: Mutex::default(),
             last_request: AtomicU64::new(0),
@@ -108,6 +115,35 @@ impl AppliedState {
     #[must_use]
     pub fn index(&self) -> watch::Receiver<u64> {
         self.index.subscribe()
+    }
+
+    /// The number of the journal's last record, and changes of it; `None` while the cluster has no store.
+    pub(crate) fn journal_end(&self) -> watch::Receiver<Option<u64>> {
+        self.journal_end.subscribe()
+    }
+
+    /// The number of the last lookup, and changes of it.
+    pub(crate) fn lookups_begun(&self) -> watch::Receiver<u64> {
+        self.lookups_begun.subscribe()
+    }
+
+    /// Where the store's rows are, and changes of that.
+    pub(crate) fn store_backend(&self) -> watch::Receiver<Vec<u8>> {
+        self.store_backend.subscribe()
+    }
+
+    fn tell_store(&self, router: &Router) {
+        let journal = store::journal(router);
+        if let Some(settings) = journal.settings() {
+            if *self.store_backend.borrow() != settings.backend {
+                self.store_backend.send_replace(settings.backend.clone());
+            }
+            let (last, begun) = (Some(journal.last()), journal.lookups_begun());
+            self.journal_end
+                .send_if_modified(|it| std::mem::replace(it, last) != last);
+            self.lookups_begun
+                .send_if_modified(|it| std::mem::replace(it, begun) != begun);
+        }
     }
 
     /// Which other nodes wait for the entries that are applied.
@@ -205,6 +241,7 @@ impl AppliedState {
             // refusal.
             self.refuse(&events);
             self.forgive(&events, &router);
+            self.tell_store(&router);
             let seen = self.own_last_request(&router);
             self.last_request.store(seen, Ordering::Release);
             seen
@@ -227,6 +264,7 @@ impl AppliedState {
             }
         }
         *self.router() = router;
+        self.tell_store(&self.router());
         self.last_request.store(seen, Ordering::Release);
         lock(&self.requests).retain(|request, _| *request > seen);
         self.wake_all();

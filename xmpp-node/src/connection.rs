@@ -27,6 +27,7 @@ mod flood;
 mod lost;
 mod machine;
 mod outgoing;
+mod password_change;
 pub(crate) mod polling;
 mod rate_limit;
 mod session;

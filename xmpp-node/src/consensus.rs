@@ -5,6 +5,7 @@
 //! - [`raft`]: the settings of openraft, and what it reports about leader and members.
 //! - [`encoding`]: an entry as bytes, in the log file and between nodes; [`wire_types`]: the other values of Raft.
 //! - [`log`]: the log on disk; [`snapshot`]: the snapshot file; [`compaction`]: when a snapshot is taken.
+//! - [`scrubbing`]: how erased text leaves both.
 //! - [`state_machine`]: the router as openraft's state machine.
 //! - [`rpc`], [`network`], [`service`], [`snapshot_transfer`]: the messages between nodes, and both of their ends.
 //! - [`forward`] and [`batching`]: the way of a command into the log, at its node and at the leader.
@@ -80,6 +81,7 @@ mod read_index;
 pub(crate) mod recovery;
 mod rpc;
 mod runs;
+mod scrubbing;
 mod service;
 #[cfg(test)]
 mod simulated;
@@ -379,6 +381,7 @@ impl Consensus {
         spawn(Box::pin(timers::run(this())));
         spawn(Box::pin(failover::run(this())));
         spawn(Box::pin(compaction::run(this())));
+        spawn(Box::pin(scrubbing::run(this())));
         spawn(Box::pin(joint::run(this())));
         spawn(Box::pin(levels::run(this())));
         spawn(Box::pin(address_change::run(this())));
@@ -486,6 +489,12 @@ impl Consensus {
             .borrow_watched()
             .snapshot
             .map_or(0, |log_id| log_id.index)
+    }
+
+    /// Bytes of the last snapshot.
+    #[must_use]
+    pub fn snapshot_bytes(&self) -> u64 {
+        self.receiver.store().len()
     }
 
     /// Bytes of log kept in memory.

@@ -3,7 +3,7 @@
 //!
 //! `identity.json` and `sealing.key` are written atomically and synced. A lock file keeps a second process out of the
 //! directory, and contains the id of the process that uses it. If a node was removed from its cluster, it leaves a
-//! tombstone, deletes its log, its snapshots and its id, and is a new node.
+//! tombstone, deletes its log, its snapshots, its store and its id, and is a new node.
 
 mod private;
 mod reset;
@@ -226,6 +226,11 @@ pub(crate) const TERMS: &str = "terms.json";
 /// File that says why the node has stopped, if its state differs; see [`crate::consensus`].
 pub(crate) const DIVERGENCE: &str = "divergence.json";
 
+/// Directory of the embedded store, or a link to it; see [`crate::store`].
+pub(crate) const STORE: &str = "store";
+/// The name of a directory to which such a link leads begins with this.
+pub(crate) const STORE_PREFIX: &str = "store-";
+
 /// How often a lock that another process has is tried again, and after what time.
 const LOOKS: u32 = 10;
 /// See [`LOOKS`].
@@ -256,8 +261,16 @@ fn locked(dir: &Path) -> Result<File, IdentityError> {
     Ok(lock)
 }
 
-/// Removes a file, or a directory with all that is in it, if it is there.
+/// Removes a file, or a directory with all that is in it, if it is there. The link to a store takes the store with it.
 pub(crate) fn remove(path: &Path) -> Result<(), IdentityError> {
+    if path.ends_with(STORE)
+        && let Ok(target) = fs::read_link(path)
+        && target
+            .file_name()
+            .is_some_and(|it| it.to_string_lossy().starts_with(STORE_PREFIX))
+    {
+        remove(&target)?;
+    }
     let removed = match path.is_dir() {
         true => fs::remove_dir_all(path),
         false => fs::remove_file(path),
@@ -301,7 +314,7 @@ fn tombstone(id: &str) -> String {
 /// Deletes everything that a member has. The id is deleted last: as long as it is there, the next start goes on
 /// deleting.
 fn forget(dir: &Path) -> Result<(), IdentityError> {
-    for name in ["log", "snapshots", MEMBERS, RUNS, TERMS, DIVERGENCE] {
+    for name in ["log", "snapshots", STORE, MEMBERS, RUNS, TERMS, DIVERGENCE] {
         remove(&dir.join(name))?;
     }
     File::open(dir)

@@ -10,6 +10,7 @@
 //! | `workers` | the threads for TLS handshakes, passwords and tokens |
 //! | [`connection`] | one task for each stream |
 //! | [`jwt`], [`extdisco`], `key_file` | what web apps need: JWTs of clients without a password, TURN credentials, and the files with their keys |
+//! | `upload` | receives and serves files, or leads to their bucket |
 //! | [`proposals`], [`consensus`], [`applied_state`] | the way of a command into the replicated log, and its effect |
 //! | [`leader_contact`] | whether this node may write to streams |
 //! | [`peer`] | the links between nodes |
@@ -30,6 +31,7 @@ mod ticks;
 pub mod admission;
 pub mod listener;
 pub mod throttle;
+mod upload;
 mod websocket;
 mod workers;
 
@@ -46,6 +48,7 @@ pub mod consensus;
 pub mod leader_contact;
 pub mod proposals;
 pub mod proxies;
+pub mod store;
 
 pub mod peer;
 

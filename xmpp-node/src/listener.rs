@@ -32,6 +32,7 @@ use crate::bosh::Bosh;
 use crate::connection::StreamContext;
 use crate::proxies::{self, Proxies};
 use crate::tls::Swapped;
+use crate::upload::Files;
 use handshake::{Accepted, secure};
 
 /// How long a component may be silent before TCP asks whether its host is there.
@@ -56,6 +57,8 @@ pub struct Shared {
     pub tasks: TaskTracker,
     /// The sessions of clients that poll by HTTP.
     pub(crate) bosh: Arc<Bosh>,
+    /// Uploaded files.
+    pub(crate) files: Arc<Files>,
 }
 
 /// The kind of stream at a port.

@@ -10,7 +10,9 @@ mod health;
 mod jitsi;
 mod labels;
 mod register;
+mod store;
 mod syncs;
+mod upload;
 mod web;
 
 use std::sync::atomic::Ordering;
@@ -99,6 +101,8 @@ pub struct Metrics {
     raft: RaftMetrics,
     health: HealthMetrics,
     jitsi: JitsiMetrics,
+    pub(crate) upload: upload::UploadMetrics,
+    pub(crate) store: store::StoreMetrics,
     sessions: SessionMetrics,
     reload_failures: Counter,
     certificate_expiry: Family<Certificate, Gauge>,
@@ -189,6 +193,8 @@ impl Metrics {
             raft: RaftMetrics::default(),
             health: HealthMetrics::default(),
             jitsi: JitsiMetrics::default(),
+            upload: upload::UploadMetrics::default(),
+            store: store::StoreMetrics::default(),
             sessions: SessionMetrics::default(),
             reload_failures: Counter::default(),
             certificate_expiry: Family::default(),
@@ -218,6 +224,7 @@ impl Metrics {
         self.observe_ledger(&status.ledger);
         self.observe_group(status);
         self.health.observe(status);
+        self.store.observe(status);
         self.jitsi.observe(status.jitsi.as_ref());
         self.observe_sessions(status);
         let level = status.level.as_ref().map_or(0, |level| level.current);

@@ -56,8 +56,11 @@ use crate::proxies::Proxies;
 use crate::refusals::Refusals;
 use crate::settings::Settings;
 use crate::status::Since;
+use crate::store::Store;
+use crate::store::embedded::Embedded;
 use crate::throttle::Throttle;
 use crate::tls;
+use crate::upload::Files;
 use membership::{Removed, adopt};
 use parts::{
     PeerPort, admission_bounds, client_rates, local, peer_port, peer_settings, ports,
@@ -139,6 +142,7 @@ async fn live(
     node.consensus.shutdown().await;
     tasks.close();
     let _ = timeout(node.settings.timing.stop_timeout, tasks.wait()).await;
+    node.streams.store.close().await;
     if let Ok(Some(how)) = &ended {
         node.rescue(how)?;
         let identity = node
@@ -202,7 +206,17 @@ impl Node {
         )
         .await?;
         let limits = stream_limits(&settings);
+        let store = Store::new(
+            Embedded::new(&settings, at.node),
+            Arc::clone(&applied),
+            Arc::clone(&proposals),
+            Arc::clone(&consensus),
+            peers.clone(),
+            Arc::clone(&metrics),
+            (Arc::clone(&contact), Arc::clone(&sealing)),
+        );
         let streams = Arc::new(StreamContext {
+            store,
             domains: Domains::new(&settings, Arc::clone(&sealing)),
             applied,
             proposals,
@@ -291,6 +305,7 @@ impl Node {
         if let Some(ports) = ports {
             self.serve(ports, bosh, tasks).await?;
         }
+        self.spawn(tasks, |node| Arc::clone(&node.streams.store).run());
         self.spawn(tasks, Self::belong);
         self.spawn(tasks, Self::look_for_members);
         self.spawn(tasks, Self::welcome);
@@ -307,7 +322,9 @@ impl Node {
         tasks: &TaskTracker,
     ) -> anyhow::Result<()> {
         let listen = &self.settings.listen;
+        let files = Files::new(Arc::clone(&self.streams), Arc::clone(&self.consensus));
         let shared = listener::Shared {
+            files: Arc::clone(&files),
             context: Arc::clone(&self.streams),
             admission: Arc::clone(&self.admission),
             shown: self.settings.tls.shown(),
@@ -326,6 +343,7 @@ impl Node {
         }
         self.spawn(tasks, async |node| node.admission.displace_slow().await);
         self.spawn(tasks, async move |_| bosh.displace_slow().await);
+        self.spawn(tasks, |_| files.run());
         let socket = admin::listen::socket(&listen.socket)
             .await
             .with_context(|| {

@@ -27,6 +27,8 @@ pub struct Settings {
     pub name: String,
     /// Directory of its state, which need not exist yet.
     pub dir: PathBuf,
+    /// Where the embedded store is.
+    pub store: config::Store,
     /// The XMPP domain.
     pub domain: String,
     /// The addresses of all ports.
@@ -205,6 +207,10 @@ impl Settings {
             (Ok(tls), Ok(sealing_key), Ok(web)) if faults.is_empty() => Ok(Self {
                 name: config.node.name,
                 dir,
+                store: config::Store {
+                    dir: config.store.dir.as_ref().map(at),
+                    ..config.store
+                },
                 domain: config.xmpp.domain,
                 listen: Listen {
                     component: config.component.listen,

@@ -15,6 +15,7 @@
 //! | `histories` | two histories that part in one term |
 //! | `slow` | a member that receives entries too slowly |
 //! | `cost` | the heartbeats that a cluster saves at rest, and the packets under load |
+//! | `store`, `chat` | a database that loses what is not synced; users whose archives must have each message once |
 //! | `phone` | phones that sleep, with sessions that were recorded from real apps |
 //!
 //! All nodes run in turn on one thread, a millisecond each, or longer where hours must pass. Each has a tokio runtime with a paused clock of its own, so
@@ -61,6 +62,7 @@
 //! scenarios. `XMPP_SIM_LOG=info` prints what the nodes log, with the simulated time; it takes any filter of `RUST_LOG`.
 
 mod bridge;
+mod chat;
 mod client;
 mod cost;
 mod faults;
@@ -74,6 +76,7 @@ mod phone;
 mod scenarios;
 mod silent;
 mod slow;
+pub(crate) mod store;
 mod visitor;
 mod ways;
 mod world;
@@ -113,6 +116,7 @@ struct Here {
     now: u64,
     /// Until then, its disk finishes nothing.
     disk_stalls: u64,
+    store: store::StoreFaults,
     node: Option<Arc<Node>>,
 }
 

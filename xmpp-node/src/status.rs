@@ -256,6 +256,7 @@ impl Node {
                 .filter(|it| it.replicated)
                 .collect(),
             jitsi: self.jitsi_status(),
+            store: health.store,
         }
     }
 

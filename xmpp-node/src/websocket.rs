@@ -8,6 +8,7 @@
 //! | `/xmpp-websocket` | the upgrade, for the subprotocol `xmpp`, and for pages of allowed origins; `token` in the query, or a bearer token, is kept for the log-in |
 //! | `/http-bind` | BOSH under the same rules, see [`crate::bosh`] |
 //! | both, for a plain `GET` | 200 |
+//! | `/upload/...` | files, see [`crate::upload`] |
 //! | `/.well-known/host-meta`, `/.well-known/host-meta.json` | the addresses of both |
 //! | `/health` | 200, or 503 while the node serves no streams |
 //! | `/` | 200 |

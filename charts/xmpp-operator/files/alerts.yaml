@@ -68,12 +68,26 @@ groups:
           summary: A bridge of the XMPP cluster {{ $labels.xmpp_cluster }} does not read, and {{ $value }} stanzas wait for it.
           runbook_url: monitoring.md#xmppqueuefills
       - alert: XmppBudgetFills
-        expr: max by (namespace, xmpp_cluster, name) (xmpp_module_bytes / xmpp_module_budget_bytes) > 0.8
+        expr: max by (namespace, xmpp_cluster, name) (xmpp_module_bytes{name!="store"} / xmpp_module_budget_bytes) > 0.8
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: The module {{ $labels.name }} of the XMPP cluster {{ $labels.xmpp_cluster }} has used most of its budget.
           runbook_url: monitoring.md#xmppbudgetfills
+      - alert: XmppStoreUnhealthy
+        expr: xmpp_store_healthy == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The store of the XMPP node {{ $labels.instance }} has been slow, full, damaged or without some records for five minutes.
+          runbook_url: monitoring.md#xmppstoreunhealthy
+      - alert: XmppJournalFills
+        expr: max by (namespace, xmpp_cluster) (xmpp_store_journal_bytes / xmpp_store_journal_limit_bytes) > 0.5
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The stores of the XMPP cluster {{ $labels.xmpp_cluster }} do not keep up, and messages will soon be refused.
+          runbook_url: monitoring.md#xmppjournalfills
       - alert: XmppCertificateExpires
         expr: xmpp_certificate_expiry_seconds - time() < 14 * 86400
         for: 10m

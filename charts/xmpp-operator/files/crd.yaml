@@ -341,6 +341,201 @@ spec:
                 x-kubernetes-list-map-keys:
                 - name
                 x-kubernetes-list-type: map
+              chat:
+                description: |-
+                  History, OMEMO, avatars, files, push and the change of passwords; `{}` switches all of them on. Where the spec does not say
+                  otherwise, it also brings clients, rooms, the port for browsers with an Ingress, and volumes of `10Gi`. Removing the field switches
+                  the services off; what is stored stays.
+                nullable: true
+                properties:
+                  archive:
+                    description: Messages of users and rooms are archived (XEP-0313). Default true.
+                    nullable: true
+                    type: boolean
+                  archiveDays:
+                    description: "Days after which archived messages are erased. Default: they stay."
+                    format: int32
+                    maximum: 36500.0
+                    minimum: 1.0
+                    nullable: true
+                    type: integer
+                  passwordChange:
+                    description: Users may change their own passwords (XEP-0077). Default true.
+                    nullable: true
+                    type: boolean
+                  pep:
+                    description: >-
+                      Users have PEP (XEP-0163), and with it OMEMO, avatars, vCards and bookmarks.
+                      Default true.
+                    nullable: true
+                    type: boolean
+                  postgresql:
+                    description: |-
+                      Keeps the store in PostgreSQL. Adding, changing or removing this field moves the store while the cluster runs. Default: SQLite on
+                      the volume of each member.
+                    nullable: true
+                    properties:
+                      ca:
+                        description: >-
+                          The CA of the server's certificate, such as the Secret `<cluster>-ca` of
+                          CloudNativePG.
+                        nullable: true
+                        properties:
+                          configMapRef:
+                            description: The ConfigMap with the CAs.
+                            nullable: true
+                            properties:
+                              key:
+                                description: Key in the object. Its value may have at most 65 536 bytes. Default `ca.crt`.
+                                maxLength: 253
+                                minLength: 1
+                                nullable: true
+                                pattern: ^[-._a-zA-Z0-9]+$
+                                type: string
+                              name:
+                                description: Name of the object.
+                                maxLength: 253
+                                minLength: 1
+                                pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                                type: string
+                            required:
+                            - name
+                            type: object
+                          secretRef:
+                            description: The Secret with the CAs.
+                            nullable: true
+                            properties:
+                              key:
+                                description: Key in the object. Its value may have at most 65 536 bytes. Default `ca.crt`.
+                                maxLength: 253
+                                minLength: 1
+                                nullable: true
+                                pattern: ^[-._a-zA-Z0-9]+$
+                                type: string
+                              name:
+                                description: Name of the object.
+                                maxLength: 253
+                                minLength: 1
+                                pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                                type: string
+                            required:
+                            - name
+                            type: object
+                        type: object
+                        x-kubernetes-validations:
+                        - message: a CA must have exactly one of secretRef and configMapRef
+                          rule: has(self.secretRef) != has(self.configMapRef)
+                      key:
+                        description: Key of the URL in that Secret. Default `uri`.
+                        maxLength: 253
+                        minLength: 1
+                        nullable: true
+                        pattern: ^[-._a-zA-Z0-9]+$
+                        type: string
+                      secretName:
+                        description: >-
+                          Name of a Secret with the connection URL, such as the `<cluster>-app` of
+                          CloudNativePG. The operator never changes it.
+                        maxLength: 253
+                        minLength: 1
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                        type: string
+                    required:
+                    - secretName
+                    type: object
+                  push:
+                    description: Clients may register for push notifications (XEP-0357). Default true.
+                    nullable: true
+                    type: boolean
+                  upload:
+                    description: The upload of files (XEP-0363).
+                    nullable: true
+                    properties:
+                      dailySize:
+                        description: "What one user may upload in a day. Default: ten of the largest files."
+                        maxLength: 32
+                        minLength: 1
+                        nullable: true
+                        pattern: ^[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|k|M|G|T)?$
+                        type: string
+                      days:
+                        description: Days after which files are erased. Default 30.
+                        format: int32
+                        maximum: 36500.0
+                        minimum: 1.0
+                        nullable: true
+                        type: integer
+                      enabled:
+                        description: Users may upload files. Default true.
+                        nullable: true
+                        type: boolean
+                      fileSize:
+                        description: The largest file, such as `5Mi`. Default `10Mi`, with `s3` `1Gi`.
+                        maxLength: 32
+                        minLength: 1
+                        nullable: true
+                        pattern: ^[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|k|M|G|T)?$
+                        type: string
+                      s3:
+                        description: "A bucket for the files. Default: they are in the store."
+                        nullable: true
+                        properties:
+                          bucket:
+                            description: Name of the bucket, which must exist.
+                            maxLength: 255
+                            minLength: 1
+                            pattern: ^[A-Za-z0-9._-]+$
+                            type: string
+                          credentialsRef:
+                            description: A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`.
+                            properties:
+                              name:
+                                description: Name of the Secret.
+                                maxLength: 253
+                                minLength: 1
+                                pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                                type: string
+                            required:
+                            - name
+                            type: object
+                          endpoint:
+                            description: >-
+                              URL of the service, such as `https://s3.example.test`. Members and clients must
+                              both reach it.
+                            maxLength: 512
+                            minLength: 1
+                            pattern: ^https?://[^\s@]+$
+                            type: string
+                          region:
+                            description: Region of the bucket. Default `us-east-1`.
+                            maxLength: 100
+                            minLength: 1
+                            nullable: true
+                            pattern: ^[A-Za-z0-9_-]+$
+                            type: string
+                        required:
+                        - bucket
+                        - credentialsRef
+                        - endpoint
+                        type: object
+                      totalSize:
+                        description: "What all files may take together. Default: two fifths of a member's volume; `4Gi` with `postgresql`; no limit with `s3`."
+                        maxLength: 32
+                        minLength: 1
+                        nullable: true
+                        pattern: ^[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|k|M|G|T)?$
+                        type: string
+                      url:
+                        description: |-
+                          URL at which clients reach the port for browsers, such as `https://chat.example.test`. Files are below `/upload`. Default:
+                          `https://` and the host of the Ingress or HTTPRoute of `clients.webSocket`.
+                        maxLength: 512
+                        minLength: 1
+                        nullable: true
+                        pattern: ^https?://[^\s@?#]+$
+                        type: string
+                    type: object
+                type: object
               clients:
                 description: "Lets XMPP clients connect too. Default: only bridges can connect."
                 nullable: true
@@ -1896,9 +2091,9 @@ spec:
                 nullable: true
                 properties:
                   size:
-                    description: >-
-                      Size of each volume, at least `64Mi`. It can grow if the storage class allows
-                      that, and cannot shrink. Default `1Gi`.
+                    description: |-
+                      Size of each volume, at least `64Mi`. It can grow if the storage class allows that, and cannot shrink. Default `1Gi`, and
+                      `10Gi` with `chat`.
                     maxLength: 32
                     minLength: 1
                     nullable: true
@@ -2066,12 +2261,14 @@ spec:
               message: "storage.storageClassName is immutable, and cannot be added later: volumes do not move between classes"
               rule: "!has(self.storage) || !has(self.storage.storageClassName) || (has(oldSelf.storage) && has(oldSelf.storage.storageClassName) && self.storage.storageClassName == oldSelf.storage.storageClassName)"
             - fieldPath: .storage
-              message: "storage.size must not shrink: volumes only grow"
-              rule: "quantity(has(self.storage) && has(self.storage.size) ? self.storage.size : '1Gi').compareTo(quantity(has(oldSelf.storage) && has(oldSelf.storage.size) ? oldSelf.storage.size : '1Gi')) >= 0"
+              message: "storage.size must not shrink: volumes only grow; its default is 1Gi, and 10Gi with chat"
+              rule: "quantity(has(self.storage) && has(self.storage.size) ? self.storage.size : has(self.chat) ? '10Gi' : '1Gi').compareTo(quantity(has(oldSelf.storage) && has(oldSelf.storage.size) ? oldSelf.storage.size : has(oldSelf.chat) ? '10Gi' : '1Gi')) >= 0"
             - message: "jitsi needs clients: set clients.enabled to true, or remove clients"
               rule: "!has(self.jitsi) || !has(self.clients) || self.clients.enabled"
+            - message: "chat needs clients: set clients.enabled to true, or remove clients"
+              rule: "!has(self.chat) || !has(self.clients) || self.clients.enabled"
             - message: "domains need clients: set clients.enabled to true"
-              rule: "!has(self.domains) || size(self.domains) == 0 || has(self.jitsi) || (has(self.clients) && self.clients.enabled)"
+              rule: "!has(self.domains) || size(self.domains) == 0 || has(self.jitsi) || has(self.chat) || (has(self.clients) && self.clients.enabled)"
           status:
             default:
               conditions:

@@ -7,6 +7,8 @@
 //! The consent names the member, and the term in which its log ends. Each leader begins a new term, so the same annotation is no consent
 //! to a later recovery.
 
+use std::cmp::Reverse;
+
 use futures::future::join_all;
 use xmpp_node_api::admin::{Request, Response, Survivors};
 use xmpp_node_api::status::{MemberRole, NodeRole, NodeStatus};
@@ -32,7 +34,8 @@ pub async fn ask(cluster: &Cluster, members: &Members, view: &View) -> Option<Su
         }
     });
     let answers = join_all(answers).await.into_iter().flatten();
-    let survivors = answers.max_by_key(|one| one.end)?;
+    // Of equal logs, the one with the best store goes on.
+    let survivors = answers.max_by_key(|one| (one.end, Reverse(one.store_lacks)))?;
     Some(surviving(cluster, survivors, lost))
 }
 

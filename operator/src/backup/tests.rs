@@ -349,6 +349,7 @@ fn only_members_whose_volumes_are_gone_count_as_lost() {
 fn a_recovery_needs_the_consent_that_its_condition_names() {
     let mut cluster = cluster("small");
     let survivors = |term| Survivors {
+        store_lacks: 0,
         name: "xmpp-0".to_owned(),
         end: Place { term, index: 90 },
         led: false,

@@ -88,6 +88,7 @@ pub(super) fn node(cluster: &Cluster, pod: &str) -> anyhow::Result<Config> {
     let advertise = cluster.names.address(pod, PEER_PORT);
     let (limits, timing) = limits(cluster);
     Ok(Config {
+        store: Default::default(),
         node: Node {
             name: pod.to_owned(),
             dir: format!("{DATA_DIR}/node").into(),

@@ -25,6 +25,13 @@ const OF_NGINX: [(&str, &str); 3] = [
     ("nginx.ingress.kubernetes.io/proxy-read-timeout", "3600"),
     ("nginx.ingress.kubernetes.io/proxy-send-timeout", "3600"),
 ];
+/// The path below which files are.
+const UPLOAD: &str = "/upload";
+/// Annotations by which ingress-nginx passes files on as they come. By default it refuses those above 1 MiB; members check the size.
+const OF_NGINX_FOR_FILES: [(&str, &str); 2] = [
+    ("nginx.ingress.kubernetes.io/proxy-body-size", "0"),
+    ("nginx.ingress.kubernetes.io/proxy-request-buffering", "off"),
+];
 
 /// An object for a third-party controller.
 #[derive(Clone, Debug, PartialEq)]
@@ -103,18 +110,30 @@ fn ingress_of(cluster: &Cluster, asked: &IngressSpec) -> Value {
     if !has_tls(cluster) {
         annotations.remove(OF_NGINX[0].0);
     }
+    let has_files = cluster.spec.upload().is_some();
+    annotations.extend(OF_NGINX_FOR_FILES.into_iter().filter(|_| has_files));
     let given = asked.annotations.iter();
     annotations.extend(given.map(|(key, value)| (key.as_str(), value.as_str())));
     let mut meta = cluster.owned_meta(&name);
     meta["annotations"] = json!(annotations);
+    // ingress-nginx 1.12 refuses the whole Ingress if a path of another type has a dot.
     let paths = PATHS.map(|path| {
-        json!({
-            "path": path,
-            // ingress-nginx 1.12 refuses the whole Ingress if a path of another type has a dot.
-            "pathType": if path.contains('.') { "ImplementationSpecific" } else { "Exact" },
-            "backend": { "service": { "name": name, "port": { "number": port(cluster) } } },
-        })
+        (
+            path,
+            if path.contains('.') {
+                "ImplementationSpecific"
+            } else {
+                "Exact"
+            },
+        )
     });
+    let paths = paths
+        .into_iter()
+        .chain(has_files.then_some((UPLOAD, "Prefix")));
+    let backend = json!({ "service": { "name": name, "port": { "number": port(cluster) } } });
+    let paths: Vec<Value> = paths
+        .map(|(path, kind)| json!({ "path": path, "pathType": kind, "backend": backend }))
+        .collect();
     let mut ingress = json!({
         "apiVersion": "networking.k8s.io/v1",
         "kind": "Ingress",
@@ -137,6 +156,16 @@ fn route_of(cluster: &Cluster, asked: &HttpRouteSpec) -> Value {
     let name = cluster.names.web_socket();
     let host = asked.host.as_deref().unwrap_or(&cluster.spec.domain);
     let matches = PATHS.map(|path| json!({ "path": { "type": "Exact", "value": path } }));
+    let backends = json!([{ "name": name, "port": port(cluster) }]);
+    let mut rules = vec![json!({ "matches": matches, "backendRefs": backends })];
+    if cluster.spec.upload().is_some() {
+        rules.push(json!({
+            "matches": [{ "path": { "type": "PathPrefix", "value": UPLOAD } }],
+            "backendRefs": backends,
+            // By default, Gateways with Envoy end a request after 15 seconds.
+            "timeouts": { "request": "1h" },
+        }));
+    }
     json!({
         "apiVersion": "gateway.networking.k8s.io/v1",
         "kind": "HTTPRoute",
@@ -144,10 +173,7 @@ fn route_of(cluster: &Cluster, asked: &HttpRouteSpec) -> Value {
         "spec": {
             "parentRefs": asked.parent_refs,
             "hostnames": [host],
-            "rules": [{
-                "matches": matches,
-                "backendRefs": [{ "name": name, "port": port(cluster) }],
-            }],
+            "rules": rules,
         },
     })
 }

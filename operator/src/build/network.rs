@@ -2,7 +2,7 @@
 //!
 //! Incoming connections are allowed to the ports for bridges, clients and metrics from everywhere, to the peer port from other members,
 //! to the admin port from the operator and from Jobs for backups, and to the port for Jitsi's web server from its proxy. Outgoing
-//! connections are allowed to other members, to DNS, and to the ports of the URLs with keys of tokens.
+//! connections are allowed to other members, to DNS, and to the ports of the URLs of token keys, the database and the bucket.
 //!
 //! The policy has an effect only if the network plugin enforces policies. The two internal ports require mutual TLS in any case.
 
@@ -17,7 +17,7 @@ use crate::names::{ADMIN_PORT, BACKUP, METRICS_PORT, PEER_PORT};
 const DNS_PORTS: [u16; 3] = [53, 5353, 8053];
 
 /// The NetworkPolicy.
-pub(super) fn policy(cluster: &Cluster) -> Value {
+pub(super) fn policy(cluster: &Cluster, outgoing: &BTreeSet<u16>) -> Value {
     let members = json!([{ "podSelector": { "matchLabels": cluster.names.selector() } }]);
     let mut administrators = vec![json!({
         "namespaceSelector": {
@@ -52,7 +52,7 @@ pub(super) fn policy(cluster: &Cluster) -> Value {
     ];
     let of_keys: BTreeSet<u16> = cluster.spec.key_urls().filter_map(port_of).collect();
     egress.extend(
-        of_keys
+        (&of_keys | outgoing)
             .into_iter()
             .map(|number| json!({ "ports": [port(number)] })),
     );
@@ -79,7 +79,7 @@ pub(super) fn port(number: u16) -> Value {
 }
 
 /// The port of a URL of HTTP or HTTPS.
-fn port_of(url: &str) -> Option<u16> {
+pub(crate) fn port_of(url: &str) -> Option<u16> {
     let (scheme, rest) = url.split_once("://")?;
     let authority = rest.split(['/', '?', '#']).next()?;
     match authority

@@ -432,6 +432,18 @@ fn what_cannot_work_is_refused_with_its_reason() {
 }
 
 #[test]
+fn chat_needs_clients_and_its_volumes_do_not_shrink() {
+    let chat = ("/spec/chat", json!({}));
+    let closed = with(&[chat.clone(), ("/spec/clients", json!({ "enabled": false }))]);
+    assert!(faults(&closed, None)[0].contains("chat needs clients"));
+    let (without, chatting) = (minimal(), with(&[chat]));
+    assert_eq!(faults(&chatting, Some(&without)), [""; 0]);
+    assert!(faults(&without, Some(&chatting))[0].contains("10Gi with chat"));
+    let kept = with(&[("/spec/storage", json!({ "size": "10Gi" }))]);
+    assert_eq!(faults(&kept, Some(&chatting)), [""; 0]);
+}
+
+#[test]
 fn domains_and_jitsi_that_cannot_work_are_refused() {
     let example = include_str!("../../../deploy/examples/jitsi/kubernetes/xmppcluster.yaml");
     assert_eq!(

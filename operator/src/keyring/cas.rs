@@ -67,7 +67,7 @@ pub fn cas(cluster: &Cluster, secrets: &Secrets, kept: [Option<&str>; 2]) -> Cas
         let Some(asked) = asked else {
             return Ca::NotAsked;
         };
-        let good = read(asked, secrets).ok();
+        let good = read_ca(asked, secrets).ok();
         good.or_else(|| kept.map(str::to_owned))
             .map_or(Ca::Unknown, Ca::Known)
     };
@@ -90,7 +90,7 @@ pub fn ca_fault(cluster: &Cluster, secrets: &Secrets, cas: &Cas) -> Option<(&'st
     ];
     asked.into_iter().find_map(|(field, asked, known)| {
         let asked = asked?;
-        let (reason, what) = read(asked, secrets).err()?;
+        let (reason, what) = read_ca(asked, secrets).err()?;
         let after = match known {
             Ca::Known(_) => "members go on with the last good one",
             Ca::NotAsked | Ca::Unknown => "members stay as they are until it is corrected",
@@ -100,7 +100,11 @@ pub fn ca_fault(cluster: &Cluster, secrets: &Secrets, cas: &Cas) -> Option<(&'st
     })
 }
 
-fn read(asked: &CaRef, secrets: &Secrets) -> Result<String, (&'static str, String)> {
+/// The CAs at a place that the resource names, in PEM.
+///
+/// # Errors
+/// A reason in one word, and what is wrong.
+pub fn read_ca(asked: &CaRef, secrets: &Secrets) -> Result<String, (&'static str, String)> {
     let (kind, name, key) = asked.place();
     let of_secret = kind == "Secret";
     let found = match of_secret {
@@ -234,7 +238,7 @@ mod tests {
             let mut secrets = Secrets::default();
             let data = Data::from([("ca.crt".to_owned(), bytes)]);
             secrets.given.insert("devices".to_owned(), Some(data));
-            read(cluster.spec.bridge_ca().expect("asked"), &secrets)
+            read_ca(cluster.spec.bridge_ca().expect("asked"), &secrets)
         };
         let wide = format!("\u{feff}{ca}");
         let wide = wide.encode_utf16().flat_map(u16::to_le_bytes).collect();

@@ -126,6 +126,8 @@ pub enum Waiting {
     Quorum,
     /// Members become reachable or catch up.
     Members,
+    /// The stores of members become complete.
+    Stores,
     /// Name servers stop returning a pod that is about to be deleted.
     Drain,
     /// An administrator confirms that all volumes are empty for good.

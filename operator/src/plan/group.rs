@@ -162,7 +162,12 @@ pub(super) fn replace(names: &Names, view: &View, group: &Group) -> Option<Next>
     let stranger = asked().find(|pod| pod.node.as_ref().is_some_and(|node| !is_member(node.id)));
     let pod = match stranger {
         Some(pod) => pod,
-        None => asked().min_by_key(|pod| group.member(&pod.name).is_some_and(Member::is_good))?,
+        None => asked().min_by_key(|pod| {
+            (
+                group.member(&pod.name).is_some_and(Member::is_good),
+                pod.has_complete_store(),
+            )
+        })?,
     };
     let member = group.member(&pod.name).filter(|_| stranger.is_none());
     let Some(member) = member else {
@@ -231,11 +236,18 @@ pub(super) fn roll(names: &Names, view: &View, group: &Group) -> Option<Next> {
     if !all_vote(names, view, group) {
         return None;
     }
-    // A silent pod comes first, then one that is not ready or whose disk hangs, and the leader last; the others follow from the highest ordinal down.
+    // A silent pod comes first, then one that is not ready or whose disk hangs, then one whose store is not complete, and the leader
+    // last; the others follow from the highest ordinal down.
     outdated.sort_by_key(|pod| {
         let leads = pod.name == group.leader;
         let well = group.member(&pod.name).is_none_or(|it| it.unwell.is_none());
-        (pod.node.is_some(), pod.ready && well, leads, -pod.ordinal)
+        (
+            pod.node.is_some(),
+            pod.ready && well,
+            pod.has_complete_store(),
+            leads,
+            -pod.ordinal,
+        )
     });
     let pod = *outdated.first()?;
     if let Some(other) = view.pods.iter().find(|pod| pod.terminating) {

@@ -117,7 +117,7 @@ fn conditions(picture: &Picture) -> impl Iterator<Item = Finding> {
 
 const FOLLOW: &str = "correct what the message names; the operator tries again by itself";
 /// For each condition: the status that means a fault, its severity, and the remedy beside the one in the message.
-const FIXES: [(&str, &str, Severity, &str); 14] = [
+const FIXES: [(&str, &str, Severity, &str); 15] = [
     (
         "Available",
         "False",
@@ -142,6 +142,7 @@ const FIXES: [(&str, &str, Severity, &str); 14] = [
         Severity::Fault,
         "correct the Secret of users, as the message says; it takes effect at once",
     ),
+    ("ChatReady", "False", Severity::Fault, FOLLOW),
     ("DomainsReady", "False", Severity::Fault, FOLLOW),
     ("RoomServicesReady", "False", Severity::Fault, FOLLOW),
     ("JitsiReady", "False", Severity::Fault, FOLLOW),
@@ -249,6 +250,12 @@ fn on_kubernetes(finding: Finding, name: &str) -> Finding {
              xmppcluster.dev/replace=volume"
         ),
         "round_trip_too_long" => "schedule the members on machines that are closer together".to_owned(),
+        "store_failed" if finding.object.starts_with("node ") => format!(
+            "correct what the cause names; if the volume is broken: kubectl annotate pod {subject} xmppcluster.dev/replace=volume"
+        ),
+        "store_full" if finding.object.starts_with("node ") => format!(
+            "raise spec.storage.size of XmppCluster {name}, if the storage class allows that"
+        ),
         "disk_nearly_full" => {
             format!("enlarge the volumes by spec.storage.size of XmppCluster {name}, if the storage class allows that")
         }

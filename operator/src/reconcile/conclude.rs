@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 
 use super::{Done, ReconcileContext, backups, volumes};
+use crate::chat::store_condition;
 use crate::dns::DnsFinding;
 use crate::keyring::{self, NOT_ISSUED};
 use crate::model::Plan;
@@ -27,6 +28,10 @@ pub(super) fn conclude<'a>(
     let mut backup_findings = backups::backup_findings(ctx, plan, done.backups.as_ref());
     backup_findings.told.extend(done.rooms.told);
     backup_findings.told.extend(done.domains.told);
+    backup_findings.told.extend(done.chat.told);
+    backup_findings
+        .told
+        .extend(store_condition(&cluster.names, &ctx.view));
     backup_findings.told.extend(done.proxy);
     backup_findings.told.extend(done.integrations.route);
     Findings {

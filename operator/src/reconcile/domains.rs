@@ -15,7 +15,7 @@ use crate::backup::Told;
 use crate::domains::{self, Fault, Kind, Origin, Record, Thing, Wanted};
 
 /// The level of a cluster from which it has all this.
-const LEVEL: u16 = 5;
+pub(super) const LEVEL: u16 = 5;
 /// Key of the cluster's record: the [`Record`] of domains.
 const RECORD: &str = "domains";
 
@@ -286,20 +286,27 @@ fn stays(ctx: &ReconcileContext<'_>, thing: &Thing, refused: &AdminError) -> Fau
     ("DomainHasUsers", message)
 }
 
-fn level(leader: &NodeStatus) -> u16 {
+pub(super) fn level(leader: &NodeStatus) -> u16 {
     leader.level.as_ref().map_or(0, |level| level.current)
 }
 
 fn waits(wanted: &Wanted, leader: &NodeStatus) -> (Kind, Fault) {
+    (
+        wanted.thing.kind,
+        needs_level(&wanted.thing.field(), leader),
+    )
+}
+
+/// The fault of a field that the level of the cluster does not allow yet.
+pub(super) fn needs_level(field: &str, leader: &NodeStatus) -> Fault {
     let blocked = leader.level.as_ref().map(|it| it.blocked_by.join("; "));
     let why = blocked.filter(|it| !it.is_empty());
     let message = format!(
-        "{}: needs level {LEVEL} of the cluster, which members of release 0.3.0 reach, and it is at level {}: {}",
-        wanted.thing.field(),
+        "{field}: needs level {LEVEL} of the cluster, which members of release 0.3.0 reach, and it is at level {}: {}",
         level(leader),
         why.as_deref().unwrap_or("see `xmpp cluster level`")
     );
-    (wanted.thing.kind, ("WaitsForLevel", message))
+    ("WaitsForLevel", message)
 }
 
 /// The fault of a member that cannot get the keys of tokens from their URL.

@@ -7,7 +7,7 @@ use xmpp_node_api::status::{ClientRefusalCause, NodeRole};
 use crate::members::Answers;
 
 /// *Pure.* A hash of everything in the answers that calls for a new reconciliation: roles, readiness, versions and certificates of the members,
-/// where bridges are connected, which ones are refused, the domains, and which of Jitsi's programs are there.
+/// where bridges are connected, which ones are refused, the domains, the stores, and which of Jitsi's programs are there.
 #[must_use]
 pub fn fingerprint(answers: &Answers) -> u64 {
     let mut hasher = DefaultHasher::new();
@@ -24,6 +24,17 @@ pub fn fingerprint(answers: &Answers) -> u64 {
         )
             .hash(&mut hasher);
         (&node.certificate.serial, &node.peer_certificate.serial).hash(&mut hasher);
+        let store = node.store.as_ref();
+        store
+            .map(|it| {
+                (
+                    it.state.words(),
+                    it.backend.to_string(),
+                    it.moving.is_some(),
+                )
+            })
+            .hash(&mut hasher);
+        node.filling_journal().is_some().hash(&mut hasher);
         for peer in &node.peers {
             (peer.id.0, peer.role, peer.reachable, peer.caught_up).hash(&mut hasher);
         }

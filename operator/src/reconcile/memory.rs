@@ -7,6 +7,7 @@ use std::sync::{Mutex, PoisonError};
 
 use tokio::time::Instant;
 
+use super::chat::KnownChat;
 use super::conflicts::Writes;
 use super::rooms::KnownRooms;
 use crate::cluster::Cluster;
@@ -26,6 +27,8 @@ pub(super) struct Remembered {
     pub(super) reconciled_users: Option<u64>,
     /// The chat rooms when they were last found or made as the spec says.
     pub(super) rooms: KnownRooms,
+    /// What the leader has fulfilled of `spec.chat`.
+    pub(super) chat: KnownChat,
     /// Hashes of the requests for domains, room services and Jitsi that were fulfilled, each with the cluster's configuration.
     pub(super) sent: BTreeSet<u64>,
     /// The cluster has no object of the proxy for Jitsi.

@@ -3,6 +3,8 @@
 //! The API server is [`server`], a map in memory. The one member is [`member`], a TLS server on loopback.
 
 #[cfg(target_os = "linux")]
+mod chat;
+#[cfg(target_os = "linux")]
 mod domains;
 #[cfg(target_os = "linux")]
 mod member;

@@ -4,6 +4,7 @@ use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 
 use super::{Findings, SERVED, UsersState};
+use crate::chat::store_trouble;
 use crate::crd::status::XmppClusterStatus;
 use crate::model::{Step, Waiting};
 use crate::plan::state_differs;
@@ -27,12 +28,13 @@ const KEPT: [&str; 9] = [
 ];
 
 /// Types that are there only if the spec asks for what they are about.
-const ON_REQUEST: [&str; 5] = [
+const ON_REQUEST: [&str; 6] = [
     "BackupsReady",
     "JitsiConnected",
     "Restored",
     "RoomsReady",
     "RouteReady",
+    "StoreReady",
 ];
 
 /// All conditions, sorted by type. `good` is the number of members that are ready and vote.
@@ -165,6 +167,7 @@ const fn waiting_reason(waiting: Waiting) -> &'static str {
         Waiting::Pods => "WaitingForPods",
         Waiting::Quorum => "NoQuorum",
         Waiting::Members => "WaitingForMembers",
+        Waiting::Stores => "WaitingForStores",
         Waiting::Drain => "Draining",
         Waiting::Confirmation => "AllVolumesEmpty",
         Waiting::ForeignVolume => "ForeignVolume",
@@ -260,6 +263,9 @@ fn trouble(found: &Findings<'_>) -> Option<(String, String)> {
             node.name
         );
         return Some(("DiskHangs".to_owned(), message));
+    }
+    if let Some((reason, message)) = store_trouble(&found.cluster.names, found.view) {
+        return Some((reason.to_owned(), message));
     }
     if let Some(trouble) = &found.view.creation_trouble {
         let message = format!(

@@ -8,10 +8,11 @@ use crate::crd::status::XmppClusterStatus;
 
 /// Conditions with the status that means a fault. A change to it is an event. `Progressing` is not among them, as each step writes an
 /// event itself.
-const FAULTS: [(&str, &str); 18] = [
+const FAULTS: [(&str, &str); 20] = [
     ("Available", "False"),
     ("BackupsReady", "False"),
     ("CertificatesReady", "False"),
+    ("ChatReady", "False"),
     ("Conflict", "True"),
     ("Degraded", "True"),
     ("DnsPublished", "False"),
@@ -25,6 +26,7 @@ const FAULTS: [(&str, &str); 18] = [
     ("RoomServicesReady", "False"),
     ("RoomsReady", "False"),
     ("RouteReady", "False"),
+    ("StoreReady", "False"),
     ("UsersReady", "False"),
     ("VolumesReady", "False"),
 ];
@@ -55,9 +57,9 @@ pub fn events(
             loss || (old.status, old.reason, old.message)
                 == (new.status.clone(), new.reason.clone(), new.message.clone())
         });
-        // The owner wants it so.
-        let asleep = new.reason == "Hibernated";
-        if !same && !young && !asleep {
+        // The owner wants it so, and every new member fills its store.
+        let is_usual = new.reason == "Hibernated" || new.reason == "StoreFilling";
+        if !same && !young && !is_usual {
             let pod = new.message.split(':').next().unwrap_or_default();
             let pod = found.view.named(pod).map(|pod| pod.name.clone());
             events.push(NewEvent {

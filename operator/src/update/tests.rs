@@ -199,6 +199,10 @@ fn the_hash_of_a_spec_lasts() {
         let mut spec = cluster(which).spec;
         // The hashes are of the time before these fields.
         (spec.pod_template, spec.config, spec.jitsi) = (None, None, None);
+        // The example has this port only for its chat.
+        if let Some(clients) = &mut spec.clients {
+            clients.web_socket = None;
+        }
         hash(&concerns_pods(&spec))
     };
     assert_eq!(hash_of("small"), "4a82012c76eab2807bb2ed4adeca699d");

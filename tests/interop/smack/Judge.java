@@ -2,14 +2,18 @@ import java.io.FileInputStream;
 import java.io.InputStream;
 import java.lang.reflect.Field;
 import java.security.KeyStore;
+import java.security.Security;
 import java.security.cert.Certificate;
 import java.security.cert.CertificateFactory;
 import java.util.Arrays;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.logging.Logger;
 import java.util.stream.Collectors;
+import javax.net.ssl.HttpsURLConnection;
+import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509TrustManager;
+import org.bouncycastle.jce.provider.BouncyCastleProvider;
 import org.igniterealtime.smack.inttest.Configuration;
 import org.igniterealtime.smack.inttest.ConnectionConfigurationBuilderApplier;
 import org.igniterealtime.smack.inttest.SmackIntegrationTestFramework;
@@ -18,6 +22,7 @@ import org.igniterealtime.smack.inttest.XmppConnectionManager;
 import org.jivesoftware.smack.OrderlyConnection;
 import org.jivesoftware.smack.tcp.XMPPTCPConnectionConfiguration;
 import org.jivesoftware.smackx.bytestreams.socks5.Socks5Proxy;
+import org.jivesoftware.smackx.omemo.signal.SignalOmemoService;
 import org.junit.jupiter.api.Assertions;
 import org.junit.jupiter.api.function.Executable;
 
@@ -29,7 +34,10 @@ import org.junit.jupiter.api.function.Executable;
  */
 public final class Judge {
     /** They subscribe once, before their tests. So each gets a run, and with it accounts, of its own, whose contacts stay. */
-    private static final String[] KEEP_CONTACTS = {"EntityCapsTest", "SoftwareInfoIntegrationTest"};
+    private static final String[] KEEP_CONTACTS = {
+        "EntityCapsTest", "SoftwareInfoIntegrationTest",
+        "MessageEncryptionIntegrationTest", "OmemoMamDecryptionTest", "ReadOnlyDeviceIntegrationTest", "SessionRenegotiationIntegrationTest",
+    };
     private static final Logger FRAMEWORK = Logger.getLogger(SmackIntegrationTestFramework.class.getName());
 
     public static void main(String[] arguments) throws Exception {
@@ -39,6 +47,12 @@ public final class Judge {
         System.setProperty("sinttest.defaultConnection", "orderly");
         System.setProperty("sinttest.enabledConnections", "orderly");
         Leftovers leftovers = new Leftovers();
+        Security.addProvider(new BouncyCastleProvider()); // Java's own AES-GCM refuses the parameters of Smack's OMEMO
+        SignalOmemoService.acknowledgeLicense();
+        SignalOmemoService.setup();
+        SSLContext tls = SSLContext.getInstance("TLS");
+        tls.init(null, new X509TrustManager[] {trusting(arguments[0])}, null);
+        HttpsURLConnection.setDefaultSSLSocketFactory(tls.getSocketFactory()); // for files
 
         beforeEachTest(() -> {
             leftovers.await();
@@ -49,6 +63,7 @@ public final class Judge {
         System.clearProperty("sinttest.disabledTests");
 
         beforeEachTest(leftovers::await);
+        OrderlyConnection.beforeQuery = () -> Assertions.assertDoesNotThrow(leftovers::await);
         for (String alone : KEEP_CONTACTS) {
             System.setProperty("sinttest.enabledTests", alone);
             run(arguments);

@@ -15,6 +15,7 @@ import org.jivesoftware.smack.packet.Stanza;
 import org.jivesoftware.smack.packet.TopLevelStreamElement;
 import org.jivesoftware.smack.tcp.XMPPTCPConnection;
 import org.jivesoftware.smack.tcp.XMPPTCPConnectionConfiguration;
+import org.jivesoftware.smackx.mam.element.MamQueryIQ;
 import org.jivesoftware.smackx.muc.filter.MUCUserStatusCodeFilter;
 
 /**
@@ -26,6 +27,9 @@ public final class OrderlyConnection extends XMPPTCPConnection {
     public static final AtomicInteger RECEIVED = new AtomicInteger();
     /** Listeners that are at work on a presence, and may yet answer it. */
     public static final AtomicInteger ANSWERING = new AtomicInteger();
+
+    /** A test of OMEMO asks one user's archive for a message that may not have left the other's connection yet. */
+    public static volatile Runnable beforeQuery = () -> {};
 
     private static final StanzaFilter LEFT_ROOM =
         new AndFilter(PresenceTypeFilter.UNAVAILABLE, MUCUserStatusCodeFilter.STATUS_110_PRESENCE_TO_SELF);
@@ -95,6 +99,9 @@ public final class OrderlyConnection extends XMPPTCPConnection {
 
     @Override
     protected void sendInternal(TopLevelStreamElement element) throws NotConnectedException, InterruptedException {
+        if (element instanceof MamQueryIQ) {
+            beforeQuery.run();
+        }
         super.firePacketSendingListeners(element);
         super.sendInternal(element);
     }

@@ -9,5 +9,10 @@
       <artifactId>smack-integration-test</artifactId>
       <version>4.5.0-beta5</version>
     </dependency>
+    <dependency>
+      <groupId>org.igniterealtime.smack</groupId>
+      <artifactId>smack-omemo-signal</artifactId>
+      <version>4.5.0-beta5</version>
+    </dependency>
   </dependencies>
 </project>

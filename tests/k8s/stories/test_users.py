@@ -1,10 +1,14 @@
-"""Users of a Secret: they come, change and go with it; and CAs of what clients show, in a ConfigMap."""
+"""Users of a Secret: they come, change and go with it, and keep their history and files; and CAs of what clients show, in a ConfigMap."""
 
 import base64
+import http.client
 import json
 import socket
 import ssl
-from contextlib import closing
+import urllib.parse
+import xml.etree.ElementTree as ET
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
 
 import pytest
 from chart import Operator
@@ -28,12 +32,12 @@ JULIET = "correct horse battery"
 
 @pytest.fixture(scope="module")
 def cluster(bed, served, examples):
-    """The example for clients, where passwords may be sent as they are, with browsers and chat rooms."""
+    """The example for clients, where passwords may be sent as they are, with browsers, chat rooms, and the services for chat."""
     cluster = Cluster(bed, served)
     text = (examples / "clients.yaml").read_text()
     browsers = "webSocket: {enabled: true, ingress: {className: nginx}}"
     text = text.replace("enabled: true", f"enabled: true\n    plain: true\n    {browsers}")
-    text += "  rooms: {enabled: true, owners: [juliet@example.test]}\n"
+    text += "  rooms: {enabled: true, owners: [juliet@example.test]}\n  chat: {}\n  drainSeconds: 1\n"
     bed.kubectl("apply", "--namespace", served, "-f", "-", given=text)
     cluster.becomes_whole(3)
     return cluster
@@ -186,6 +190,60 @@ def test_an_operator_that_begins_anew_finds_all_as_it_should_be_and_writes_nothi
     assert writes == []
 
 
+@contextmanager
+def juliet_at(cluster: Cluster, pod: str) -> Iterator[Client]:
+    with cluster.bed.port(cluster.namespace, f"pod/{pod}", DIRECT) as port:
+        with closing(Client(port, DOMAIN, cluster.binding("cb1")["ca.crt"])) as client:
+            client.authenticate("PLAIN", f"\0juliet\0{JULIET}")
+            client.bind()
+            yield client
+
+
+def ask(client: Client, attributes: str, payload: str) -> ET.Element:
+    """All that arrives until the result of a request, below one element."""
+    client.send(f"<iq id='asked' {attributes}>{payload}</iq>")
+    arrived = ET.Element("arrived")
+    while arrived.find("*[@id='asked']") is None:
+        arrived.append(client.next())
+    assert arrived[-1].get("type") == "result", ET.tostring(arrived)
+    return arrived
+
+
+def transfer(cluster: Cluster, pod: str, method: str, place: ET.Element, body: bytes | None = None) -> tuple[int, bytes]:
+    """Sends the request for the URL of a slot to a member, as the Ingress would."""
+    url = urllib.parse.urlsplit(place.get("url"))
+    assert (url.scheme, url.netloc) == ("https", DOMAIN) and url.path.startswith("/upload/")
+    trust = ssl.create_default_context(cadata=cluster.binding("cb1")["ca.crt"])
+    with cluster.bed.port(cluster.namespace, f"pod/{pod}", 5443) as port, closing(http.client.HTTPConnection(DOMAIN)) as web:
+        web.sock = trust.wrap_socket(socket.create_connection(("127.0.0.1", port), CHANGE), server_hostname=DOMAIN)
+        web.request(method, url._replace(scheme="", netloc="").geturl(), body, {it.get("name"): it.text for it in place})
+        answer = web.getresponse()
+        return answer.status, answer.read()
+
+
+def test_history_and_files_reach_a_member_with_a_new_volume(bed: Bed, cluster: Cluster) -> None:
+    assert [cluster.condition(kind)["reason"] for kind in ("ChatReady", "StoreReady")] == ["Served", "Complete"]
+    paths = bed.read("ingress", "xmpp-websocket", namespace=cluster.namespace)["spec"]["rules"][0]["http"]["paths"]
+    assert ("/upload", "Prefix") in {(path["path"], path["pathType"]) for path in paths}
+    leader, content = cluster.status()["leader"], bytes(range(256)) * 400
+    with juliet_at(cluster, leader) as juliet:
+        juliet.send(f"<message type='chat' to='nurse@{DOMAIN}'><body>wherefore</body></message>")
+        request = f"<request xmlns='urn:xmpp:http:upload:0' filename='rose.bin' size='{len(content)}'/>"
+        slot = ask(juliet, f"type='get' to='upload.{DOMAIN}'", request)
+    assert transfer(cluster, leader, "PUT", slot.find(".//{*}put"), content)[0] == 201
+
+    before = cluster.identities()
+    other = next(name for name in before if name != leader)
+    bed.kubectl("annotate", "pod", other, "xmppcluster.dev/replace=volume", "--namespace", cluster.namespace)
+    eventually(lambda: cluster.members()[other]["id"] != before[other], f"{other} is a new member", within=CHANGE)
+    cluster.becomes_whole(3)
+    # Otherwise another member would answer for it.
+    eventually(lambda: cluster.xmpp("store", "status", pod=other)["store"]["state"] == "complete", "its store is filled", CHANGE)
+    with juliet_at(cluster, other) as juliet:
+        assert ask(juliet, "type='set'", "<query xmlns='urn:xmpp:mam:2'/>").findtext(".//{*}body") == "wherefore"
+    assert transfer(cluster, other, "GET", slot.find(".//{*}get")) == (200, content)
+
+
 def test_no_password_is_in_status_events_logs_or_the_record(bed, operator, cluster):
     said = json.dumps(cluster.read()) + json.dumps(bed.read("events.events.k8s.io", namespace=cluster.namespace))
     said += operator.logs()
@@ -193,12 +251,12 @@ def test_no_password_is_in_status_events_logs_or_the_record(bed, operator, clust
         said += bed.kubectl("logs", "--namespace", cluster.namespace, name)
     record = bed.read("secret", "xmpp-user-record", namespace=cluster.namespace)["data"]
     said += base64.b64decode(record["users"]).decode()
-    assert "juliet" in said and not any(word in said for word in (JULIET, "angelica", "prince of cats"))
+    assert "juliet" in said and not any(word in said for word in (JULIET, "angelica", "prince of cats", "wherefore"))
 
 
 def test_a_ca_that_is_missing_leaves_members_alone_and_another_one_needs_no_restart(bed, cluster, tmp_path):
     before = cluster.uids()
-    cluster.change(clients={"clientCA": {"configMapRef": {"name": "people-ca"}}}, drainSeconds=1)
+    cluster.change(clients={"clientCA": {"configMapRef": {"name": "people-ca"}}})
 
     def missing():
         found = cluster.condition("CertificatesReady")

@@ -11,7 +11,7 @@ use crate::{blocks, read, root};
 const FILE: &str = "docs/configuration.md";
 
 /// Section, type and source file, in the order of `Config`.
-const SECTIONS: [(&str, &str, &str); 13] = [
+const SECTIONS: [(&str, &str, &str); 14] = [
     ("node", "Node", "config.rs"),
     ("xmpp", "Xmpp", "config.rs"),
     ("component", "Component", "config.rs"),
@@ -22,6 +22,7 @@ const SECTIONS: [(&str, &str, &str); 13] = [
     ("metrics", "Metrics", "config.rs"),
     ("web", "Web", "config.rs"),
     ("cluster", "Cluster", "config.rs"),
+    ("store", "Store", "config/store.rs"),
     ("limits", "Limits", "config/limits.rs"),
     ("timing", "Timing", "config/timing.rs"),
     ("relay", "Relay", "config/browsers.rs"),
@@ -120,6 +121,7 @@ fn the_page_has_every_key_and_no_other() -> Result<()> {
     full.web.certificate = Some("web.crt".into());
     full.web.key = Some("web.key".into());
     full.web.passwords = Some("passwords".into());
+    full.store.dir = Some("store".into());
     full.cluster.id = Some("c".to_owned());
     full.limits.connections_per_address = 1000;
     full.limits.unauthenticated_per_address = 256;

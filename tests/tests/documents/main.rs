@@ -12,7 +12,7 @@ use anyhow::{Context as _, Result};
 
 /// The documents with commands to run, in this order. The page of the admin API shows generations of secrets, which
 /// need a cluster without removed bridges.
-const DOCUMENTS: [&str; 39] = [
+const DOCUMENTS: [&str; 45] = [
     "README.md",
     "docs/demo.md",
     "docs/one-node.md",
@@ -35,6 +35,7 @@ const DOCUMENTS: [&str; 39] = [
     "docs/metrics.md",
     "docs/operator.md",
     "docs/operator-bridges.md",
+    "docs/operator-chat.md",
     "docs/operator-clients.md",
     "docs/operator-customizing.md",
     "docs/operator-jitsi.md",
@@ -45,7 +46,12 @@ const DOCUMENTS: [&str; 39] = [
     "docs/upgrade.md",
     "docs/rooms.md",
     "docs/jitsi.md",
+    "docs/chat.md",
+    "docs/store.md",
+    "docs/postgresql.md",
+    "docs/pep.md",
     "docs/domains.md",
+    "docs/files.md",
     "docs/monitoring.md",
     "docs/limits.md",
     "docs/conditions.md",

@@ -7,6 +7,7 @@
 //!
 //! Length: one enum with all requests, and what stands beside each of them.
 
+mod chat;
 mod check;
 mod cluster;
 mod domains;
@@ -20,6 +21,7 @@ use std::fmt;
 
 use serde::{Deserialize, Deserializer, Serialize};
 
+pub use self::chat::{Chat, Upload, UploadBucket};
 pub use self::check::{MAX_SECRET_BYTES, MAX_USER_BYTES, MAX_VOTERS};
 pub use self::cluster::{Budget, ClusterLimits, Contacts, LimitChange};
 pub use self::domains::{
@@ -277,6 +279,22 @@ pub enum Request {
     RemoveJitsi {},
     /// Shows Jitsi's conferences and videobridges. Answers [`Response::Jitsi`].
     ShowJitsi {},
+    /// Replaces the services for chat, and switches the store on if one needs it. What is stored stays. Answers [`Response::Done`].
+    SetChat(Box<Chat>),
+    /// Shows the services for chat, without secrets. Answers [`Response::Chat`].
+    ShowChat {},
+    /// Moves the store to a database while the cluster runs, or starts it there. Answers [`Response::Done`] once the database is
+    /// checked; the status shows the progress. Naming the present database ends a move, and replaces its password and CA.
+    MoveStore {
+        /// The connection URL of PostgreSQL, as for libpq; without it, SQLite on each node.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        postgresql: Option<Secret>,
+        /// The certificates, as PEM, by which that server is verified.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        ca: Option<String>,
+    },
+    /// Lets a store that has a gap go on without the records that no reachable member has. Answers [`Response::Done`].
+    AcceptStoreGap {},
     /// Reads certificates and keys again. Answers [`Response::Done`] if all are good, or [`Response::Reloaded`] if
     /// the configuration file has changed too.
     Reload {},
@@ -341,6 +359,10 @@ names! {
     SetJitsi = "set_jitsi",
     RemoveJitsi = "remove_jitsi",
     ShowJitsi = "show_jitsi",
+    SetChat = "set_chat",
+    ShowChat = "show_chat",
+    MoveStore = "move_store",
+    AcceptStoreGap = "accept_store_gap",
     Reload = "reload",
 }
 
@@ -361,6 +383,7 @@ impl Request {
                 | Self::ShowContacts {}
                 | Self::ListDomains {}
                 | Self::ShowJitsi {}
+                | Self::ShowChat {}
         )
     }
 
@@ -393,6 +416,7 @@ impl Request {
             }
             Self::ListDomains {} => Vec::deserialize(answer).map(Response::Domains),
             Self::ShowJitsi {} => Box::deserialize(answer).map(Response::Jitsi),
+            Self::ShowChat {} => Box::deserialize(answer).map(Response::Chat),
             Self::Reload {} => Reloaded::deserialize(answer).map(Response::from),
             Self::Initialize { .. }
             | Self::Join { .. }
@@ -420,6 +444,9 @@ impl Request {
             | Self::RemoveRoomService { .. }
             | Self::SetJitsi(_)
             | Self::RemoveJitsi {}
+            | Self::SetChat(_)
+            | Self::MoveStore { .. }
+            | Self::AcceptStoreGap {}
             | Self::DestroyRoom { .. } => {
                 Empty::deserialize(answer).map(|Empty {}| Response::Done {})
             }
@@ -467,6 +494,8 @@ pub enum Response {
     Domains(Vec<DomainStatus>),
     /// Jitsi Meet.
     Jitsi(Box<JitsiDetails>),
+    /// The services for chat.
+    Chat(Box<Chat>),
     /// Certificates were reloaded, but changed settings were not.
     Reloaded(Reloaded),
 }

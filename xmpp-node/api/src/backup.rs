@@ -6,6 +6,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::admin::Secret;
+use crate::status::StoreBackend;
 use crate::time::Timestamp;
 
 /// What a person needs to choose a backup.
@@ -37,8 +38,20 @@ pub struct Contents {
     pub users: u64,
     /// Stanzas that wait for bridges and users.
     pub waiting: u64,
+    /// The store, if the cluster has one. Its rows then stand between this line and the state.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub store: Option<StoreContents>,
     /// The key that seals the secrets in the state: 64 hexadecimal digits.
     pub sealing_key: Secret,
+}
+
+/// The store of which a backup has all rows.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StoreContents {
+    /// The database that had them. A restored cluster always begins with SQLite.
+    pub backend: StoreBackend,
+    /// The bytes that they took there.
+    pub bytes: u64,
 }
 
 /// The longest first line, bytes.

@@ -29,6 +29,7 @@ mod browsers;
 mod check;
 mod limits;
 mod proxies;
+mod store;
 mod timing;
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -44,6 +45,7 @@ pub use self::check::{
 };
 pub use self::limits::{Limits, MOST_STANZA_BYTES};
 pub use self::proxies::{Listener, Network};
+pub use self::store::Store;
 pub use self::timing::{ClientTiming, Timing};
 use crate::address::HostPort;
 use crate::dns_name;
@@ -76,6 +78,9 @@ pub struct Config {
     /// Which cluster this node belongs to.
     #[serde(default)]
     pub cluster: Cluster,
+    /// Where the embedded store is.
+    #[serde(default, skip_serializing_if = "Store::is_default")]
+    pub store: Store,
     /// Limits.
     #[serde(default)]
     pub limits: Limits,

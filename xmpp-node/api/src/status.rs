@@ -11,6 +11,8 @@ mod peer;
 mod quorum;
 pub mod reason;
 mod refusals;
+mod store;
+mod store_faults;
 mod timing;
 mod web_apps;
 
@@ -32,6 +34,7 @@ pub use self::peer::{LinkCause, LinkFailure, MemberRole, PeerStatus};
 pub use self::refusals::{
     ClientRefusal, ClientRefusalCause, RefusalReason, RefusalStatus, StrangerStatus,
 };
+pub use self::store::{StoreBackend, StoreState, StoreStatus};
 pub use self::timing::TimingStatus;
 pub use self::web_apps::{LimitUsage, RelayStatus, WebAppStatus};
 
@@ -171,6 +174,9 @@ pub struct NodeStatus {
     /// Jitsi Meet, if it is set up.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub jitsi: Option<crate::admin::JitsiStatus>,
+    /// The store, if the cluster has one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub store: Option<StoreStatus>,
 }
 
 /// The domain that a node serves, and the addresses that it listens on; an absent address is switched off.

@@ -91,5 +91,6 @@ pub fn sample(number: u64) -> NodeStatus {
         budgets: Vec::new(),
         domains: Vec::new(),
         jitsi: None,
+        store: None,
     }
 }

@@ -21,6 +21,7 @@ mod prompt;
 
 mod backup;
 mod callbridge;
+mod chat;
 mod cluster;
 mod demo;
 mod doctor;
@@ -42,6 +43,7 @@ mod reset;
 mod room;
 mod setup;
 mod status;
+mod store;
 mod support_bundle;
 mod target;
 mod terminal;
@@ -63,6 +65,7 @@ use xmpp_node_api::dns_name;
 use self::backup::BackupCommand;
 use self::backup::restore::RestoreCommand;
 use self::callbridge::CallbridgeCommand;
+use self::chat::ChatCommand;
 use self::cluster::ClusterCommand;
 use self::doctor::DoctorCommand;
 use self::domain::DomainCommand;
@@ -73,6 +76,7 @@ use self::rescue::RescueCommand;
 use self::reset::ResetCommand;
 use self::room::RoomCommand;
 use self::setup::{CertsCommand, ListenCommand};
+use self::store::StoreCommand;
 use self::support_bundle::BundleCommand;
 use self::target::Target;
 use self::user::UserCommand;
@@ -133,6 +137,12 @@ enum Command {
     /// Manage chat rooms.
     #[command(subcommand)]
     Room(RoomCommand),
+    /// Switch history, OMEMO, avatars, files and push on or off.
+    #[command(subcommand)]
+    Chat(ChatCommand),
+    /// Show the store of messages and files, or move it to another database.
+    #[command(subcommand)]
+    Store(StoreCommand),
     /// Serve Jitsi Meet in the place of its Prosody.
     #[command(subcommand)]
     Jitsi(JitsiCommand),
@@ -273,6 +283,8 @@ impl Cli {
             Command::Callbridge(command) => command.execute(target, output).await,
             Command::User(command) => command.execute(&self.target.client()?, output).await,
             Command::Room(command) => command.execute(&self.target.client()?, output).await,
+            Command::Chat(command) => command.execute(target, output).await,
+            Command::Store(command) => command.execute(&target.client()?, output).await,
             Command::Jitsi(command) => command.execute(target, output).await,
             Command::Backup(command) => command.execute(target, output).await,
             Command::Restore(command) => command.execute(target, output).await,

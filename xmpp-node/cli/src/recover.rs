@@ -40,8 +40,12 @@ pub(super) async fn recover(
     let response = client.call(&Request::Recover {}).await?;
     let id = begun(client).await?;
     Answer::of(output, &response, || {
+        let gap = match survivors.store_lacks {
+            0 => String::new(),
+            lacks => format!(", without {lacks} records that its store lacked"),
+        };
         format!(
-            "Success: {} goes on alone as cluster {id}; next, on new nodes: xmpp cluster join <address>\n",
+            "Success: {} goes on alone as cluster {id}{gap}; next, on new nodes: xmpp cluster join <address>\n",
             survivors.name
         )
     })
@@ -70,6 +74,7 @@ mod tests {
             end: None,
         };
         let mut survivors = Survivors {
+            store_lacks: 0,
             name: "xmpp1".to_owned(),
             end: Place { term: 3, index: 90 },
             led: true,
@@ -86,5 +91,7 @@ mod tests {
         assert!(warning(&survivors).contains("nobody knows"));
         survivors.lacks = 7;
         assert!(warning(&survivors).contains("lacks at least 7 entries"));
+        survivors.store_lacks = 9;
+        assert!(warning(&survivors).contains("its store lacks 9 records"));
     }
 }

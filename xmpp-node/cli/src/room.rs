@@ -204,7 +204,7 @@ fn warning(rooms: &Rooms) -> Option<String> {
     })
 }
 
-async fn list(client: &AdminClient) -> Result<Rooms, Failure> {
+pub(super) async fn list(client: &AdminClient) -> Result<Rooms, Failure> {
     match client.call(&Request::ListRooms {}).await? {
         Response::Rooms(rooms) => Ok(rooms),
         other => Err(odd(&other)),

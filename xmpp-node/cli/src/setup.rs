@@ -119,11 +119,17 @@ impl ListenCommand {
         }
         let at = |port: u16| SocketAddr::new(address, port).to_string();
         let mut file = NodeFile::open_or_new(home)?;
-        // What `xmpp jitsi listen` has opened beside the port for clients moves with it.
+        // What `xmpp chat listen` and `xmpp jitsi listen` have opened beside the port for clients moves with it.
         let socket =
             |file: &NodeFile, section, key| file.text(section, key)?.parse::<SocketAddr>().ok();
         let before = socket(&file, "clients", "listen").map(|it| it.ip());
-        let before = before.filter(|it| !it.is_unspecified() && file.has("clients", "http_listen"));
+        let before = before.filter(|it| !it.is_unspecified());
+        if let Some(now) =
+            socket(&file, "clients", "websocket_listen").filter(|it| Some(it.ip()) == before)
+        {
+            file.set("clients", "websocket_listen", at(now.port()));
+        }
+        let before = before.filter(|_| file.has("clients", "http_listen"));
         for (section, key) in [("clients", "http_listen"), ("metrics", "listen")] {
             if let Some(now) = socket(&file, section, key).filter(|it| Some(it.ip()) == before) {
                 file.set(section, key, at(now.port()));

@@ -1,6 +1,7 @@
 //! The text form of a status, for `xmpp status`, `xmpp cluster status`, support bundles and the demo.
 
 mod duration;
+mod store;
 
 use std::fmt::Write;
 use std::path::Path;
@@ -12,12 +13,13 @@ use xmpp_node_api::status::{
 };
 
 pub use self::duration::{age, milliseconds};
+pub use self::store::store_text;
 
 /// What is lost if a cluster goes on with one member alone.
 #[must_use]
 pub fn loss(survivors: &Survivors) -> String {
     let name = &survivors.name;
-    match (survivors.lacks, survivors.led, survivors.until) {
+    let of_log = match (survivors.lacks, survivors.led, survivors.until) {
         (0, true, _) => format!(
             "{name} led the cluster and has everything that was accepted, unless the others went on without it"
         ),
@@ -37,6 +39,12 @@ pub fn loss(survivors: &Survivors) -> String {
         (lacks, _, None) => {
             format!("{name} lacks at least {lacks} entries of the log, which will be lost")
         }
+    };
+    match survivors.store_lacks {
+        0 => of_log,
+        lacks => format!(
+            "{of_log}; its store lacks {lacks} records of messages, items or files, which will be lost"
+        ),
     }
 }
 
@@ -130,6 +138,9 @@ pub fn node_status(status: &NodeStatus) -> String {
         if let Some(version) = version.filter(|version| *version != status.version) {
             row("Other version", format!("{version} on {}", peer.name));
         }
+    }
+    for (label, value) in store::rows(status) {
+        row(label, value);
     }
     if let Some(jitsi) = &status.jitsi {
         let focus = if jitsi.focus_connected {

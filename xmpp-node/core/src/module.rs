@@ -13,6 +13,7 @@ use crate::data_form::{DataForm, Field};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::modules::muc::RoomEvent;
+use crate::modules::store::{Answer, Lookup};
 use crate::modules::{SessionSlots, States, UserSlots};
 use crate::router::{
     ConfigureError, Digest, Effects, Item, Level, Position, Router, SessionId, TokenClaims,
@@ -112,6 +113,11 @@ pub(crate) trait Module: Copy {
     /// The type and the JID of each of its services that a domain names as an identity of the category `component`.
     fn components(state: &Self::State, domain: &str) -> Vec<(&'static str, String)> {
         Vec::new()
+    }
+
+    /// The features in service discovery that depend on its settings.
+    fn features(router: &Router, entity: Entity<'_>) -> &'static [&'static str] {
+        &[]
     }
 
     /// The time at which it wants [`Event::Tick`], in milliseconds since 1970.
@@ -219,6 +225,17 @@ pub(crate) enum Target<'a> {
     Other(BareJid<'a>),
 }
 
+/// Something that service discovery describes.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Entity<'a> {
+    /// An XMPP domain.
+    Server(&'a str),
+    /// The bare JID of a user, as that user sees it.
+    User(BareJid<'a>),
+    /// A room.
+    Room(BareJid<'a>),
+}
+
 impl Iq<'_> {
     /// The result of a request that causes no other stanza.
     pub(crate) fn result(&self, payload: &Xml) -> Option<Outcome> {
@@ -273,6 +290,8 @@ pub(crate) enum Event<'a> {
     Authorized(SessionId, &'a TokenClaims),
     /// Something has happened in a room.
     Room(BareJid<'a>, RoomEvent<'a>),
+    /// A store has answered a lookup. The content of its collection says which module has begun it.
+    Answered(&'a Lookup, &'a Answer),
     /// The [`Module::deadline`] of a module has come.
     Tick,
 }

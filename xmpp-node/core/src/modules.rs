@@ -2,7 +2,7 @@
 //! users all follow from the list in this file.
 //!
 //! Hooks run in the order of the list, so the order is a rule that all nodes must share. A module that only answers IQs can go anywhere.
-//! Among the others, `blocking` must come before all that deliver, `jitsi` before `muc`, and all that ask whether a leaving client was available must
+//! Among the others, `blocking` must come before all that deliver, `archive` before `carbons`, `pep` before `caps` and `jitsi`, `jitsi` before `muc`, and all that ask whether a leaving client was available must
 //! come before `presence`.
 
 use crate::module::{Entry, Listed, Module, modules};
@@ -10,21 +10,28 @@ use crate::router::Level;
 
 modules! {
     blocking::Blocking,
+    archive::Archive,
     carbons::Carbons,
     roster::Rosters,
+    pep::Pep,
+    caps::Capabilities,
     jitsi::Jitsi,
     muc::Muc,
     last_activity::LastActivity,
     presence::Presence,
+    push::Push,
     offline::Offline,
     delivery::Delivery,
     private_xml::PrivateXml,
+    password::Password,
+    upload::Upload,
     extdisco::ExternalServices,
     disco::Discovery,
     ping::Ping,
     version::Version,
     time::EntityTime,
     contact_addresses::ContactAddresses,
+    store::Store,
 }
 
 /// What a module says of itself.

@@ -2,13 +2,14 @@
 //! 6120, 8).
 //!
 //! Only the start tag is read and rewritten. The content is passed on as it was sent, unless the
-//! server itself reads it (`normalise`, `extdisco`). This module
+//! server itself reads it (`normalise`, `extdisco`, `password`). This module
 //! does not know who may send what, or where a stanza goes.
 
 mod content;
 mod extdisco;
 mod hints;
 mod normalise;
+mod password;
 mod routed;
 
 use std::borrow::Cow;

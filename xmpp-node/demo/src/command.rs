@@ -29,6 +29,9 @@ pub struct DemoCommand {
     /// present build, go back, and upgrade again. The demo ends after that, and `--for` has no effect.
     #[arg(long, value_name = "DIR", conflicts_with = "fault")]
     upgrade_from: Option<PathBuf>,
+    /// Serve your own chat client too: with two users, rooms, history, encryption and files.
+    #[arg(long, conflicts_with = "upgrade_from")]
+    chat: bool,
     /// Time between two faults; a fault waits until all nodes have recovered from the last one.
     #[arg(long, value_name = "TIME", default_value = "10s", value_parser = duration)]
     every: Duration,
@@ -82,6 +85,7 @@ impl DemoCommand {
             },
             upgrade_to,
             every: self.every,
+            chat: self.chat,
         };
         let outcome = tokio::select! {
             outcome = scenario::run(options, view, &signals.stop, log_bridges) => outcome,

@@ -82,6 +82,7 @@ pub(super) fn config(site: &Site, seeds: &[&Site], pki: &Pki) -> Result<Config, 
         address.map_err(|error| DemoError::System(format!("{}: {error}", site.addresses.peer)))
     };
     Ok(Config {
+        store: Default::default(),
         node: Node {
             name: site.name.clone(),
             dir: site.dir.clone(),

@@ -12,6 +12,7 @@
 //! | [`scenario`] | one demo from start to end |
 //! | [`cluster`] | a cluster of real processes, also for tests and benchmarks |
 //! | [`site`], [`files`], [`pki`], [`dns`], [`process`], [`manifest`] | addresses, files, certificates, DNS records, child processes, `demo.json` |
+//! | `chat` | users, rooms and the services for chat, for somebody's own client |
 //! | [`settled`] | whether a cluster is whole |
 //! | [`traffic`], [`message`] | bridges that send messages to each other, also for tests and benchmarks |
 //! | [`delivery_log`], [`gaps`] | the delivery log of the bridges, without I/O |
@@ -24,6 +25,7 @@
 pub mod command;
 pub mod scenario;
 
+mod chat;
 pub mod cluster;
 
 pub mod dns;

@@ -38,6 +38,8 @@ pub struct Options {
     pub every: Duration,
     /// With [`Fault::Upgrade`]: the binary to which nodes are upgraded, and from which they go back to that of the plan.
     pub upgrade_to: Option<PathBuf>,
+    /// Whether the cluster gets users and the services for chat.
+    pub chat: bool,
 }
 
 /// The result of a demo.
@@ -67,6 +69,10 @@ pub async fn run(
         () = stop.cancelled() => return Err(DemoError::Interrupted),
     });
     claimed(cluster.dir());
+    let for_clients = match options.chat {
+        true => super::chat::serve(&cluster).await?,
+        false => String::new(),
+    };
     let configs = options
         .plan
         .bridges
@@ -82,6 +88,7 @@ pub async fn run(
     }
     let mut scenario = Scenario::new(options, cluster, run);
     scenario.print_statuses(view).await;
+    view.block(&for_clients);
     scenario.play(view, stop).await?;
     scenario.wind_up(view).await
 }

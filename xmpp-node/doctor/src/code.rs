@@ -106,6 +106,12 @@ codes! {
     SlowDisk = "slow_disk", "A disk takes longer to sync than a heartbeat.";
     DiskHangs = "disk_hangs", "A write or sync of a member does not end, so the member counts as missing.";
     DiskNearlyFull = "disk_nearly_full", "A node's disk has less than 512 MiB left.";
+    StoreFilling = "store_filling", "The store of a node copies what it lacks from another member.";
+    StoreSlow = "store_slow", "A store falls behind the journal, or does not answer.";
+    StoreFull = "store_full", "A store has stopped writing, because its disk has too little space.";
+    StoreFailed = "store_failed", "A store cannot be opened, read or written.";
+    StoreGap = "store_gap", "A store lacks records that no member has.";
+    JournalFills = "journal_fills", "Half of the journal waits for the stores. When it is full, what would be stored is refused.";
 }
 
 impl fmt::Display for Code {

@@ -9,6 +9,7 @@ pub(crate) mod divergence;
 mod domains;
 mod jitsi;
 mod readiness;
+mod store;
 
 use xmpp_node_api::status::{LinkCause, NodeStatus, PeerStatus};
 use xmpp_node_api::time::Timestamp;
@@ -30,6 +31,7 @@ pub fn findings(status: &NodeStatus, now: Timestamp) -> Vec<Finding> {
     found.extend(domains::keys(status));
     found.extend(jitsi::findings(status));
     found.extend(disk::findings(status));
+    found.extend(store::findings(status));
     found.extend(distance::findings(status));
     found.extend(expiry(status, now));
     found.sort_by_key(|finding| finding.severity);

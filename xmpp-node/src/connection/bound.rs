@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
+use tokio::task::JoinHandle;
 use tokio::time::Instant;
 use tracing::debug;
 use xmpp_core::error::{StanzaCondition, StreamCondition, StreamError};
@@ -19,6 +20,7 @@ use super::fan_out::{Share, Turn};
 use super::flood::Flood;
 use super::lost::why_ended;
 use super::outgoing::Outgoing;
+
 use super::rate_limit::RateLimit;
 use super::window::{Window, shown};
 use super::{StreamContext, Welcome};
@@ -76,6 +78,8 @@ pub(super) struct Bound {
     pub(super) detach_seconds: Option<u32>,
     /// The user ends with its session.
     pub(super) temporary: bool,
+    /// The task that derives the keys for a new password.
+    pub(super) deriving: Option<JoinHandle<()>>,
 }
 
 impl Bound {
@@ -151,6 +155,7 @@ impl Bound {
         to: &str,
         mut reject: Option<StanzaCondition>,
     ) {
+        let changes_password = self.take_password(context, &mut stanza, &mut reject);
         let router = context.applied.router();
         // An invalid recipient has no domain yet.
         let has_rooms = |domain: &str| router.room_service_at(domain).is_some();
@@ -208,6 +213,9 @@ impl Bound {
         let grown = (self.packer.len() - before).saturating_sub(stanza.sent_len() + FREE_BYTES);
         self.rate_limit.read(grown);
         self.rate_limit.took_stanza();
+        if changes_password {
+            self.submit(&context.proposals);
+        }
     }
 
     pub(super) fn submit(&mut self, proposals: &Proposals) {

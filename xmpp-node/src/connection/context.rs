@@ -106,6 +106,8 @@ pub struct StreamContext {
     pub applied: Arc<AppliedState>,
     /// The queue of this node's commands.
     pub proposals: Arc<Proposals>,
+    /// The store of messages, items of PEP and files.
+    pub store: Arc<crate::store::Store>,
     /// The last contact with the leader. It decides whether this node may write to streams.
     pub contact: Arc<LeaderContact>,
     /// The sealing key, once the node is a member of a cluster.

@@ -10,6 +10,7 @@
 use std::ops::Range;
 
 use bytes::BytesMut;
+use xmpp_core::modules::archive;
 use xmpp_core::ns;
 use xmpp_core::router::{Item, Level, Router, Session};
 use xmpp_core::stanza::Kind;
@@ -71,19 +72,21 @@ fn insert(router: &Router, session: &Session, item: &Item, carried: bool, text: 
     } else {
         router.domain()
     };
-    // For its clients, a user is the entity that gives the ids.
+
     let by = match session.is_client() && router.level() >= Level::DEVICES {
-        true => session.name.bare_str(),
-        false => domain,
+        true => archive::issuer(router, session, &item.stanza),
+        false => Some(domain),
     };
-    let id = router.stanza_id(item.index, item.offset);
-    text.push_str(
-        &element("stanza-id")
-            .ns(ns::STANZA_ID)
-            .attr("id", id)
-            .attr("by", by)
-            .empty(),
-    );
+    if let Some(by) = by {
+        let id = router.stanza_id(item.index, item.offset);
+        text.push_str(
+            &element("stanza-id")
+                .ns(ns::STANZA_ID)
+                .attr("id", id)
+                .attr("by", by)
+                .empty(),
+        );
+    }
     if carried && item.original && !item.stanza.has_child("delay", ns::DELAY) {
         let stamp =
             jiff::Timestamp::from_millisecond(i64::try_from(item.stamp).unwrap_or(i64::MAX))

@@ -270,6 +270,7 @@ impl ServedSession {
                     confirmation = confirmation.with_patience(start.elapsed());
                 }
                 let bound = Bound {
+                    deriving: None,
                     session: asked.session,
                     address: escape(name.as_str()).into_owned(),
                     name: name.clone(),

@@ -35,14 +35,19 @@ impl Reports {
 pub(super) async fn run(consensus: Arc<Consensus>) {
     loop {
         ticks::next(PERIOD).await;
-        let members = consensus.members().into_iter().map(|(id, _)| id);
-        let others: Vec<u64> = members.filter(|id| *id != consensus.local.id).collect();
-        consensus.reports.lock().retain(|id, _| others.contains(id));
-        join_all(others.iter().map(|id| consensus.ask_health(*id, ASK))).await;
+        consensus.ask_all().await;
     }
 }
 
 impl Consensus {
+    /// Asks all other members now.
+    pub(crate) async fn ask_all(&self) {
+        let members = self.members().into_iter().map(|(id, _)| id);
+        let others: Vec<u64> = members.filter(|id| *id != self.local.id).collect();
+        self.reports.lock().retain(|id, _| others.contains(id));
+        join_all(others.iter().map(|id| self.ask_health(*id, ASK))).await;
+    }
+
     /// What a reachable member said last; none if it does not tell.
     #[must_use]
     pub fn health(&self, id: u64) -> Option<Health> {
@@ -121,6 +126,7 @@ fn silent() -> Health {
         },
         draining: false,
         pending: None,
+        store: None,
     }
 }
 

@@ -13,6 +13,7 @@ use anyhow::ensure;
 use openraft::RaftLogReader as _;
 use openraft::type_config::alias::StoredMembershipOf;
 use tracing::info;
+use xmpp_core::modules::store::journal;
 use xmpp_core::router::Router;
 use xmpp_node_api::time::Timestamp;
 
@@ -23,6 +24,8 @@ use super::runs::Runs;
 use super::snapshot::SnapshotStore;
 use super::state_machine::run_blocking;
 use super::types::{LogId, Member, Membership, Payload, SnapshotMeta, TypeConfig};
+use crate::sealing;
+use crate::store::backend::{self, Backend};
 
 /// The gap between the last known index of the former cluster and the first of the new one: more than a cluster writes
 /// in years. Numbers in JSON are exact for two million such gaps.
@@ -50,7 +53,8 @@ pub(crate) async fn restore(
 
 /// Makes this node the only member of its cluster. The node keeps its whole log, also entries that it did not know to be
 /// committed: the others may have accepted them. `led` says whether this node was the last leader, and
-/// `witnesses` are further members that its log does not know.
+/// `witnesses` are further members that its log does not know. Returns the id of the cluster and the last record that its journal has
+/// dropped, if each member has a store of its own.
 ///
 /// # Errors
 /// The directory is in use, damaged or incomplete, or the snapshot cannot be written.
@@ -59,7 +63,7 @@ pub(crate) async fn recover(
     local: &Local,
     led: bool,
     witnesses: Vec<u64>,
-) -> anyhow::Result<()> {
+) -> anyhow::Result<Option<(String, u64)>> {
     let options = LogOptions {
         must_exist: true,
         ..LogOptions::default()
@@ -117,9 +121,16 @@ pub(crate) async fn recover(
         first = first.index,
         "the cluster goes on with this node alone"
     );
+    backend::begin_epoch(&mut router, u64::from_le_bytes(sealing::random()?));
+    let journal = journal(&router);
+    let embedded = journal
+        .settings()
+        .filter(|it| Backend::decode(&it.backend).is_embedded());
+    let embedded = embedded.map(|_| (router.cluster().to_owned(), journal.trimmed()));
     write(dir, local, first, router).await?;
     Record::delete(dir)?;
-    Ok(Runs::open(dir, local.id).acquit()?)
+    Runs::open(dir, local.id).acquit()?;
+    Ok(embedded)
 }
 
 async fn write(dir: &Path, local: &Local, last: LogId, router: Router) -> anyhow::Result<()> {

@@ -61,6 +61,7 @@ impl Consensus {
             .filter_map(|(id, _)| self.member_reports.of(*id));
         let held = said.map(|said| said.holds).max().unwrap_or_default();
         Survivors {
+            store_lacks: 0,
             name: self.local.name.clone(),
             end: end.into(),
             led: self.led_last(),

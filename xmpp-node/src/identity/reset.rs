@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use super::{DIVERGENCE, Identity, IdentityError, MEMBERS, RUNS, TERMS, at, locked, remove};
+use super::{DIVERGENCE, Identity, IdentityError, MEMBERS, RUNS, STORE, TERMS, at, locked, remove};
 
 impl Identity {
     /// Removes everything that a node keeps in the directory, and nothing else.
@@ -19,7 +19,7 @@ impl Identity {
         for path in belongings(dir)? {
             remove(&path)?;
         }
-        remove(&dir.join(ASIDE))
+        Self::forget_aside(dir)
     }
 
     /// Makes the directory that of a new node. [`Self::take_back`] brings the former content back, until
@@ -59,6 +59,7 @@ impl Identity {
     /// # Errors
     /// [`IdentityError::Io`].
     pub fn forget_aside(dir: &Path) -> Result<(), IdentityError> {
+        remove(&dir.join(ASIDE).join(STORE))?;
         remove(&dir.join(ASIDE))
     }
 }
@@ -79,7 +80,7 @@ fn belongings(dir: &Path) -> Result<Vec<PathBuf>, IdentityError> {
             matches!(
                 name,
                 "log" | "snapshots" | "identity.json" | "sealing.key" | MEMBERS | RUNS
-            ) || matches!(name, TERMS | DIVERGENCE)
+            ) || matches!(name, TERMS | DIVERGENCE | STORE)
                 || name.starts_with("removed-")
         })
     };

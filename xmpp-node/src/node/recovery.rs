@@ -8,12 +8,14 @@
 //! state has until it is read.
 
 use std::io::{self, BufRead, Read as _, Write};
-use std::sync::PoisonError;
+use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 use anyhow::Context as _;
 use secrecy::ExposeSecret as _;
+use tokio::runtime::Handle;
 use tokio::time::timeout;
+use xmpp_core::modules::store::journal;
 use xmpp_core::router::{Level, Newer, Router};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Secret};
 use xmpp_node_api::backup::{Contents, Label, MAX_LINE_BYTES};
@@ -28,6 +30,8 @@ use crate::consensus::recovery;
 use crate::identity::Identity;
 use crate::sealing::{self, SealingKey};
 use crate::settings::Settings;
+use crate::store::backup;
+use crate::store::embedded::Embedded;
 
 /// How long a node waits for a leader before a backup.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -39,8 +43,8 @@ pub(super) enum Recovery {
     Restored {
         contents: Box<Contents>,
         router: Box<Router>,
-        /// The id of the new cluster, if the caller chose it.
-        id: Option<String>,
+        /// The id of the new cluster.
+        cluster: String,
     },
     /// The data of this member, which becomes the only one.
     Recovered {
@@ -67,21 +71,30 @@ impl Recovery {
         let mut identity = Identity::open(dir)?;
         let local = super::parts::local(identity.id(), settings);
         match self {
-            Self::Recovered { led, witnesses } => recovery::recover(dir, &local, led, witnesses)
-                .await
-                .context("the cluster cannot go on with what this node has"),
+            Self::Recovered { led, witnesses } => {
+                let embedded = recovery::recover(dir, &local, led, witnesses)
+                    .await
+                    .context("the cluster cannot go on with what this node has")?;
+                // A store that cannot be opened stops no bridge. The node reports it when it runs.
+                if let Some((cluster, trimmed)) = embedded
+                    && let Err(error) =
+                        Embedded::new(settings, local.id).accept_gap(&cluster, trimmed)
+                {
+                    tracing::warn!(%error, "the store is not recovered");
+                }
+                Ok(())
+            }
             Self::Restored {
                 contents,
                 router,
-                id,
+                cluster,
             } => {
-                let cluster = match id.or_else(|| settings.cluster_id.clone()) {
-                    Some(id) => id,
-                    None => hex(&sealing::random::<8>()?),
-                };
                 // The snapshot comes last: without it the node is empty, and can be restored again.
                 identity.set_sealing_key(&sealing_key(&contents)?)?;
                 identity.set_cluster_id(&cluster)?;
+                if contents.store.is_some() {
+                    Embedded::new(settings, local.id).adopt_restored()?;
+                }
                 recovery::restore(dir, &local, &cluster, *router, contents.applied).await
             }
         }
@@ -92,7 +105,7 @@ impl Node {
     /// Makes a backup with everything that was accepted before this call. The result writes it, and blocks on its output.
     pub(crate) async fn backup(&self) -> Result<WriteBackup, AdminError> {
         let unavailable = |text: &str| AdminError::new(ErrorCode::Unavailable, text);
-        let one = std::sync::Arc::clone(&self.backups).try_lock_owned();
+        let one = Arc::clone(&self.backups).try_lock_owned();
         let one = one.map_err(|_| {
             unavailable("this node is making a backup already").with_fix("wait until it is done")
         })?;
@@ -110,6 +123,11 @@ impl Node {
         })?;
         let key = self.streams.sealing.load_full();
         let key = key.ok_or_else(|| unavailable("this node has no sealing key yet"))?;
+        let store = Arc::clone(&self.streams.store);
+        let rows = store.contents().await.map_err(|fault| {
+            unavailable(&format!("no member can give all rows for a backup: the store {fault}"))
+                .with_fix("`xmpp store status` on each member shows its store, and `xmpp doctor` says what to do")
+        })?;
         let (router, applied) = {
             let router = self.streams.applied.router();
             // The state may be some entries ahead, but it is never behind.
@@ -130,11 +148,21 @@ impl Node {
                 .filter(|(_, user)| !user.is_temporary())
                 .count() as u64,
             waiting: router.queued(),
+            // The store may have been switched on a moment ago.
+            store: journal(&router)
+                .settings()
+                .map(|_| rows.unwrap_or_default()),
             sealing_key: Secret::new(hex(key.expose())),
         };
+        // With a store, the state is taken again after the rows.
+        let (router, runtime) = (
+            contents.store.is_none().then_some(router),
+            Handle::current(),
+        );
         Ok(Box::new(move |out: &mut dyn Write| {
             let _one = one;
             writeln!(out, "{}", serde_json::to_string(&contents)?)?;
+            let router = router.map_or_else(|| store.write_backup(&runtime, out), Ok)?;
             router.write_snapshot(out)?;
             out.flush()
         }))
@@ -144,7 +172,7 @@ impl Node {
     /// the node is about to start again.
     pub(crate) async fn restore(
         &self,
-        input: Box<dyn BufRead + Send>,
+        mut input: Box<dyn BufRead + Send>,
         id: Option<String>,
     ) -> Result<(), AdminError> {
         if let Some(fault) = id.as_deref().and_then(cluster_id_fault) {
@@ -159,23 +187,26 @@ impl Node {
             )
             .with_fix("restore on an empty node; `xmpp rescue <file>` saves the stanzas of this one, then `xmpp reset` empties it"));
         }
-        let read = tokio::task::spawn_blocking(|| read(input)).await;
-        let read = read.map_err(io::Error::other).and_then(|read| read);
-        let (contents, router) = read.map_err(|error| {
-            let newer = error.get_ref().is_some_and(|inner| inner.is::<Newer>());
-            let code = if newer {
-                ErrorCode::Conflict
-            } else {
-                ErrorCode::Invalid
-            };
-            AdminError::new(code, format!("the backup cannot be restored: {error}"))
-        })?;
+        let (mut contents, mut input) =
+            reading(move || Ok((first_line(&mut input)?, input))).await?;
         self.fits(&contents, id.as_deref())?;
-        let how = Recovery::Restored {
-            contents: Box::new(contents),
-            router: Box::new(router),
-            id,
+        let cluster = match id.or_else(|| self.settings.cluster_id.clone()) {
+            Some(id) => id,
+            None => hex(&sealing::random::<8>()
+                .map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))?),
         };
+        let embedded = Embedded::new(&self.settings, self.consensus.local.id);
+        let how = reading(move || {
+            let router = read_rest(&mut input, &mut contents, &embedded, &cluster);
+            // The first error is the one to tell.
+            let router = router.inspect_err(|_| drop(embedded.forget_restored()))?;
+            Ok(Recovery::Restored {
+                contents: Box::new(contents),
+                router: Box::new(router),
+                cluster,
+            })
+        })
+        .await?;
         self.begin_recovery(how).await;
         Ok(())
     }
@@ -257,9 +288,28 @@ impl Node {
     }
 }
 
-/// Reads what [`Node::backup`] wrote.
-fn read(mut input: Box<dyn BufRead + Send>) -> io::Result<(Contents, Router)> {
-    let invalid = |text| io::Error::new(io::ErrorKind::InvalidData, text);
+/// Reads a part of a backup on a thread.
+async fn reading<T: Send + 'static>(
+    read: impl FnOnce() -> io::Result<T> + Send + 'static,
+) -> Result<T, AdminError> {
+    let read = tokio::task::spawn_blocking(read).await;
+    read.map_err(io::Error::other).flatten().map_err(|error| {
+        let newer = error.get_ref().is_some_and(|inner| inner.is::<Newer>());
+        let code = if newer {
+            ErrorCode::Conflict
+        } else {
+            ErrorCode::Invalid
+        };
+        AdminError::new(code, format!("the backup cannot be restored: {error}"))
+    })
+}
+
+fn invalid(text: &str) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, text)
+}
+
+/// Reads the first line of what [`Node::backup`] wrote.
+fn first_line(input: &mut Box<dyn BufRead + Send>) -> io::Result<Contents> {
     let mut line = Vec::new();
     let mut first = input.by_ref().take(MAX_LINE_BYTES as u64);
     first.read_until(b'\n', &mut line)?;
@@ -270,8 +320,26 @@ fn read(mut input: Box<dyn BufRead + Send>) -> io::Result<(Contents, Router)> {
         .supported()
         .map_err(|newer| io::Error::new(io::ErrorKind::InvalidData, newer))?;
     sealing_key(&contents).map_err(|_| invalid("its sealing key is no key"))?;
-    let router = Router::read_snapshot(&mut input)?;
-    Ok((contents, router))
+    Ok(contents)
+}
+
+/// Reads the rows, if there are any, into a store for the new cluster, and then the state.
+fn read_rest(
+    input: &mut dyn io::Read,
+    contents: &mut Contents,
+    embedded: &Embedded,
+    cluster: &str,
+) -> io::Result<Router> {
+    let mut cursor = 0;
+    if contents.store.is_some() {
+        (cursor, contents.applied) = backup::read(input, embedded, cluster)?;
+    }
+    let mut router = Router::read_snapshot(input)?;
+    if !(journal(&router).trimmed()..=journal(&router).last()).contains(&cursor) {
+        return Err(invalid("its store does not fit its state"));
+    }
+    router.set_store_backend(Vec::new());
+    Ok(router)
 }
 
 fn hex(bytes: &[u8]) -> String {

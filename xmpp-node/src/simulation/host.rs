@@ -15,6 +15,7 @@ use xmpp_core::router::Level;
 use xmpp_node_api::config::{Clients, Limits, Timing};
 
 use super::network::Network;
+use super::store::StoreFaults;
 use super::ways::Distances;
 use super::{HERE, Here};
 use crate::node::{self, Node};
@@ -69,6 +70,7 @@ pub(super) struct Host {
     pub(super) frozen: Option<(u64, u64)>,
     /// Until then, its disk finishes nothing.
     pub(super) disk_stalls: u64,
+    pub(super) store: StoreFaults,
     /// Until then, it need not serve although it runs: it is being removed, or there is a copy of its directory in use.
     pub(super) excused: u64,
 }
@@ -102,6 +104,7 @@ impl Host {
             running: None,
             frozen: None,
             disk_stalls: 0,
+            store: StoreFaults::default(),
             excused: 0,
         }
     }
@@ -175,6 +178,7 @@ impl Host {
             random: self.random.fork(),
             now: 0,
             disk_stalls: 0,
+            store: self.store,
             node: None,
         };
         self.running = Some(Running {
@@ -202,6 +206,7 @@ impl Host {
         Settings {
             name: self.name.clone(),
             dir: self.dir.clone(),
+            store: Default::default(),
             domain: DOMAIN.to_owned(),
             listen: Listen {
                 component: peer,
@@ -321,6 +326,7 @@ impl Host {
         } = self.running.take()?;
         here.now = now;
         here.disk_stalls = self.disk_stalls;
+        here.store = self.store;
         HERE.set(Some(here));
         let done = work(&runtime);
         let here = HERE.take().expect("it was there before");

@@ -13,7 +13,7 @@ use crate::node::Node;
 pub(super) struct Visitor {
     pub(super) host: usize,
     node: Weak<Node>,
-    client: Client,
+    pub(super) client: Client,
     /// What is left of the log-in, backwards: the text that it waits for, and what it sends then.
     steps: Vec<(&'static str, String)>,
     /// Whether it closes its stream once it has logged in.
@@ -80,6 +80,14 @@ impl Visitor {
         }
         let gone = || (self.node.strong_count() == 0).then(|| "the node has ended".to_owned());
         self.client.end.clone().or_else(gone)
+    }
+
+    /// Goes on with the log-in, and leaves what comes after it to the caller. Returns whether the stream is still open.
+    pub(super) fn goes_on(&mut self) -> bool {
+        match self.is_in() {
+            true => self.client.end.is_none() && self.node.strong_count() > 0,
+            false => self.step().is_none(),
+        }
     }
 
     /// Closes the stream.

@@ -12,6 +12,7 @@ use xmpp_core::router::{Command, Level};
 use xmpp_node_api::admin::Request;
 
 use super::bridge::{Bridge, Surroundings, domain};
+use super::chat::Chat;
 use super::client::add_user;
 use super::faults::Faults;
 use super::host::{DOMAIN, Host, Setup};
@@ -46,6 +47,7 @@ pub(super) struct World {
     /// A machine with a copy of another one's directory.
     twin: Option<Host>,
     pub(super) bridges: Vec<Bridge>,
+    pub(super) chat: Option<Chat>,
     oracle: Oracle,
     /// Whether members have forgotten what they had confirmed, so that Raft promises nothing.
     pub(super) has_forgotten: bool,
@@ -77,6 +79,7 @@ impl World {
             hosts: Vec::new(),
             twin: None,
             bridges: BRIDGES.map(Bridge::new).into(),
+            chat: None,
             oracle: Oracle::default(),
             has_forgotten: false,
             liveness: None,
@@ -242,7 +245,14 @@ impl World {
         }
         self.until("all are members again", REST / 2, Self::is_complete);
         let settled = self.now - began;
-        format!("{}, in order after {settled} ms; {faults}", self.end())
+        let chat = match self.chat.is_some() {
+            true => Chat::end(&mut self) + ", ",
+            false => String::new(),
+        };
+        format!(
+            "{chat}{}, in order after {settled} ms; {faults}",
+            self.end()
+        )
     }
 
     /// Waits until all nodes serve and nothing is under way, and checks that nothing is lost. Returns a summary.
@@ -280,6 +290,9 @@ impl World {
             && let Err(broken) = liveness.look(self.now, &self.hosts, &self.network)
         {
             panic!("at {}: {broken}{}", self.now, self.shown());
+        }
+        if let Some(chat) = &mut self.chat {
+            chat.step(self.now, &mut self.hosts, talks);
         }
         if self.now.is_multiple_of(4) {
             for bridge in &mut self.bridges {

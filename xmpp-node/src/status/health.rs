@@ -17,6 +17,7 @@ impl Node {
             },
             draining: *self.draining.borrow(),
             pending: self.consensus.pending_write(),
+            store: self.streams.store.status(),
         }
     }
 

@@ -9,7 +9,7 @@ use tracing::Level;
 use xmpp_doctor::{Finding, Severity, status::findings};
 use xmpp_node_api::admin::JitsiDetails;
 use xmpp_node_api::status::{
-    BridgeState, BridgeStatus, MemberRole, NodeRole, NodeStatus, PeerStatus,
+    BridgeState, BridgeStatus, MemberRole, NodeRole, NodeStatus, PeerStatus, StoreState,
 };
 use xmpp_node_api::time::Timestamp;
 use xmpp_web::log::{Filter, ring};
@@ -18,7 +18,7 @@ use xmpp_web::page::{Mood, badge, card, rows, verdict, when, with_commands};
 
 use super::picture;
 use super::traffic::Traffic;
-use xmpp_node_client::text::{age, milliseconds};
+use xmpp_node_client::text::{age, milliseconds, store_text};
 
 /// The page.
 pub(super) fn main(
@@ -175,7 +175,15 @@ fn general(status: &NodeStatus) -> Markup {
             @if !web_apps.anonymous { ", who are not admitted here" }
         }
     };
-    rows([
+    let store = status.store.as_ref().map(|store| {
+        let (mood, word) = match store.state {
+            StoreState::Complete => (Mood::Good, "well"),
+            StoreState::Filling | StoreState::Slow => (Mood::Watch, "behind"),
+            StoreState::Full | StoreState::Failed | StoreState::Gap => (Mood::Bad, "fault"),
+        };
+        ("Store", html! { (badge(mood, word)) (store_text(store)) })
+    });
+    let all = [
         ("Uptime", html! { (age(status.uptime_seconds)) }),
         ("Build version", html! { (status.version) }),
         ("XMPP connection", connection),
@@ -202,7 +210,8 @@ fn general(status: &NodeStatus) -> Markup {
                 (when(status.peer_certificate.not_after)) " (members)"
             },
         ),
-    ])
+    ];
+    rows(all.into_iter().chain(store))
 }
 
 fn faults(found: &[Finding]) -> Markup {
@@ -441,6 +450,23 @@ mod tests {
             page.contains("Wrong: cb2 is refused: its secret is none of the bridge's."),
             "{page}"
         );
+    }
+
+    #[test]
+    fn a_full_store_is_named_with_its_fix() {
+        let mut status = status();
+        status.store = Some(xmpp_node_api::status::StoreStatus {
+            state: StoreState::Full,
+            ..Default::default()
+        });
+        let page = shown(&status);
+        for text in [
+            "SQLite, 0 B, it is full",
+            "Wrong: the store of xmpp3 is full",
+            "enlarge the disk of xmpp3",
+        ] {
+            assert!(page.contains(text), "{text} in {page}");
+        }
     }
 
     #[test]

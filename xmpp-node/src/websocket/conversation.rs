@@ -1,13 +1,13 @@
 //! The HTTP on one connection, until it ends or becomes a WebSocket.
 //!
-//! Bounds: at first the connection counts as unauthenticated, and has `limits.handshake_timeout`. Once [`crate::bosh::http`] has admitted
-//! it, it may be idle for [`IDLE`], and has [`EXCHANGE`] for each request with its response.
+//! Bounds: at first the connection counts as unauthenticated, and has `limits.handshake_timeout`. Once [`crate::bosh::http`] or
+//! [`crate::upload`] has admitted it, it may be idle for [`IDLE`], and has [`EXCHANGE`] for each request with its response.
 
 use std::convert::Infallible;
 use std::net::IpAddr;
 use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use hyper::server::conn::http1;
@@ -35,7 +35,7 @@ pub(super) struct Conversation<'a> {
     pub(super) is_protected: bool,
     pub(super) proxies: &'a Proxies,
     /// See [`bosh::http::Client::admitted`].
-    pub(super) admitted: Notify,
+    pub(super) admitted: Arc<Notify>,
     /// Whether the connection still has its permit among the unauthenticated.
     pub(super) is_unauthenticated: AtomicBool,
     /// The request for a WebSocket. The upgrade follows its answer.
@@ -61,7 +61,7 @@ where
         address: browser.address,
         is_protected: browser.is_protected,
         proxies: &browser.proxies,
-        admitted: Notify::new(),
+        admitted: Arc::default(),
         is_unauthenticated: AtomicBool::new(true),
         asked: Mutex::new(None),
     };

@@ -1,9 +1,10 @@
 //! Answers the requests at a port for browsers. Every answer but the upgrade and those of BOSH ends its connection, which would
 //! otherwise keep a permit among those that have not logged in.
 
-use std::sync::PoisonError;
 use std::sync::atomic::Ordering;
+use std::sync::{Arc, PoisonError};
 
+use axum::body::Body;
 use hyper::body::Incoming;
 use hyper::header::{self, HeaderMap, HeaderValue};
 use hyper::upgrade::OnUpgrade;
@@ -15,8 +16,8 @@ use super::conversation::Conversation;
 use super::discovery::{for_any_origin, found, host_meta, host_meta_json};
 use super::{BOSH_PATH, PATH};
 use crate::admission::{ConnectionPermit, Refused, Source, Unauthenticated};
-use crate::bosh;
 use crate::connection::Welcome;
+use crate::{bosh, upload};
 
 /// A request for the stream.
 pub(super) struct Asked {
@@ -32,6 +33,28 @@ type Refusal = (StatusCode, &'static str);
 
 /// Answers a request.
 pub(super) async fn answer(
+    request: Request<Incoming>,
+    conversation: &Conversation<'_>,
+) -> Response<Body> {
+    if !request.uri().path().starts_with(upload::PATH) {
+        return answer_for_streams(request, conversation)
+            .await
+            .map(Body::from);
+    }
+    let source = source(request.headers(), conversation);
+    if let Err((status, reason)) = check_protection(source, conversation) {
+        let mut response = plain(status, &format!("{reason}\n"));
+        let close = HeaderValue::from_static("close");
+        response.headers_mut().insert(header::CONNECTION, close);
+        return response.map(Body::from);
+    }
+    let admitted = Arc::clone(&conversation.admitted);
+    let client = upload::Client { source, admitted };
+    // In a box, since most connections are WebSockets.
+    Box::pin(conversation.shared.files.answer(request, client)).await
+}
+
+async fn answer_for_streams(
     request: Request<Incoming>,
     conversation: &Conversation<'_>,
 ) -> Response<String> {
@@ -132,15 +155,21 @@ fn source(headers: &HeaderMap, conversation: &Conversation<'_>) -> Source {
     )
 }
 
+fn check_protection(source: Source, conversation: &Conversation<'_>) -> Result<(), Refusal> {
+    if conversation.is_protected {
+        return Ok(());
+    }
+    let reason =
+        "without TLS, only the addresses in clients.trusted_proxies get a WebSocket, BOSH or files";
+    let context = &conversation.shared.context;
+    context.refuse(ClientRefusalCause::UntrustedProxy, source, reason);
+    Err((StatusCode::FORBIDDEN, reason))
+}
+
 /// The source of a request, if it may have a stream.
 fn check_client(headers: &HeaderMap, conversation: &Conversation<'_>) -> Result<Source, Refusal> {
     let (context, source) = (&conversation.shared.context, source(headers, conversation));
-    if !conversation.is_protected {
-        let reason =
-            "without TLS, only the addresses in clients.trusted_proxies get a WebSocket or BOSH";
-        context.refuse(ClientRefusalCause::UntrustedProxy, source, reason);
-        return Err((StatusCode::FORBIDDEN, reason));
-    }
+    check_protection(source, conversation)?;
     if !is_allowed(headers, &context.origins) {
         let origin = headers.get(header::ORIGIN).and_then(|it| it.to_str().ok());
         let origin: String = origin.unwrap_or_default().chars().take(253).collect();

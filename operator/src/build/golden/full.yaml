@@ -22,6 +22,7 @@ data:
     [clients]
     listen = "[::]:5222"
     direct_listen = "[::]:5221"
+    websocket_listen = "[::]:5443"
     on_conflict = "replace"
     resources = 16
     users = 10000
@@ -91,6 +92,7 @@ data:
     [clients]
     listen = "[::]:5222"
     direct_listen = "[::]:5221"
+    websocket_listen = "[::]:5443"
     on_conflict = "replace"
     resources = 16
     users = 10000
@@ -160,6 +162,7 @@ data:
     [clients]
     listen = "[::]:5222"
     direct_listen = "[::]:5221"
+    websocket_listen = "[::]:5443"
     on_conflict = "replace"
     resources = 16
     users = 10000
@@ -229,6 +232,7 @@ data:
     [clients]
     listen = "[::]:5222"
     direct_listen = "[::]:5221"
+    websocket_listen = "[::]:5443"
     on_conflict = "replace"
     resources = 16
     users = 10000
@@ -298,6 +302,7 @@ data:
     [clients]
     listen = "[::]:5222"
     direct_listen = "[::]:5221"
+    websocket_listen = "[::]:5443"
     on_conflict = "replace"
     resources = 16
     users = 10000
@@ -367,6 +372,7 @@ data:
     [clients]
     listen = "[::]:5222"
     direct_listen = "[::]:5221"
+    websocket_listen = "[::]:5443"
     on_conflict = "replace"
     resources = 16
     users = 10000
@@ -436,6 +442,7 @@ data:
     [clients]
     listen = "[::]:5222"
     direct_listen = "[::]:5221"
+    websocket_listen = "[::]:5443"
     on_conflict = "replace"
     resources = 16
     users = 10000
@@ -597,6 +604,40 @@ spec:
     port: 5221
     protocol: TCP
     targetPort: 5221
+  - name: xmpp-websocket
+    port: 5443
+    protocol: TCP
+    targetPort: 5443
+  selector:
+    app.kubernetes.io/instance: xmpp
+    app.kubernetes.io/name: xmpp-node
+    xmppcluster.dev/serving: "true"
+---
+apiVersion: v1
+kind: Service
+metadata:
+  labels:
+    app.kubernetes.io/component: member
+    app.kubernetes.io/instance: xmpp
+    app.kubernetes.io/managed-by: xmpp-operator
+    app.kubernetes.io/name: xmpp-node
+    app.kubernetes.io/part-of: xmpp-cluster
+    example.com/team: calls
+  name: xmpp-websocket
+  namespace: calls
+  ownerReferences:
+  - apiVersion: xmppcluster.dev/v1alpha1
+    controller: true
+    kind: XmppCluster
+    name: xmpp
+    uid: 11111111-2222-3333-4444-555555555555
+spec:
+  ports:
+  - appProtocol: kubernetes.io/wss
+    name: xmpp-websocket
+    port: 5443
+    protocol: TCP
+    targetPort: 5443
   selector:
     app.kubernetes.io/instance: xmpp
     app.kubernetes.io/name: xmpp-node
@@ -638,6 +679,10 @@ spec:
     port: 5221
     protocol: TCP
     targetPort: 5221
+  - name: xmpp-websocket
+    port: 5443
+    protocol: TCP
+    targetPort: 5443
   selector:
     app.kubernetes.io/instance: xmpp
     app.kubernetes.io/name: xmpp-node
@@ -680,6 +725,10 @@ spec:
     port: 5221
     protocol: TCP
     targetPort: 5221
+  - name: xmpp-websocket
+    port: 5443
+    protocol: TCP
+    targetPort: 5443
   selector:
     app.kubernetes.io/instance: xmpp
     app.kubernetes.io/name: xmpp-node
@@ -722,6 +771,10 @@ spec:
     port: 5221
     protocol: TCP
     targetPort: 5221
+  - name: xmpp-websocket
+    port: 5443
+    protocol: TCP
+    targetPort: 5443
   selector:
     app.kubernetes.io/instance: xmpp
     app.kubernetes.io/name: xmpp-node
@@ -764,6 +817,10 @@ spec:
     port: 5221
     protocol: TCP
     targetPort: 5221
+  - name: xmpp-websocket
+    port: 5443
+    protocol: TCP
+    targetPort: 5443
   selector:
     app.kubernetes.io/instance: xmpp
     app.kubernetes.io/name: xmpp-node
@@ -806,6 +863,10 @@ spec:
     port: 5221
     protocol: TCP
     targetPort: 5221
+  - name: xmpp-websocket
+    port: 5443
+    protocol: TCP
+    targetPort: 5443
   selector:
     app.kubernetes.io/instance: xmpp
     app.kubernetes.io/name: xmpp-node
@@ -860,6 +921,8 @@ spec:
     - port: 5222
       protocol: TCP
     - port: 5221
+      protocol: TCP
+    - port: 5443
       protocol: TCP
   - ports:
     - port: 9090
@@ -951,7 +1014,7 @@ spec:
     metadata:
       annotations:
         kubectl.kubernetes.io/default-container: xmpp-node
-        xmppcluster.dev/configuration: 99646c29a8016c00c0d98d11c75eb6ed
+        xmppcluster.dev/configuration: a25ffa80d67bda9e6f54117a9afad847
       labels:
         app.kubernetes.io/component: member
         app.kubernetes.io/instance: xmpp
@@ -1006,6 +1069,9 @@ spec:
           protocol: TCP
         - containerPort: 5221
           name: xmpps-client
+          protocol: TCP
+        - containerPort: 5443
+          name: xmpp-websocket
           protocol: TCP
         - containerPort: 7222
           name: xmpp-peer

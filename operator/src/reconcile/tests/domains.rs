@@ -6,7 +6,7 @@ use tokio_util::sync::DropGuard;
 use super::*;
 
 /// A cluster at rest whose member has this address. The member has the domain `found.test` from the start.
-async fn started(ip: &str) -> (World, DropGuard) {
+pub(super) async fn started(ip: &str) -> (World, DropGuard) {
     let mut world = World::new();
     world.image = "xmpp-node:0.3.0";
     for _ in 0..2 {
@@ -19,7 +19,7 @@ async fn started(ip: &str) -> (World, DropGuard) {
 }
 
 /// Sets fields of the spec, and returns the changes that the member is asked for until the cluster rests, each once.
-async fn requests(world: &mut World, fields: &Value) -> Vec<String> {
+pub(super) async fn requests(world: &mut World, fields: &Value) -> Vec<String> {
     let mut spec = json!(world.resource.spec);
     for (key, value) in fields.as_object().expect("fields") {
         spec[key] = value.clone();

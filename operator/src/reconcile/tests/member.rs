@@ -19,7 +19,7 @@ use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 use tokio_util::sync::{CancellationToken, DropGuard};
 use xmpp_node_api::admin::{DomainStatus, JitsiStatus};
-use xmpp_node_api::status::{LevelStatus, NodeStatus};
+use xmpp_node_api::status::{LevelStatus, NodeStatus, StoreBackend, StoreStatus};
 use xmpp_web::server::{Welcome, serve};
 
 use super::server::Server;
@@ -37,6 +37,9 @@ struct Content {
     users: BTreeMap<String, Value>,
     domains: BTreeSet<String>,
     jitsi: Option<String>,
+    chat: Option<Value>,
+    store: Option<StoreBackend>,
+    rooms: Option<&'static str>,
 }
 
 type Shared = (Server, Arc<Mutex<Content>>);
@@ -121,7 +124,21 @@ async fn answer(
             json!({})
         }
         "list_domains" => json!(content.status().domains),
-        "list_rooms" => json!({ "rooms": [] }),
+        "list_rooms" => json!({ "rooms": [], "domain": content.rooms }),
+        "show_chat" => content.chat.clone().unwrap_or_else(|| json!({})),
+        "set_chat" => {
+            content.chat = Some(fields);
+            json!({})
+        }
+        "move_store" => {
+            let is_own = fields["postgresql"].is_null();
+            content.store = Some(if is_own {
+                StoreBackend::Sqlite
+            } else {
+                StoreBackend::Postgresql
+            });
+            json!({})
+        }
         other => {
             content.change(other, name);
             json!({})
@@ -137,6 +154,7 @@ impl Content {
             "remove_domain" => drop(self.domains.remove(&name)),
             "set_jitsi" => self.jitsi = Some(name),
             "remove_jitsi" => self.jitsi = None,
+            "serve_rooms" => self.rooms = Some("conference.example.test"),
             "put_room_service" | "remove_room_service" => {}
             other => panic!("no pass of these tests asks for {other}"),
         }
@@ -166,6 +184,10 @@ impl Content {
         status.jitsi = self.jitsi.clone().map(|domain| JitsiStatus {
             domain,
             ..JitsiStatus::default()
+        });
+        status.store = self.store.map(|backend| StoreStatus {
+            backend,
+            ..StoreStatus::default()
         });
         status
     }

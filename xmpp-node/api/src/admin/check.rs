@@ -1,6 +1,9 @@
 //! Checks of requests that need no knowledge of the cluster: bounds on what a request adds to the replicated state.
 
+mod chat;
 mod domains;
+mod store;
+mod upload;
 
 use super::{BridgeLimits, DomainPart, KnownBridge, Request, RoomSettings, Secret};
 use crate::config::{Fault, cluster_id_fault, domain_fault, international_fault, name_fault};
@@ -59,6 +62,8 @@ impl Request {
             Self::RemoveDomain { name, .. } => domains::name("name", name).err(),
             Self::PutRoomService(service) => domains::room_service(service).err(),
             Self::RemoveRoomService { domain } => domains::name("domain", domain).err(),
+            Self::SetChat(chat) => chat::check(chat),
+            Self::MoveStore { postgresql, ca } => store::check(postgresql.as_ref(), ca.as_deref()),
             Self::SetJitsi(jitsi) => domains::jitsi(jitsi).err(),
             Self::PutUser { name, password, .. } => fault("name", address_fault(name))
                 .or_else(|| fault("password", secret_fault(password))),
@@ -128,7 +133,9 @@ impl Request {
             | Self::ListRooms {}
             | Self::ListDomains {}
             | Self::ShowJitsi {}
+            | Self::ShowChat {}
             | Self::RemoveJitsi {}
+            | Self::AcceptStoreGap {}
             | Self::Reload {} => None,
         }
     }

@@ -16,6 +16,9 @@ pub struct Survivors {
     pub led: bool,
     /// So many entries of the log are missing here, which another member once said it had.
     pub lacks: u64,
+    /// So many records are missing in its store, and the journal has dropped them. A recovery gives them up.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub store_lacks: u64,
     /// Everything that was accepted until then is here.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until: Option<Timestamp>,
@@ -31,6 +34,10 @@ impl Survivors {
         let better = others.filter(|other| other.end > Some(self.end));
         better.max_by_key(|other| other.end)
     }
+}
+
+fn is_zero(number: &u64) -> bool {
+    *number == 0
 }
 
 /// A member.
@@ -63,6 +70,7 @@ mod tests {
             end: end.map(|(term, index)| Place { term, index }),
         };
         let mut seen = Survivors {
+            store_lacks: 0,
             name: "xmpp1".to_owned(),
             end: Place { term: 3, index: 90 },
             led: false,

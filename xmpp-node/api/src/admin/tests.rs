@@ -117,6 +117,13 @@ fn the_tag_of_every_request_is_its_name() {
         Request::SetJitsi(Box::default()),
         Request::RemoveJitsi {},
         Request::ShowJitsi {},
+        Request::SetChat(Box::default()),
+        Request::ShowChat {},
+        Request::MoveStore {
+            postgresql: None,
+            ca: None,
+        },
+        Request::AcceptStoreGap {},
         Request::Reload {},
     ];
     assert_eq!(all.each_ref().map(Request::name), Request::NAMES);

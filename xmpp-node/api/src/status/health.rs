@@ -16,6 +16,9 @@ pub struct Health {
     /// The operation that its disk has not finished yet.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pending: Option<PendingWrite>,
+    /// Its store, if the cluster has one. A member whose store fails still serves.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub store: Option<super::StoreStatus>,
 }
 
 impl Health {
@@ -43,6 +46,7 @@ impl NodeStatus {
             ready: self.ready.clone(),
             draining: self.draining,
             pending: self.disk.and_then(|disk| disk.pending),
+            store: self.store.clone(),
         }
     }
 }

@@ -131,6 +131,7 @@ mod tests {
             bridges: 0,
             users: 0,
             waiting: 0,
+            store: None,
             sealing_key: Secret::new(String::new()),
         }
     }

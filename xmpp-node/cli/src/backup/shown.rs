@@ -1,7 +1,9 @@
 //! What the commands say about a backup: to people, to programs, and in one line to whoever runs a job.
 
+use bytesize::ByteSize;
 use serde::Serialize;
-use xmpp_node_api::backup::{Contents, Label};
+use xmpp_node_api::backup::{Contents, Label, StoreContents};
+use xmpp_node_api::status::StoreBackend;
 
 /// Names a file for the line of [`Shown::report`]. It is no option, since the operator sets it for images of all releases.
 const REPORT: &str = "XMPP_BACKUP_REPORT";
@@ -29,6 +31,8 @@ struct Inside {
     bridges: u64,
     users: u64,
     waiting: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    store: Option<StoreContents>,
 }
 
 /// Something that an administrator must know, although the command has done its work.
@@ -56,6 +60,7 @@ impl Shown {
             bridges: contents.bridges,
             users: contents.users,
             waiting: contents.waiting,
+            store: contents.store,
         };
         Self {
             inside: Some(inside),
@@ -90,6 +95,9 @@ impl Shown {
                 inside.cluster, inside.bridges, inside.users, inside.waiting
             );
         }
+        if let Some(store) = self.store() {
+            text += &format!("Store  : {store}\n");
+        }
         for name in &self.removed {
             text += &format!("Removed: {name}\n");
         }
@@ -112,6 +120,20 @@ impl Shown {
         }
     }
 
+    fn store(&self) -> Option<String> {
+        let StoreContents { backend, bytes } = self.inside.as_ref()?.store?;
+        let note = match backend {
+            StoreBackend::Sqlite => "",
+            StoreBackend::Postgresql => {
+                ", which a restore puts into SQLite and never into that database"
+            }
+        };
+        Some(format!(
+            "all rows of {} in {backend}{note}",
+            ByteSize(bytes)
+        ))
+    }
+
     fn line(&self) -> String {
         let place = self.place.as_deref().unwrap_or_default();
         let mut line = format!("{place}, made at {} UTC", self.label.made.shown());
@@ -120,6 +142,9 @@ impl Shown {
                 " by cluster {}, has {} bridge(s), {} user(s) and {} waiting stanza(s)",
                 inside.cluster, inside.bridges, inside.users, inside.waiting
             );
+        }
+        if let Some(store) = self.store() {
+            line += &format!("; store: {store}");
         }
         for warning in &self.warnings {
             line += &format!("; warning: {}", warning.problem);

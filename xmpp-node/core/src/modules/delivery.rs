@@ -26,7 +26,7 @@
 //! | a `headline`, a presence, a result, an error | is discarded |
 
 use super::offline::{self, Policy};
-use super::{carbons, presence};
+use super::{archive, carbons, presence, push};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Envelope, Iq, Module, NoCommand, Outcome, Target};
@@ -54,28 +54,17 @@ impl Module for Delivery {
         to: &Jid,
         user: BareJid<'_>,
     ) -> Option<Outcome> {
-        let Envelope { sender, stanza, .. } = *envelope;
-        let account = cx.account(user);
-        let bound = account
-            .zip(to.resource())
-            .and_then(|(it, resource)| it.sessions.get(resource).copied());
-        if let Some(session) = bound {
-            return Some(to_client(cx, sender, session, stanza));
+        let stanza = envelope.stanza;
+        let outcome = match stanza.kind {
+            Kind::Message => archive::receive(cx, user, stanza, |cx, stanza| {
+                route(cx, envelope.sender, stanza, to, user).unwrap_or(Outcome::Error(UNAVAILABLE))
+            }),
+            Kind::Presence | Kind::Iq => return route(cx, envelope.sender, stanza, to, user),
+        };
+        if matches!(outcome, Outcome::Queued) {
+            push::notify(cx, user, stanza);
         }
-        let known = account.is_some();
-        Some(match (stanza.kind, Policy::of_type(stanza)) {
-            (Kind::Iq, _) => return None,
-            (Kind::Message, Policy::Store) if known => match direct_recipient(cx, user) {
-                Some(best) => to_client(cx, sender, best, stanza),
-                None => offline::store(cx, user, stanza),
-            },
-            (Kind::Message, Policy::Discard) if to.is_bare() && stanza.answerable => {
-                to_all(cx, envelope, user, 0)
-            }
-            (Kind::Presence, _) if to.is_bare() => to_all(cx, envelope, user, i8::MIN),
-            (Kind::Message, Policy::Discard) | (Kind::Presence, _) => Outcome::Discarded,
-            (Kind::Message, Policy::Store | Policy::Bounce) => Outcome::Error(UNAVAILABLE),
-        })
+        Some(outcome)
     }
 
     /// Older clients establish a session (RFC 3921, 3), which has no effect.
@@ -101,6 +90,37 @@ impl Module for Delivery {
     }
 }
 
+/// See the table of this module. `None` leaves an IQ to the modules that answer it.
+fn route(
+    cx: &mut Effects<'_>,
+    sender: SessionId,
+    stanza: &RoutedStanza,
+    to: &Jid,
+    user: BareJid<'_>,
+) -> Option<Outcome> {
+    let account = cx.account(user);
+    let bound = account
+        .zip(to.resource())
+        .and_then(|(it, resource)| it.sessions.get(resource).copied());
+    if let Some(session) = bound {
+        return Some(to_client(cx, sender, session, stanza));
+    }
+    let known = account.is_some();
+    Some(match (stanza.kind, Policy::of_type(stanza)) {
+        (Kind::Iq, _) => return None,
+        (Kind::Message, Policy::Store) if known => match direct_recipient(cx, user) {
+            Some(best) => to_client(cx, sender, best, stanza),
+            None => offline::store(cx, user, stanza),
+        },
+        (Kind::Message, Policy::Discard) if to.is_bare() && stanza.answerable => {
+            to_all(cx, sender, stanza, user, 0)
+        }
+        (Kind::Presence, _) if to.is_bare() => to_all(cx, sender, stanza, user, i8::MIN),
+        (Kind::Message, Policy::Discard) | (Kind::Presence, _) => Outcome::Discarded,
+        (Kind::Message, Policy::Store | Policy::Bounce) => Outcome::Error(UNAVAILABLE),
+    })
+}
+
 /// Queues a stanza for a client. A message is copied to the user's other clients.
 fn to_client(
     cx: &mut Effects<'_>,
@@ -124,7 +144,8 @@ fn to_client(
 /// Sends a stanza to all available resources with at least this priority: the stanza itself to the first, copies to the others.
 fn to_all(
     cx: &mut Effects<'_>,
-    envelope: &Envelope<'_>,
+    sender: SessionId,
+    stanza: &RoutedStanza,
     user: BareJid<'_>,
     priority: i8,
 ) -> Outcome {
@@ -134,9 +155,9 @@ fn to_all(
         return Outcome::Discarded;
     };
     for other in others {
-        cx.copy(*other, envelope.stanza.clone());
+        cx.copy(*other, stanza.clone());
     }
-    cx.deliver(envelope.sender, *first, envelope.stanza.clone())
+    cx.deliver(sender, *first, stanza.clone())
 }
 
 /// The best resource, unless offline messages must be delivered first.

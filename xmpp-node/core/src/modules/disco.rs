@@ -4,7 +4,7 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 
-use crate::module::{Iq, Module, NoCommand, Outcome, Target};
+use crate::module::{Entity, Iq, Module, NoCommand, Outcome, Target};
 use crate::ns;
 use crate::router::{Effects, Level, Router};
 use crate::xml::{Element, Xml, element};
@@ -54,7 +54,9 @@ impl Module for Discovery {
             (Target::Server, ..) => {
                 // A request to a bridge without a session could only be answered by an error.
                 let bridges = cx.bridges().filter(|(_, it)| it.session.is_some());
-                let components = cx.services().chain(bridges.map(|(domain, _)| domain));
+                let upload = super::upload::listed(cx, iq.domain);
+                let services = cx.services().chain(upload.as_deref());
+                let components = services.chain(bridges.map(|(domain, _)| domain));
                 query.children(
                     components
                         .filter(|it| cx.domain_above(it) == iq.domain)
@@ -62,7 +64,7 @@ impl Module for Discovery {
                         .map(|jid| element("item").attr("jid", jid).empty()),
                 )
             }
-            (Target::Own(_), ns::DISCO_INFO, _) => {
+            (Target::Own(user), ns::DISCO_INFO, _) => {
                 let kind = if cx.is_temporary(iq.sender) {
                     "anonymous"
                 } else {
@@ -75,7 +77,13 @@ impl Module for Discovery {
                 let ids = (cx.level() >= Level::CONFORMANCE).then_some(ns::STANZA_ID);
                 query.children([
                     identity.empty(),
-                    features([ns::DISCO_INFO].into_iter().chain(ids)),
+                    super::pep::identity(cx, user),
+                    features(
+                        [ns::DISCO_INFO]
+                            .into_iter()
+                            .chain(ids)
+                            .chain(cx.features(Entity::User(user))),
+                    ),
                 ])
             }
             (Target::Own(_), ..) => query.empty(),
@@ -98,7 +106,7 @@ impl Router {
         let text = format!(
             "{}server/im//{NAME}<{}<{}",
             components.collect::<String>(),
-            announced(self.level()).join("<"),
+            announced(self, domain).join("<"),
             forms.concat()
         );
         BASE64_STANDARD.encode(digest(&SHA1_FOR_LEGACY_USE_ONLY, text.as_bytes()))
@@ -130,15 +138,16 @@ fn describe_server(router: &Router, domain: &str, query: Element<'_>) -> Xml {
     query.children([
         identity.empty(),
         components.collect(),
-        features(announced(router.level())),
+        features(announced(router, domain)),
         forms,
     ])
 }
 
 /// The features of all modules, sorted by their bytes.
-fn announced(level: Level) -> Vec<&'static str> {
-    let modules = super::descriptions().filter(|it| it.since <= level);
+fn announced(router: &Router, domain: &str) -> Vec<&'static str> {
+    let modules = super::descriptions().filter(|it| it.since <= router.level());
     let mut features: Vec<&str> = modules.flat_map(|it| it.features).copied().collect();
+    features.extend(router.features(Entity::Server(domain)));
     features.sort_unstable();
     features
 }

@@ -118,6 +118,7 @@ impl Module for Jitsi {
             Event::Authorized(..)
             | Event::Unavailable(..)
             | Event::Bound(_)
+            | Event::Answered(..)
             | Event::Deliverable(_)
             | Event::BridgeGone(_) => {}
         }
@@ -169,6 +170,12 @@ impl Module for Jitsi {
     fn digest_configuration(state: &Conferences, digest: &mut Digest) {
         state.site.iter().for_each(|site| digest.add(site));
     }
+}
+
+/// Whether the rooms at a domain are those of Jitsi.
+pub(super) fn has_rooms_at(router: &Router, domain: &str) -> bool {
+    site(router)
+        .is_some_and(|site| site.breweries == domain || site.service_at(router, domain).is_some())
 }
 
 /// A stanza to one of Jitsi's services.

@@ -80,6 +80,7 @@ use std::borrow::Cow;
 
 pub(super) use self::admin::{CHANGES, change_affiliation};
 pub(super) use self::blocking::{hide_blocked, show_unblocked};
+pub(super) use self::broadcast::occupant_id;
 pub use self::commands::{Command, RoomChange};
 pub(crate) use self::commands::{destroy, serve};
 pub use self::cost::ROOM_LIMITS;
@@ -87,8 +88,8 @@ pub(crate) use self::deferred_leaves::broadcast_deferred_leaves;
 pub(crate) use self::extension::RoomEvent;
 pub use self::extension::Traits;
 pub(super) use self::extension::{
-    Admission, affiliate, affiliation_of, configure, create, nick_of, places, send_to_each,
-    send_to_one, set_pinned, set_subject,
+    Admission, affiliate, affiliation_of, configure, create, may_read, nick_of, places,
+    remove_from_history, renew_presence, send_to_each, send_to_one, set_pinned, set_subject,
 };
 pub(super) use self::guards::{is_banned, may_know};
 pub(super) use self::owner::destroy_room;
@@ -164,6 +165,7 @@ impl Module for Muc {
             | Event::Deliverable(_)
             | Event::Authorized(..)
             | Event::Room(..)
+            | Event::Answered(..)
             | Event::Tick => {}
         }
     }

@@ -147,6 +147,21 @@ pub(super) fn send_to(cx: &mut Effects<'_>, to: &str, stanza: &RoutedStanza) {
     }
 }
 
+/// Replaces the presence of an available client if `change` returns another one, and sends that.
+pub(super) fn renew(
+    cx: &mut Effects<'_>,
+    session: SessionId,
+    change: impl FnOnce(&RoutedStanza) -> Option<RoutedStanza>,
+) {
+    let old = cx
+        .session_state(THIS, session)
+        .and_then(|it| it.presence.as_deref());
+    if let Some((client, new)) = cx.jid_of(session).zip(old.and_then(change)) {
+        broadcast(cx, &client, &new);
+        cx.change_session(THIS, session, |it| it.presence = Some(new.into()));
+    }
+}
+
 /// Sends the presence of a user to a contact that may see it from now on.
 pub(super) fn show(cx: &mut Effects<'_>, user: BareJid<'_>, contact: &str) {
     for (session, client) in clients(cx, user) {

@@ -1,12 +1,14 @@
 //! Private XML storage (XEP-0049), where clients keep such things as their bookmarks (XEP-0048).
 //!
-//! The server keeps each element as it was sent, by its name and namespace, and never looks into it.
+//! The server keeps each element as it was sent, by its name and namespace, and never looks into it. Only bookmarks are
+//! shared with PEP: see `pep::bookmarks`.
 //!
 //! # Bounds
 //! A user stores at most [`ELEMENTS`] elements of [`STORED_BYTES`] together. An anonymous user stores none.
 
 use serde::{Deserialize, Serialize};
 
+use super::pep::bookmarks;
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::module::{Iq, Module, NoCommand, Outcome, Stored, Target};
@@ -79,11 +81,12 @@ fn retrieve(
 ) -> Result<Xml, StanzaCondition> {
     let wanted = query.children().next().ok_or(StanzaCondition::BadRequest)?;
     let key = key(&wanted).ok_or(StanzaCondition::BadRequest)?;
-    let found = match router.user_state(THIS, user).and_then(|it| it.0.get(&key)) {
-        Some(stored) => Xml::checked(stored),
-        // XEP-0049, 2.2: what was never stored is empty.
-        None => Element::like(&wanted).empty(),
-    };
+    let shared = (key == bookmarks::KEY).then(|| bookmarks::as_storage(router, user));
+    let found = shared
+        .flatten()
+        .or_else(|| get(router, user, &key).map(Xml::checked));
+    // XEP-0049, 2.2: what was never stored is empty.
+    let found = found.unwrap_or_else(|| Element::like(&wanted).empty());
     if !router.has_space_for_reply(sender, found.len() as u64) {
         return Err(StanzaCondition::ResourceConstraint);
     }
@@ -95,9 +98,6 @@ fn store(
     user: BareJid<'_>,
     query: &Child<'_>,
 ) -> Result<Xml, StanzaCondition> {
-    let old = cx
-        .user_state(THIS, user)
-        .ok_or(StanzaCondition::ItemNotFound)?;
     if cx.is_anonymous(user) {
         return Err(StanzaCondition::NotAllowed);
     }
@@ -105,10 +105,37 @@ fn store(
     if query.declares_prefix() || query.children().next().is_none() {
         return Err(StanzaCondition::BadRequest);
     }
-    let mut new = old.clone();
-    for element in query.children() {
+    put(cx, user, query.children()).map(|()| Xml::default())
+}
+
+/// The element with this [`key`].
+pub(super) fn get<'a>(router: &'a Router, user: BareJid<'_>, key: &str) -> Option<&'a str> {
+    Some(router.user_state(THIS, user)?.0.get(key)?)
+}
+
+/// Stores all of these elements, or none.
+pub(super) fn put<'a>(
+    cx: &mut Effects<'_>,
+    user: BareJid<'_>,
+    elements: impl IntoIterator<Item = Child<'a>>,
+) -> Result<(), StanzaCondition> {
+    let old = cx
+        .user_state(THIS, user)
+        .ok_or(StanzaCondition::ItemNotFound)?;
+    let (mut new, mut storage) = (old.clone(), None);
+    for element in elements {
         let key = key(&element).ok_or(StanzaCondition::BadRequest)?;
+        if key == bookmarks::KEY {
+            storage = Some(element.clone());
+        }
         new.0.to_mut().insert(key, element.whole.to_owned());
+    }
+    let list = storage.map_or(Ok(None), |it| bookmarks::List::check(cx, user, &it));
+    let list = list.map_err(|it| it.condition)?;
+    if let Some(list) = &list {
+        new.0
+            .to_mut()
+            .insert(bookmarks::KEY.to_owned(), list.rest.clone());
     }
     let growth = new.size().saturating_sub(old.size());
     let fits = new.size() <= STORED_BYTES && cx.budget(THIS).fits(growth);
@@ -116,7 +143,15 @@ fn store(
         return Err(StanzaCondition::ResourceConstraint);
     }
     cx.change_user(THIS, user, |stored| *stored = new);
-    Ok(Xml::default())
+    if let Some(list) = list {
+        list.store(cx, user);
+    }
+    Ok(())
+}
+
+/// Replaces an element by a part of it.
+pub(super) fn shorten(cx: &mut Effects<'_>, user: BareJid<'_>, key: &str, part: String) {
+    cx.change_user(THIS, user, |it| it.0.to_mut().insert(key.to_owned(), part));
 }
 
 /// The name and the namespace of an element; `None` if it has no namespace of its own.

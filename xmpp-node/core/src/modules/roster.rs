@@ -97,6 +97,19 @@ pub(super) fn is_subscribed(router: &Router, contact: &str, user: BareJid<'_>) -
     contact.is_some_and(|it| it.from)
 }
 
+/// Whether a bare JID is in the roster of a user.
+pub(super) fn has_contact(router: &Router, user: BareJid<'_>, contact: &str) -> bool {
+    router
+        .user_state(THIS, user)
+        .is_some_and(|it| it.get(contact).is_some())
+}
+
+/// The groups into which a user has put a contact.
+pub(super) fn groups_of<'a>(router: &'a Router, user: BareJid<'_>, contact: &str) -> &'a [String] {
+    let contact = router.user_state(THIS, user).and_then(|it| it.get(contact));
+    contact.map_or(&[], |it| &it.groups)
+}
+
 /// The JIDs of the chosen contacts of a user.
 pub(super) fn contacts(
     router: &Router,

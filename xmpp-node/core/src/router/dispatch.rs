@@ -5,7 +5,8 @@ use serde::{Deserialize, Serialize};
 use super::{Command, ConfigureError, Context, Effects, Level, Router, SessionId};
 use crate::data_form::{DataForm, Field};
 use crate::jid::BareJid;
-use crate::module::{Event, Listed, Module, OwnPresence};
+use crate::module::{Entity, Event, Listed, Module, OwnPresence};
+use crate::modules::store::Data;
 use crate::modules::{States, UserSlots, each_module};
 use crate::xml::Xml;
 
@@ -29,14 +30,14 @@ pub(super) use first;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ModuleCommand {
     module: String,
-    encoded: Vec<u8>,
+    encoded: Data,
 }
 
 impl ModuleCommand {
     pub(crate) fn wrap<M: Listed>(command: &M::Command) -> Command<'static> {
         Command::Module(Box::new(Self {
             module: M::NAME.to_owned(),
-            encoded: postcard::to_stdvec(command).unwrap_or_default(),
+            encoded: Data(postcard::to_stdvec(command).unwrap_or_default().into()),
         }))
     }
 
@@ -46,7 +47,7 @@ impl ModuleCommand {
     }
 
     fn decode<M: Listed>(&self) -> Option<M::Command> {
-        (self.module == M::NAME).then(|| postcard::from_bytes(&self.encoded).ok())?
+        (self.module == M::NAME).then(|| postcard::from_bytes(&self.encoded.0).ok())?
     }
 }
 
@@ -112,6 +113,11 @@ impl Router {
     /// The type and the JID of each service that a domain names as an identity in service discovery.
     pub(crate) fn components(&self, domain: &str) -> Vec<(&'static str, String)> {
         each_module!(M => M::components(&M::entry(&self.modules).state, domain)).concat()
+    }
+
+    /// The features of an entity that depend on the settings of modules.
+    pub(crate) fn features(&self, entity: Entity<'_>) -> Vec<&'static str> {
+        each_module!(M => M::features(self, entity)).concat()
     }
 
     /// The fields that modules add to the forms of a room.

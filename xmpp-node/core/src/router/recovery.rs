@@ -10,6 +10,8 @@
 //! No entry of the log makes these changes, since there is no other member that would have to decide alike.
 
 use super::{Context, Level, NodeRun, Queue, Router, SessionId};
+use crate::module::Module as _;
+use crate::modules::store;
 
 /// Stands for the last run of a node that was left behind. No node counts so many starts.
 const LEFT_BEHIND: u64 = u64::MAX;
@@ -28,6 +30,7 @@ impl Router {
         stamp: u64,
     ) {
         self.end_streams(led, index, stamp);
+        store::leap(&mut self.effects(&mut Context::new(index, stamp, Vec::new())));
         let known = std::mem::take(&mut self.nodes).into_keys();
         for node in known.chain(members).filter(|node| *node != keeper) {
             self.remember_removed(NodeRun {
@@ -66,6 +69,17 @@ impl Router {
         }
         self.nodes.clear();
         self.removed_nodes.clear();
+    }
+
+    /// Says where the store's rows are, in a copy of the state from which a cluster will begin.
+    pub fn set_store_backend(&mut self, backend: Vec<u8>) {
+        let old = store::journal(self).settings().map(|it| it.backend.clone());
+        let command = store::Command::SetBackend(old.unwrap_or_default(), backend);
+        // Only a cluster without a store refuses it.
+        let _ = store::Store::command(
+            &mut self.effects(&mut Context::new(0, 0, Vec::new())),
+            command,
+        );
     }
 
     /// Forgets the former clusters of which no stanza waits.

@@ -3,6 +3,7 @@
 //! Length: the harness that all tests of the router share.
 
 mod any_domain;
+mod archive;
 mod bridges;
 mod contacts;
 mod devices;
@@ -13,6 +14,9 @@ mod jitsi;
 mod levels;
 mod limits;
 mod modules;
+mod password;
+mod pep;
+mod push;
 mod recovery;
 mod rooms;
 mod routing;
@@ -21,7 +25,9 @@ mod sessions;
 mod simulation;
 mod snapshots;
 mod traffic;
+mod upload;
 mod users;
+mod with_store;
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -13,8 +13,8 @@ use std::ops::Deref;
 
 use super::digest::tagged;
 use super::{
-    ChecksumHasher, ChecksumInput, Checksummed, ChecksummedMap, ConfigureError, Context, Offline,
-    Router, SealedSecret, SessionId, checksum, checksum_numbers, legacy,
+    ChecksumHasher, ChecksumInput, Checksummed, ChecksummedMap, ConfigureError, Context, Effects,
+    Offline, Router, SealedSecret, SessionId, checksum, checksum_numbers, legacy,
 };
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid, JidMap};
@@ -315,5 +315,29 @@ impl Router {
             self.bounce_queued(&item, StanzaCondition::ServiceUnavailable, context);
         }
         Some(())
+    }
+}
+
+impl Effects<'_> {
+    /// Replaces the credentials of a client's user, and ends the other sessions of that user.
+    pub(crate) fn set_credentials(&mut self, client: SessionId, sealed: Vec<u8>) {
+        let Some(jid) = self.jid_of(client) else {
+            return;
+        };
+        let Some(user) = jid.entity() else { return };
+        self.router.users.change(user, |user| {
+            user.credentials = SealedSecret {
+                generation: user.generation() + 1,
+                sealed,
+            }
+            .into()
+        });
+        for other in self
+            .sessions_of(user)
+            .into_iter()
+            .filter(|it| *it != client)
+        {
+            self.router.end_client(other, self.context);
+        }
     }
 }

@@ -31,7 +31,7 @@ impl Scenario {
                 "not accounted for (sender>recipient:number): {numbers}"
             ));
         }
-        // The demo adds no users itself, and the stanzas of their clients are in the ledgers too.
+        // The stanzas of users are in the ledgers too.
         let users = self.cluster.call(0, &Request::ListUsers {}).await;
         let mut shared =
             self.shared || matches!(users, Ok(Response::Users(users)) if !users.is_empty());

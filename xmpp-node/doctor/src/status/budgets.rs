@@ -9,6 +9,8 @@ pub(super) fn findings(status: &NodeStatus) -> impl Iterator<Item = Finding> {
     let nearly_full = status
         .budgets
         .iter()
+        // The journal has a finding of its own.
+        .filter(|it| Some(*it) != status.journal())
         .filter(|it| it.used >= it.most / 5 * 4);
     nearly_full.map(|LimitUsage { name, used, most }| {
         let what =

@@ -74,7 +74,7 @@ impl Node {
         Ok(self.contacts())
     }
 
-    async fn configure_cluster(&self, command: &Command<'_>) -> Result<(), AdminError> {
+    pub(super) async fn configure_cluster(&self, command: &Command<'_>) -> Result<(), AdminError> {
         let done = self.configure_at_level(command, Level::V0_3).await;
         done.map_err(|error| match error {
             ConsensusError::Refused(ConfigureError::InUse) => AdminError::new(

@@ -111,6 +111,10 @@ impl Service for Answers {
                     .await
             });
         }
+        if kind == crate::store::KIND {
+            let (store, from) = (Arc::clone(&self.node.streams.store), from.node_id);
+            return Box::pin(async move { store.answer_member(from, &body).await });
+        }
         if kind == bosh::KIND {
             return Box::pin(std::future::ready(self.bosh.receive(&body)));
         }

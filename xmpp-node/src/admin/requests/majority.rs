@@ -6,9 +6,11 @@
 use std::collections::BTreeSet;
 
 use futures::future::{join, join_all};
+use xmpp_core::modules::store::journal;
 use xmpp_node_api::admin::{AdminError, Decision, ErrorCode};
-use xmpp_node_api::status::{Health, NodeStatus};
+use xmpp_node_api::status::{Health, NodeStatus, StoreState};
 
+use super::stores;
 use crate::node::Node;
 
 impl Node {
@@ -23,6 +25,8 @@ impl Node {
         }
         let status = self.examined(&others).await;
         let verdict = restart(&status, &others, name, self.streams.contact.is_open());
+        let verdict =
+            verdict.and_then(|reason| stores::restart(&status, id, &others).map(|()| reason));
         Decision {
             allowed: verdict.is_ok(),
             reason: verdict.unwrap_or_else(|reason| reason),
@@ -30,7 +34,7 @@ impl Node {
     }
 
     /// Refuses to take votes away if these voters would have no majority that can commit. Raft could neither finish such
-    /// a change nor take it back.
+    /// a change nor take it back. Their stores must be complete too.
     pub(super) async fn require_majority(&self, voters: &BTreeSet<u64>) -> Result<(), AdminError> {
         let members = self.consensus.members().into_iter().map(|(id, _)| id);
         let valid = !voters.is_empty() && voters.is_subset(&members.collect());
@@ -38,9 +42,14 @@ impl Node {
         if !self.leads() || !valid || self.consensus.voters().is_subset(voters) {
             return Ok(());
         }
-        majority(&self.examined(voters).await, voters).map_err(|text| {
+        let status = self.examined(voters).await;
+        majority(&status, voters).map_err(|text| {
             AdminError::new(ErrorCode::Unavailable, text)
                 .with_fix("repair or remove these members first; `xmpp doctor` says how")
+        })?;
+        stores::leave(&status, &(&self.consensus.voters() - voters), voters).map_err(|text| {
+            AdminError::new(ErrorCode::Unavailable, text)
+                .with_fix("wait until these stores are filled; `xmpp store status` on each member shows how far it is")
         })
     }
 
@@ -67,6 +76,7 @@ impl Node {
     /// The status, after these members were examined.
     async fn examined(&self, ids: &BTreeSet<u64>) -> NodeStatus {
         let consensus = &self.consensus;
+        let trimmed = journal(&self.streams.applied.router()).trimmed();
         let others = ids.iter().filter(|id| **id != consensus.local.id);
         let others = join_all(others.map(async |id| (*id, consensus.examine(*id).await)));
         let own = async {
@@ -76,7 +86,14 @@ impl Node {
         };
         let (answers, ()) = join(others, own).await;
         let mut status = self.status();
-        for (id, health) in answers {
+        for (id, mut health) in answers {
+            // A member that still applies old entries does not know yet what its store lacks.
+            let store = health.as_mut().and_then(|it| it.store.as_mut());
+            if let Some(store) =
+                store.filter(|it| it.state == StoreState::Complete && it.cursor < trimmed)
+            {
+                store.state = StoreState::Filling;
+            }
             let peer = status.peers.iter_mut().find(|peer| peer.id.0 == id);
             if let Some(peer) = peer {
                 peer.health = health;

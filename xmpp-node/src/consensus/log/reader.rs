@@ -60,7 +60,17 @@ impl LogReader {
     /// # Errors
     /// The log has failed, and the process ends.
     pub async fn synced(&self) -> io::Result<()> {
-        self.shared.sync()?.await.map_err(io::Error::other)?
+        self.shared.sync(false)?.await.map_err(io::Error::other)?
+    }
+
+    /// Begins a new segment. The older ones are deleted as soon as the entries that the log has afterwards are purged.
+    pub(crate) async fn begin_segment(&self) -> io::Result<()> {
+        self.shared.sync(true)?.await.map_err(io::Error::other)?
+    }
+
+    /// The index of the last entry that is purged.
+    pub(crate) fn purged(&self) -> Option<u64> {
+        self.shared.read(|log| log.state.purged).map(|it| it.index)
     }
 
     /// For how long the write or sync that is under way has run; `None` while the writer rests. Entries, votes, new

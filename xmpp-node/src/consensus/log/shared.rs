@@ -35,6 +35,8 @@ pub(super) enum Operation {
     Purge(LogId),
     /// Somebody waits until everything before it is on disk.
     Sync {
+        /// Whether a new segment must begin too.
+        rolls: bool,
         synced: oneshot::Sender<io::Result<()>>,
     },
 }
@@ -196,10 +198,10 @@ impl Shared {
     }
 
     /// The receiver gets an answer when everything that was queued before is on disk.
-    pub(super) fn sync(&self) -> io::Result<oneshot::Receiver<io::Result<()>>> {
+    pub(super) fn sync(&self, rolls: bool) -> io::Result<oneshot::Receiver<io::Result<()>>> {
         let (synced, receiver) = oneshot::channel();
         let inner = self.open()?;
-        self.enqueue(inner, Operation::Sync { synced });
+        self.enqueue(inner, Operation::Sync { rolls, synced });
         Ok(receiver)
     }
 
@@ -385,7 +387,7 @@ impl Operation {
             // The receiver is gone when the caller gave up waiting; the vote is saved all the same.
             Self::Vote { saved, .. } => drop(saved.send(result)),
             // As above.
-            Self::Sync { synced } => drop(synced.send(result)),
+            Self::Sync { synced, .. } => drop(synced.send(result)),
             Self::TruncateAfter(_) | Self::Purge(_) => {}
         }
     }

@@ -129,7 +129,8 @@ impl Serving {
         if !matches!(work, Work::Write { .. }) {
             self.shared.answer_all();
         }
-        let is_sync = |operation: &Operation| matches!(operation, Operation::Sync { .. });
+        let is_sync =
+            |operation: &Operation| matches!(operation, Operation::Sync { rolls: false, .. });
         let (operations, result) = match work {
             // These are no syncs that a stanza waits for, so they stay out of the statistics.
             Work::Write {
@@ -200,7 +201,8 @@ impl Files {
         operations: &[Operation],
         committed: Option<Option<LogId>>,
     ) -> Result<bool, LogError> {
-        if self.active.len() >= self.segment_bytes {
+        let rolls = |it: &Operation| matches!(it, Operation::Sync { rolls: true, .. });
+        if self.active.len() >= self.segment_bytes || operations.iter().any(rolls) {
             self.roll()?;
         }
         self.active.begin(&mut self.group);

@@ -319,7 +319,7 @@ pub(super) fn put_occupant(
 
 /// The element that tells occupants apart who use the same nick one after the other (XEP-0421). Nobody can compute
 /// the address from it.
-pub(super) fn occupant_id(router: &Router, room: BareJid<'_>, bare: &str) -> Xml {
+pub(in crate::modules) fn occupant_id(router: &Router, room: BareJid<'_>, bare: &str) -> Xml {
     let salt = router
         .state(THIS)
         .service_at(room.domain())

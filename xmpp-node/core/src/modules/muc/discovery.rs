@@ -7,8 +7,9 @@ use super::{Room, RoomRequest, THIS, find_room};
 use crate::data_form::{DataForm, Field};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
-use crate::module::Outcome;
+use crate::module::{Entity, Outcome};
 use crate::modules::disco::features;
+use crate::modules::pep;
 use crate::ns;
 use crate::router::{Level, Router};
 use crate::stanza::{Kind, RoutedStanza};
@@ -43,7 +44,8 @@ pub(super) fn handle_service_stanza(
             let known = [ns::DISCO_INFO, ns::DISCO_ITEMS, ns::MUC, ns::PING];
             let more = has_guards(router).then_some(ns::OCCUPANT_ID);
             let pages = (router.level() >= Level::V0_3).then_some(ns::RESULT_SET);
-            let known = features(known.into_iter().chain(more).chain(pages));
+            let cards = pep::is_on(router).then_some(pep::VCARD);
+            let known = features(known.into_iter().chain(more).chain(pages).chain(cards));
             element("query")
                 .ns(ns::DISCO_INFO)
                 .child(identity("Chat rooms") + known)
@@ -135,7 +137,13 @@ pub(super) fn describe_room(
         ns::PING,
     ];
     let more = has_guards(router).then_some(ns::MUC_SELF_PING);
-    let features = features(known.into_iter().chain(more).chain(kinds));
+    let features = features(
+        known
+            .into_iter()
+            .chain(more)
+            .chain(kinds)
+            .chain(router.features(Entity::Room(request.room))),
+    );
     // Only those who could enter the room may know what is spoken about.
     let subject = room
         .subject
@@ -168,7 +176,9 @@ pub(super) fn describe_room(
     let content = [
         identity(title(request.room, room)),
         features,
-        form.overridden(router.room_fields(request.room)).xml(),
+        form.overridden(router.room_fields(request.room))
+            .with(pep::hash_field(router, request.room))
+            .xml(),
     ];
     Ok(Outcome::Result(
         element("query").ns(ns::DISCO_INFO).children(content),

@@ -7,11 +7,12 @@
 use serde::{Deserialize, Serialize};
 
 use super::admin::check_space_for_affiliation;
-use super::broadcast::{broadcast_each, send_final_to_all};
+use super::broadcast::{broadcast_each, broadcast_occupant, send_final_to_all};
 use super::departures::{end_if_empty, remove_full};
 use super::history::HistoryEntry;
 use super::join::put_new_room;
 use super::owner::configure_room;
+use super::presence::change_occupant;
 use super::{
     Affiliation, Occupant, ROOMS, RoomSettings, THIS, change_room, find_occupant, find_room,
 };
@@ -158,6 +159,19 @@ pub(in crate::modules) fn set_subject(cx: &mut Effects<'_>, room: BareJid<'_>, s
     send_to_each(cx, room, &stanza, |_, _| true);
 }
 
+/// Replaces the presence of an occupant if `change` returns another one, and tells the room.
+pub(in crate::modules) fn renew_presence(
+    cx: &mut Effects<'_>,
+    room: BareJid<'_>,
+    nick: &str,
+    change: impl FnOnce(&RoutedStanza) -> Option<RoutedStanza>,
+) {
+    if let Some(new) = find_occupant(cx, room, nick).and_then(|it| change(&it.presence)) {
+        change_occupant(cx, room, nick, |it| it.presence = new.into());
+        broadcast_occupant(cx, room, nick, ("", ""));
+    }
+}
+
 /// Sends a stanza without `to` to the occupants that `chosen` accepts. Those who have no space for it leave.
 pub(in crate::modules) fn send_to_each(
     cx: &mut Effects<'_>,
@@ -181,4 +195,53 @@ pub(in crate::modules) fn send_to_one(
     if let Some(occupant) = find_occupant(cx, room, nick).cloned() {
         send_final_to_all(cx, &occupant, stanza);
     }
+}
+
+/// Checks that somebody may read what was said in a room: it is in the room, or could enter it without a password.
+pub(in crate::modules) fn may_read(
+    router: &Router,
+    from: &Jid,
+    room: BareJid<'_>,
+) -> Result<(), StanzaCondition> {
+    if nick_of(router, from, room).is_some() {
+        return Ok(());
+    }
+    let is_anonymous = from
+        .entity()
+        .and_then(|it| router.account(it))
+        .is_some_and(|it| it.is_temporary());
+    if is_anonymous
+        || router
+            .state(THIS)
+            .service_at(room.domain())
+            .is_some_and(|it| !it.admits(from))
+    {
+        return Err(StanzaCondition::Forbidden);
+    }
+    let settings = &find_room(router, room)
+        .filter(|it| !it.locked)
+        .ok_or(StanzaCondition::ItemNotFound)?
+        .settings;
+    let least = match (settings.password.is_empty(), settings.members_only) {
+        (false, _) => Affiliation::Owner,
+        (true, true) => Affiliation::Member,
+        (true, false) => Affiliation::None,
+    };
+    let may = !super::is_banned(router, room, from)
+        && affiliation_of(router, room, from.bare_str()) >= least;
+    may.then_some(()).ok_or(StanzaCondition::Forbidden)
+}
+
+/// Removes the message with this `stanza-id` from what newcomers are sent.
+pub(in crate::modules) fn remove_from_history(cx: &mut Effects<'_>, room: BareJid<'_>, id: &str) {
+    let has_id = |said: &HistoryEntry| {
+        said.stanza
+            .children()
+            .next()
+            .is_some_and(|it| it.value("id").as_deref() == Some(id))
+    };
+    change_room(cx, room, |room| {
+        room.history.retain(|said| !has_id(said));
+        room.subject.take_if(|said| has_id(said));
+    });
 }

@@ -90,6 +90,11 @@ impl History {
         }
     }
 
+    pub(super) fn retain(&mut self, is_kept: impl Fn(&HistoryEntry) -> bool) {
+        self.said.retain(is_kept);
+        self.bytes = self.said.iter().map(HistoryEntry::cost).sum();
+    }
+
     /// The messages that a newcomer asked for.
     pub(super) fn wanted(&self, by: &Wanted) -> impl Iterator<Item = &HistoryEntry> {
         let mut bytes = 0;

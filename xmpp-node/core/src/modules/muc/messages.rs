@@ -8,7 +8,7 @@ use std::borrow::Cow;
 use super::admin::{handle_admin_get, handle_admin_set};
 use super::broadcast::{broadcast_each, occupant_id, send_final};
 use super::departures::remove_full;
-use super::discovery::{describe_room, list_occupants};
+use super::discovery::{describe_room, known_room, list_occupants};
 use super::errors::handle_error;
 use super::guards::{guard_request, has_guards};
 use super::history::HistoryEntry;
@@ -17,14 +17,17 @@ use super::owner::{handle_owner_iq, show_settings};
 use super::presence::is_ours;
 use super::registration::{register, show_registration};
 use super::shared_nicks::copy_private;
-use super::{Occupant, Role, RoomRequest, THIS, bare_address, change_room, find_room, may_replace};
+use super::{
+    Affiliation, Occupant, Role, RoomRequest, THIS, bare_address, change_room, find_room,
+    may_replace,
+};
 use crate::error::StanzaCondition;
-use crate::jid::Jid;
+use crate::jid::{BareJid, Jid};
 use crate::module::Outcome;
-use crate::modules::blocking as blocklists;
 use crate::modules::presence::PRESENCE_BYTES;
+use crate::modules::{archive, blocking as blocklists, pep, push};
 use crate::ns;
-use crate::router::{Effects, Level, Position, Router, SessionId};
+use crate::router::{Effects, Level, Router, SessionId};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::tag::Child;
 use crate::xml::{Xml, element};
@@ -65,6 +68,17 @@ pub(super) fn handle_iq(
             (Some("set"), ns::MUC_OWNER) => handle_owner_iq(cx, request),
             (Some("get"), ns::REGISTER) => show_registration(cx, request),
             (Some("set"), ns::REGISTER) => register(cx, request),
+            (Some("get" | "set"), pep::VCARD) if pep::is_on(cx) => {
+                known_room(cx, request)?;
+                let is_owner = request.affiliation(cx) == Affiliation::Owner;
+                Ok(pep::ask_room(
+                    cx,
+                    request.sender,
+                    stanza,
+                    request.room,
+                    is_owner,
+                ))
+            }
             _ => Err(StanzaCondition::ServiceUnavailable),
         };
     };
@@ -113,8 +127,15 @@ fn handle_groupchat(
     if changes_subject && request.stanza.bytes.len() > PRESENCE_BYTES {
         return Err(StanzaCondition::NotAcceptable);
     }
+    let (nick, shows_addresses) = (nick.to_owned(), room.settings.shows_addresses);
+    let entry = archive::Entry::of_room(cx, request.room, request.stanza)?;
+    let room = request.existing_room(cx)?;
+    let id = entry.map_or_else(
+        || id_of_position(cx, request.room),
+        |it| it.stanza_id(request.room),
+    );
     let said = HistoryEntry {
-        stanza: said_by(cx, request, nick, cx.position()),
+        stanza: said_by(cx, request, &nick, id),
         stamp: cx.now(),
         place: cx.position(),
     };
@@ -138,10 +159,25 @@ fn handle_groupchat(
     } else if kept && !cx.budget(THIS).is_full() {
         change_room(cx, request.room, |room| room.history.push(said));
     }
+    if let Some(entry) = entry {
+        // Clients need the real JID for OMEMO (XEP-0313, 6.1.2).
+        let item = element("item")
+            .attr("jid", &request.from)
+            .attr("affiliation", request.affiliation(cx).as_str())
+            .attr("role", role.as_str());
+        let sender = shows_addresses.then(|| element("x").ns(ns::MUC_USER).child(item.empty()));
+        entry.keep(
+            cx,
+            &format!("{}/{nick}", request.room),
+            &stanza,
+            &sender.unwrap_or_default(),
+        );
+    }
     let full = broadcast_each(cx, request.room, |room, _, other| {
         room.connects(role, other.role).then(|| (0, stanza.clone()))
     });
     remove_full(cx, request.room, full);
+    push::notify_occupants(cx, request.room, &nick, &stanza);
     Ok(Outcome::Handled)
 }
 
@@ -161,19 +197,26 @@ pub(super) fn is_forged(router: &Router, child: &Child<'_>) -> bool {
     }
 }
 
-/// A message as all occupants get it.
-fn said_by(
-    router: &Router,
-    request: &RoomRequest<'_>,
-    nick: &str,
-    (index, offset): Position,
-) -> RoutedStanza {
-    let room = request.room;
-    let id = element("stanza-id")
+/// The id of a message that is not archived.
+fn id_of_position(cx: &Effects<'_>, room: BareJid<'_>) -> Xml {
+    let (index, offset) = cx.position();
+    // Clients may page after any id of a room that has an archive.
+    let by = if archive::room_has_archive(cx, room) {
+        room.domain()
+    } else {
+        room.as_str()
+    };
+    element("stanza-id")
         .ns(ns::STANZA_ID)
-        .attr("id", router.stanza_id(index, offset))
-        .attr("by", room);
-    let insert = id.empty() + occupant_id(router, room, request.bare());
+        .attr("id", cx.stanza_id(index, offset))
+        .attr("by", by)
+        .empty()
+}
+
+/// A message as all occupants get it.
+fn said_by(router: &Router, request: &RoomRequest<'_>, nick: &str, id: Xml) -> RoutedStanza {
+    let room = request.room;
+    let insert = id + occupant_id(router, room, request.bare());
     let forged = |child: &Child<'_>| is_forged(router, child);
     let from = format!("{room}/{nick}");
     request.stanza.passed_on(&from, None, &insert, forged)
@@ -204,6 +247,11 @@ pub(super) fn pass_on(
     if has_guards(cx) && blocklists::has_blocked(cx, target.address.as_str(), &from) {
         return Err(StanzaCondition::ServiceUnavailable);
     }
+    if target.session.is_some()
+        && let Some(outcome) = pep::ask_occupant(cx, request.sender, request.stanza)
+    {
+        return Ok(outcome);
+    }
     // An IQ has exactly one child (RFC 6120, 8.2.3).
     let insert = match message {
         true => element("x").ns(ns::MUC_USER).empty() + occupant_id(cx, room, request.bare()),
@@ -216,7 +264,24 @@ pub(super) fn pass_on(
     };
     let forged = |child: &Child<'_>| message && is_forged(cx, child);
     let passed = request.stanza.passed_on(&from, Some(to), &insert, forged);
-    queue_passed(cx, &target, &passed)?;
+    let queue = |cx: &mut Effects<'_>, passed: &RoutedStanza| {
+        queue_passed(cx, &target, passed).map_or_else(Outcome::Error, |()| Outcome::Queued)
+    };
+    // A message to the sender's own user is in its archive already.
+    let user = target
+        .address
+        .entity()
+        .filter(|it| message && it.as_str() != request.bare());
+    let outcome = match user {
+        Some(user) => archive::receive(cx, user, &passed, queue),
+        None => queue(cx, &passed),
+    };
+    if let Outcome::Error(condition) = outcome {
+        return Err(condition);
+    }
+    if let Some(user) = user {
+        push::notify(cx, user, &passed);
+    }
     if message && own != nick {
         copy_private(cx, request, &own);
     }

@@ -41,7 +41,7 @@ pub struct RoomSettings {
     pub open_subject: bool,
     /// Whether every occupant of a members-only room may invite others.
     pub open_invitations: bool,
-    /// Whether occupants are told that somebody logs the room. The server itself keeps no archive.
+    /// Whether occupants are told that somebody logs the room.  It has no effect on the archive.
     pub logged: bool,
     /// The lowest role that may send private messages through the room; `None` if nobody may.
     pub private_messages: Option<Role>,

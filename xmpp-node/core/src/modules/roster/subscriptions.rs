@@ -6,7 +6,7 @@ use super::items::{Contact, Effect, STRANGERS, Subscription};
 use super::{THIS, change_contact, has_space_for, versions};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
-use crate::modules::{blocking, presence};
+use crate::modules::{blocking, pep, presence};
 use crate::router::{Effects, Router};
 use crate::stanza::{Kind, RoutedStanza};
 
@@ -150,6 +150,7 @@ fn forward(
 fn update_presence(cx: &mut Effects<'_>, user: BareJid<'_>, contact: &str, effect: Effect) {
     if effect.show_presence {
         presence::show(cx, user, contact);
+        pep::show_to_contact(cx, user, contact);
     }
     if effect.hide_presence {
         presence::hide(cx, user, contact);

@@ -4,6 +4,7 @@ use super::rooms::{Place, full, session};
 use super::*;
 use crate::module::Module;
 use crate::modules::contact_addresses::{self, Addresses};
+use crate::modules::{archive, password, push};
 
 const ANN: &str = "ann@example.test";
 const LAST: &str = "<query xmlns='jabber:iq:last'/>";
@@ -46,6 +47,8 @@ fn used() -> Place {
     ] {
         place.ask("ann", kind, ANN, payload);
     }
+    use_chat(&mut place);
+    pep::use_pep(&mut place);
     set_contacts(&mut place, "admin", &["xmpp:admin@example.test"]);
     let site = crate::modules::jitsi::Site {
         domain: DOMAIN.to_owned(),
@@ -57,8 +60,36 @@ fn used() -> Place {
         &crate::modules::jitsi::Command::Set(Some(site.into())).into(),
     );
     place.enter("ann");
+    upload::use_upload(&mut place);
     place.forget();
     place
+}
+
+/// Ann has an archive with preferences and a registration for push, and waits for a lookup.
+fn use_chat(place: &mut Place) {
+    place.harness.start_store();
+    let settings = archive::Settings {
+        is_on: true,
+        days: None,
+    };
+    for command in [
+        archive::Command::Set(settings).into(),
+        push::Command::Enable(true).into(),
+        password::Command::Enable(true).into(),
+    ] {
+        place.harness.propose(1, &command);
+    }
+    let query = format!(
+        "<query xmlns='urn:xmpp:mam:2' queryid='{}'/>",
+        "q".repeat(1000)
+    );
+    for payload in [
+        "<prefs xmlns='urn:xmpp:mam:2' default='roster'/>",
+        "<enable xmlns='urn:xmpp:push:0' jid='a.example.test'/>",
+        &query,
+    ] {
+        place.ask("ann", "set", ANN, payload);
+    }
 }
 
 fn set_contacts(place: &mut Place, purpose: &str, uris: &[&str]) {

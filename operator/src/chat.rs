@@ -1,0 +1,254 @@
+//! Turns `spec.chat`, with the Secrets that it names, into requests to the leader. Pure.
+//!
+//! All of it is checked before anything is sent. Messages name field, Secret and key, and never the content of a Secret.
+
+mod store;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+use xmpp_node_api::admin::{Chat, Request, Upload, UploadBucket};
+use xmpp_node_api::status::StoreBackend;
+
+pub use self::store::{store_condition, store_trouble};
+use crate::api::quantity;
+use crate::crd::{ChatSpec, PostgresqlSpec, S3Spec, UploadS3Spec, UploadSpec, XmppClusterSpec};
+use crate::domains::{Fault, value};
+use crate::keyring::{self, Secrets};
+
+/// The smallest volume that has space for a store, in bytes.
+const LEAST_VOLUME: u64 = 512 << 20;
+/// The most ports of former databases and buckets that stay open.
+const FORMER_PORTS: usize = 8;
+
+/// The requests for `spec.chat`. Both may be repeated.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Wanted {
+    /// The request that puts the store into `backend`.
+    pub database: Request,
+    /// The database.
+    pub backend: StoreBackend,
+    /// The services.
+    pub chat: Chat,
+    /// The ports to which members connect for the database and the bucket.
+    pub ports: BTreeSet<u16>,
+}
+
+/// What the operator has noted of chat in the record of the cluster. It has no secrets.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Record {
+    /// The operator has switched chat on, and so switches it off when the field goes.
+    pub is_on: bool,
+    /// The ports that members may still need, whatever the spec says now: they read and then empty a database that the store leaves.
+    pub ports: BTreeSet<u16>,
+}
+
+impl Record {
+    /// These ports, and a bounded number of the former ones.
+    #[must_use]
+    pub fn ports_with(&self, wanted: &BTreeSet<u16>) -> BTreeSet<u16> {
+        let former = self.ports.difference(wanted).take(FORMER_PORTS);
+        former.chain(wanted).copied().collect()
+    }
+}
+
+/// *Pure.* The requests, if the spec has the field.
+///
+/// # Errors
+/// A Secret or a setting cannot be used.
+pub fn wanted(spec: &XmppClusterSpec, secrets: &Secrets) -> Result<Option<Wanted>, Fault> {
+    let Some(asked) = &spec.chat else {
+        return Ok(None);
+    };
+    let (database, backend, mut ports) = match &asked.postgresql {
+        Some(asked) => postgresql(asked, secrets)?,
+        None => (
+            Request::MoveStore {
+                postgresql: None,
+                ca: None,
+            },
+            StoreBackend::Sqlite,
+            BTreeSet::new(),
+        ),
+    };
+    if backend == StoreBackend::Sqlite && volume_bytes(spec) < LEAST_VOLUME {
+        let message =
+            "spec.storage.size: chat needs at least 512Mi, since the store leaves 256Mi to the log";
+        return Err(("VolumeTooSmall", message.to_owned()));
+    }
+    let chat = services(spec, asked, secrets)?;
+    if let Some(fault) = Request::SetChat(Box::new(chat.clone())).fault() {
+        return Err((
+            "InvalidSpec",
+            format!("spec.chat.{}: {}", field_of(&fault.key), fault.reason),
+        ));
+    }
+    let bucket = chat.upload.as_ref().and_then(|it| it.bucket.as_ref());
+    ports.extend(bucket.and_then(|it| crate::build::port_of(&it.endpoint)));
+    Ok(Some(Wanted {
+        database,
+        backend,
+        chat,
+        ports,
+    }))
+}
+
+/// *Pure.* No service. What is stored is still erased when it is due.
+#[must_use]
+pub const fn off(held: &Chat) -> Chat {
+    Chat {
+        archive: false,
+        archive_days: held.archive_days,
+        pep: false,
+        upload: None,
+        push: false,
+        password_change: false,
+    }
+}
+
+/// *Pure.* The bytes of a member's volume.
+#[must_use]
+pub fn volume_bytes(spec: &XmppClusterSpec) -> u64 {
+    bytes(spec.volume_size())
+}
+
+fn bytes(size: &str) -> u64 {
+    // The API server accepts only quantities.
+    quantity(size).map_or(0, |thousandths| {
+        u64::try_from(thousandths / 1000).unwrap_or(u64::MAX)
+    })
+}
+
+fn services(spec: &XmppClusterSpec, asked: &ChatSpec, secrets: &Secrets) -> Result<Chat, Fault> {
+    let files = spec.upload().zip(spec.upload_url());
+    Ok(Chat {
+        archive: asked.archive.unwrap_or(true),
+        archive_days: asked.archive_days.map(i32::unsigned_abs),
+        pep: asked.pep.unwrap_or(true),
+        upload: files
+            .map(|(asked, url)| upload(spec, &asked, url, secrets))
+            .transpose()?,
+        push: asked.push.unwrap_or(true),
+        password_change: asked.password_change.unwrap_or(true),
+    })
+}
+
+fn upload(
+    spec: &XmppClusterSpec,
+    asked: &UploadSpec,
+    url: String,
+    secrets: &Secrets,
+) -> Result<Upload, Fault> {
+    let volume = (asked.s3.is_none() && spec.postgresql().is_none()).then(|| volume_bytes(spec));
+    let total = asked.total_size.as_deref().map(bytes);
+    if total
+        .zip(volume)
+        .is_some_and(|(total, volume)| total >= volume)
+    {
+        let size = spec.volume_size();
+        return Err((
+            "InvalidSpec",
+            format!(
+                "spec.chat.upload.totalSize: each member keeps all files, and its volume has {size}: raise spec.storage.size, or use a bucket"
+            ),
+        ));
+    }
+    let usual = Upload::default();
+    Ok(Upload {
+        url,
+        file_bytes: asked.file_size.as_deref().map(bytes),
+        daily_bytes: asked.daily_size.as_deref().map(bytes),
+        total_bytes: total.or_else(|| Some(volume? / 5 * 2)),
+        days: asked.days.map_or(usual.days, i32::unsigned_abs),
+        bucket: asked
+            .s3
+            .as_ref()
+            .map(|it| bucket(it, secrets))
+            .transpose()?,
+    })
+}
+
+fn bucket(asked: &UploadS3Spec, secrets: &Secrets) -> Result<UploadBucket, Fault> {
+    let [id, key] = S3Spec::CREDENTIALS.map(|key| {
+        value(
+            "spec.chat.upload.s3.credentialsRef",
+            secrets,
+            &asked.credentials_ref.name,
+            key,
+        )
+    });
+    Ok(UploadBucket {
+        endpoint: asked.endpoint.clone(),
+        name: asked.bucket.clone(),
+        region: asked.region.clone(),
+        access_key_id: id?.expose().to_owned(),
+        secret_access_key: key?,
+    })
+}
+
+fn postgresql(
+    asked: &PostgresqlSpec,
+    secrets: &Secrets,
+) -> Result<(Request, StoreBackend, BTreeSet<u16>), Fault> {
+    let (at, name, key) = (
+        "spec.chat.postgresql",
+        &asked.secret_name,
+        asked.key.as_deref().unwrap_or("uri"),
+    );
+    let url = value(&format!("{at}.secretName"), secrets, name, key)?;
+    let ca = asked.ca.as_ref().map(|ca| {
+        let (kind, name, _) = ca.place();
+        keyring::read_ca(ca, secrets)
+            .map_err(|(reason, what)| (reason, format!("{at}.ca: {kind} {name}: {what}")))
+    });
+    let ports = database_ports(url.expose());
+    let request = Request::MoveStore {
+        postgresql: Some(url),
+        ca: ca.transpose()?,
+    };
+    match request.fault() {
+        Some(fault) if fault.key == "ca" => {
+            Err(("CaUnreadable", format!("{at}.ca: {}", fault.reason)))
+        }
+        Some(fault) => Err((
+            "SecretIncomplete",
+            format!("{at}.secretName: Secret {name}: {key} {}", fault.reason),
+        )),
+        None => Ok((request, StoreBackend::Postgresql, ports)),
+    }
+}
+
+/// The ports in a connection URL, which may have several hosts, and the parameter `port`.
+fn database_ports(url: &str) -> BTreeSet<u16> {
+    let rest = url.split_once("://").map_or(url, |(_, rest)| rest);
+    let rest = rest.split_once('@').map_or(rest, |(_, rest)| rest);
+    let (place, parameters) = rest.split_once('?').unwrap_or((rest, ""));
+    let hosts = place.split('/').next().unwrap_or_default().split(',');
+    let of_hosts = hosts.map(|host| {
+        host.rsplit_once(':')
+            .and_then(|(_, port)| port.parse().ok())
+            .unwrap_or(5432)
+    });
+    let named = parameters
+        .split('&')
+        .filter_map(|it| it.strip_prefix("port="));
+    let named = named
+        .flat_map(|it| it.split(','))
+        .filter_map(|it| it.parse().ok());
+    of_hosts.chain(named).filter(|port| *port != 0).collect()
+}
+
+/// The field of the spec that corresponds to a field of the request.
+fn field_of(key: &str) -> String {
+    let key = key
+        .replace("_bytes", "_size")
+        .replace("bucket.name", "s3.bucket")
+        .replace("bucket.", "s3.");
+    let key = key
+        .replace("secret_access_key", "credentials_ref")
+        .replace("access_key_id", "credentials_ref");
+    crate::domains::field_of(&key)
+}

@@ -1,0 +1,63 @@
+//! The part of the spec that concerns the members' volumes.
+
+use kube::KubeSchema;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::XmppClusterSpec;
+
+/// A member's volume.
+#[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct StorageSpec {
+    /// Size of each volume, at least `64Mi`. It can grow if the storage class allows that, and cannot shrink. Default `1Gi`, and
+    /// `10Gi` with `chat`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(
+        length(min = 1, max = 32),
+        regex(pattern = r"^[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|k|M|G|T)?$")
+    )]
+    #[x_kube(validation = Rule::new("quantity(self).compareTo(quantity('64Mi')) >= 0").message("storage.size must be at least 64Mi"))]
+    pub size: Option<String>,
+    /// Storage class of the volumes. It cannot be changed or added later; without it, existing volumes stay as they are. Default: the default class of the Kubernetes cluster.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 253))]
+    pub storage_class_name: Option<String>,
+    /// Whether volumes, CAs and the cluster's id are kept (`Retain`) or deleted (`Delete`) together with this resource. Default
+    /// `Retain`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub when_deleted: Option<Retention>,
+}
+
+/// Whether the data of a deleted cluster is kept.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Retention {
+    /// The data is kept. A new resource of the same name continues with it.
+    #[default]
+    Retain,
+    /// The data is deleted.
+    Delete,
+}
+
+impl XmppClusterSpec {
+    /// Size of a member's volume.
+    #[must_use]
+    pub fn volume_size(&self) -> &str {
+        let size = self
+            .storage
+            .as_ref()
+            .and_then(|storage| storage.size.as_deref());
+        let usual = if self.chat.is_some() { "10Gi" } else { "1Gi" };
+        size.unwrap_or(usual)
+    }
+
+    /// Whether the cluster's data is kept when the resource is deleted.
+    #[must_use]
+    pub fn retention(&self) -> Retention {
+        let asked = self
+            .storage
+            .as_ref()
+            .and_then(|storage| storage.when_deleted);
+        asked.unwrap_or_default()
+    }
+}

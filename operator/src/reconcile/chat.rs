@@ -1,0 +1,346 @@
+//! The step *reconcile*, for `spec.chat`: sends the requests of [`crate::chat`] to the leader.
+//!
+//! What the leader refuses becomes a condition, and holds back no other step: a database that is away must not keep members from being
+//! repaired.
+
+use std::collections::BTreeSet;
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+
+use serde::Serialize;
+use serde_json::json;
+use xmpp_node_api::admin::{Chat, ErrorCode, Request, Response};
+use xmpp_node_api::status::{NodeStatus, StoreBackend};
+use xmpp_node_client::admin::ClientError;
+
+use super::domains::{LEVEL, level, needs_level};
+use super::{ReconcileContext, Reconciler, Result};
+use crate::api::NewEvent;
+use crate::backup::Told;
+use crate::chat::{self, Record, Wanted};
+use crate::crd::RoomsSpec;
+use crate::domains::{self, Fault};
+
+/// Key of the cluster's record: the [`Record`] of chat.
+const RECORD: &str = "chat";
+
+/// What the leader has fulfilled, as hashes.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct KnownChat {
+    /// The request for the database.
+    database: Option<u64>,
+    /// The services, and what the cluster made of them.
+    services: Option<u64>,
+    /// The services, and the cluster's configuration when it had them.
+    digest: Option<u64>,
+}
+
+/// Chat after this step.
+#[derive(Default)]
+pub(super) struct ChatResult {
+    /// The condition, if the spec asks for chat.
+    pub(super) told: Option<Told>,
+    /// A request was fulfilled.
+    pub(super) changed: bool,
+}
+
+/// One run of this step.
+struct Run<'a> {
+    ctx: &'a ReconcileContext<'a>,
+    leader: &'a NodeStatus,
+    known: KnownChat,
+    /// The reason and the note of an event for each change.
+    events: Vec<(&'static str, String)>,
+    changed: bool,
+}
+
+impl Reconciler {
+    /// *Writes.* Brings the database and the services for chat in line with the spec.
+    pub(super) async fn reconcile_chat(&self, ctx: &ReconcileContext<'_>) -> Result<ChatResult> {
+        let (spec, before) = (&ctx.cluster.spec, record(ctx));
+        let unchanged = |holds, fault| ChatResult {
+            told: Some(told(holds, fault)),
+            changed: false,
+        };
+        let wanted = match chat::wanted(spec, &ctx.observed.secrets) {
+            Ok(None) if !before.is_on => return Ok(ChatResult::default()),
+            Ok(wanted) => wanted,
+            Err((reason, what)) => {
+                return Ok(unchanged(
+                    Some(false),
+                    (
+                        reason,
+                        format!("{what}; until then, nothing changes about chat"),
+                    ),
+                ));
+            }
+        };
+        let Some(leader) = ctx.started_leader() else {
+            return Ok(unchanged(
+                None,
+                ("NoQuorum", "the cluster has no leader".to_owned()),
+            ));
+        };
+        if level(leader) < LEVEL {
+            return Ok(unchanged(Some(false), needs_level("spec.chat", leader)));
+        }
+        let known = self.memory.of(ctx.cluster, |memory| memory.chat);
+        let mut run = Run {
+            ctx,
+            leader,
+            known,
+            events: Vec::new(),
+            changed: false,
+        };
+        let outcome = match &wanted {
+            Some(wanted) => {
+                let ports = before.ports_with(&wanted.ports);
+                self.write_chat(ctx, &before, &Record { is_on: true, ports })
+                    .await?;
+                run.serve(wanted).await.map(|()| Some(served(ctx, wanted)))
+            }
+            None => run.end().await.map(|()| None),
+        };
+        if outcome == Ok(None) {
+            // The store stays where it is, and so do its ports.
+            self.write_chat(
+                ctx,
+                &before,
+                &Record {
+                    is_on: false,
+                    ..before.clone()
+                },
+            )
+            .await?;
+        }
+        self.memory
+            .of(ctx.cluster, |memory| memory.chat = run.known);
+        for (reason, note) in run.events {
+            let event = NewEvent {
+                warning: false,
+                reason: reason.to_owned(),
+                subject: String::new(),
+                note,
+            };
+            self.access.publish(ctx.resource, event).await;
+        }
+        let told = match outcome {
+            Ok(served) => served.map(|it| told(Some(true), it)),
+            Err(fault) => Some(told((fault.0 != "NoQuorum").then_some(false), fault)),
+        };
+        Ok(ChatResult {
+            told,
+            changed: run.changed,
+        })
+    }
+
+    async fn write_chat(
+        &self,
+        ctx: &ReconcileContext<'_>,
+        old: &Record,
+        new: &Record,
+    ) -> Result<()> {
+        let names = &ctx.cluster.names;
+        let map = ctx.observed.object("ConfigMap", &names.record());
+        if let Some(map) = map.filter(|_| old != new) {
+            let text = (*new != Record::default()).then(|| json!(new).to_string());
+            let what = ("ConfigMap", names.namespace.as_str(), map.name());
+            self.access
+                .patch(what, map.uid(), json!({ "data": { RECORD: text } }))
+                .await?;
+        }
+        Ok(())
+    }
+}
+
+impl Run<'_> {
+    async fn serve(&mut self, wanted: &Wanted) -> Result<(), Fault> {
+        let moved = self.move_store(wanted).await;
+        // The services would begin a store in SQLite.
+        if moved.is_err() && self.leader.store.is_none() {
+            return moved;
+        }
+        let digest = self.hash(&(
+            &wanted.chat,
+            &self.ctx.cluster.spec,
+            &self.leader.configuration_digest,
+        ));
+        if self.known.digest != Some(digest) {
+            // The cluster shows no secrets, and may write settings in a normal form.
+            let before = self.held().await?;
+            if self.known.services != Some(self.hash(&(&wanted.chat, &before))) {
+                self.change(
+                    "spec.chat",
+                    &Request::SetChat(Box::new(wanted.chat.clone())),
+                )
+                .await?;
+                let after = self.held().await?;
+                self.known.services = Some(self.hash(&(&wanted.chat, &after)));
+                if before != after {
+                    self.events.push(("ChatServed", served(self.ctx, wanted).1));
+                }
+            }
+            self.offer_rooms().await?;
+            self.known.digest = Some(digest);
+        }
+        moved
+    }
+
+    async fn move_store(&mut self, wanted: &Wanted) -> Result<(), Fault> {
+        let (store, hash) = (self.leader.store.as_ref(), self.hash(&wanted.database));
+        let heads_there =
+            store.is_none_or(|it| it.moving.map_or(it.backend, |(to, _)| to) == wanted.backend);
+        if heads_there
+            && (wanted.backend == StoreBackend::Sqlite || self.known.database == Some(hash))
+        {
+            return Ok(());
+        }
+        let spec = &self.ctx.cluster.spec;
+        let leaves_server = store
+            .filter(|it| it.backend != wanted.backend && wanted.backend == StoreBackend::Sqlite);
+        if leaves_server.is_some_and(|it| it.bytes >= chat::volume_bytes(spec)) {
+            let size = spec.volume_size();
+            let message = format!(
+                "spec.chat has no postgresql, and the store does not fit into a volume of {size}: raise spec.storage.size, or name the database again"
+            );
+            return Err(("VolumeTooSmall", message));
+        }
+        self.change("spec.chat.postgresql", &wanted.database)
+            .await?;
+        self.known.database = Some(hash);
+        if !heads_there {
+            self.events.push((
+                "StoreMoves",
+                format!("the store moves to {}", wanted.backend),
+            ));
+        }
+        Ok(())
+    }
+
+    /// Offers rooms if the spec says nothing about them. Rooms that the cluster has stay as they are.
+    async fn offer_rooms(&mut self) -> Result<(), Fault> {
+        let spec = &self.ctx.cluster.spec;
+        let domain = RoomsSpec::default().domain_in(spec);
+        let is_named = spec.room_services.iter().any(|it| it.domain == domain)
+            || domains::taken(spec).contains(&domain);
+        if spec.rooms.is_some() || is_named {
+            return Ok(());
+        }
+        if let Response::Rooms(held) = self.ask("spec.chat", &Request::ListRooms {}).await?
+            && held.domain.is_none()
+            && held.services.iter().all(|it| it.domain != domain)
+        {
+            let request = Request::ServeRooms {
+                domain: None,
+                creators: Vec::new(),
+                owners: Vec::new(),
+            };
+            self.change("spec.chat, for its rooms", &request).await?;
+            self.events
+                .push(("RoomsServed", format!("chat rooms are at {domain}")));
+        }
+        Ok(())
+    }
+
+    /// Switches the services off. Rooms and what is stored stay.
+    async fn end(&mut self) -> Result<(), Fault> {
+        let off = Request::SetChat(Box::new(chat::off(&self.held().await?)));
+        self.change("spec.chat is gone", &off).await?;
+        self.known = KnownChat::default();
+        self.events.push((
+            "ChatEnded",
+            "the services for chat are off; what is stored stays".to_owned(),
+        ));
+        Ok(())
+    }
+
+    async fn held(&self) -> Result<Chat, Fault> {
+        Ok(match self.ask("spec.chat", &Request::ShowChat {}).await? {
+            Response::Chat(chat) => *chat,
+            _ => Chat::default(),
+        })
+    }
+
+    async fn change(&mut self, field: &str, request: &Request) -> Result<(), Fault> {
+        self.ask(field, request).await?;
+        self.changed = true;
+        Ok(())
+    }
+
+    async fn ask(&self, field: &str, request: &Request) -> Result<Response, Fault> {
+        let answer = self.ctx.members.call(&self.leader.name, request).await;
+        answer.map_err(|error| match error {
+            ClientError::Refused(refused) if refused.code == ErrorCode::NotLeader => {
+                ("NoQuorum", "the cluster changes its leader".to_owned())
+            }
+            ClientError::Refused(refused) => {
+                let fix = refused.fix.as_ref().map(|fix| format!("; {fix}"));
+                (
+                    "Refused",
+                    format!("{field}: {refused}{}", fix.unwrap_or_default()),
+                )
+            }
+            _ => (
+                "NoAnswer",
+                format!(
+                    "{field}: the leader has not answered the request {}",
+                    request.name()
+                ),
+            ),
+        })
+    }
+
+    /// A cluster that starts anew has nothing of what its predecessor had.
+    fn hash(&self, value: &impl Serialize) -> u64 {
+        let mut hasher = DefaultHasher::new();
+        json!((value, &self.leader.cluster_id))
+            .to_string()
+            .hash(&mut hasher);
+        hasher.finish()
+    }
+}
+
+/// *Pure.* The ports to which members may connect for the database and the bucket.
+pub(super) fn outgoing_ports(ctx: &ReconcileContext<'_>) -> BTreeSet<u16> {
+    let wanted = chat::wanted(&ctx.cluster.spec, &ctx.observed.secrets);
+    let wanted = wanted.ok().flatten().map(|it| it.ports);
+    record(ctx).ports_with(&wanted.unwrap_or_default())
+}
+
+fn record(ctx: &ReconcileContext<'_>) -> Record {
+    let map = ctx
+        .observed
+        .object("ConfigMap", &ctx.cluster.names.record());
+    let text = map.and_then(|map| map.0["data"][RECORD].as_str());
+    text.and_then(|it| serde_json::from_str(it).ok())
+        .unwrap_or_default()
+}
+
+/// The reason and the message of a cluster that has what it can have of `spec.chat`.
+fn served(ctx: &ReconcileContext<'_>, wanted: &Wanted) -> Fault {
+    let text = "the cluster has the services of spec.chat";
+    match &wanted.chat.upload {
+        Some(upload) => (
+            "Served",
+            format!(
+                "{text}; files are below {}/upload",
+                upload.url.trim_end_matches('/')
+            ),
+        ),
+        None if ctx.cluster.spec.upload().is_none() => ("Served", text.to_owned()),
+        None => (
+            "ServedWithoutFiles",
+            format!(
+                "{text}, but no files: enable spec.clients.webSocket, and give it an ingress or an httpRoute, or set spec.chat.upload.url"
+            ),
+        ),
+    }
+}
+
+fn told(holds: Option<bool>, (reason, message): Fault) -> Told {
+    Told {
+        kind: "ChatReady",
+        holds,
+        reason: reason.to_owned(),
+        message,
+    }
+}

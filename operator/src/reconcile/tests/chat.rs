@@ -1,0 +1,52 @@
+//! Chat and its database come and go with the spec.
+
+use serde_json::Value;
+
+use super::domains::{requests, started};
+use super::*;
+
+async fn changes(world: &mut World, chat: Value) -> Vec<String> {
+    let mut sent = requests(
+        world,
+        &json!({ "chat": chat, "storage": { "size": "10Gi" } }),
+    )
+    .await;
+    sent.retain(|it| it != "show_chat");
+    sent
+}
+
+fn may_reach(world: &World, port: u16) -> bool {
+    let policy = world.server.get("networkpolicies", "xmpp");
+    policy["spec"]["egress"]
+        .to_string()
+        .contains(&port.to_string())
+}
+
+#[tokio::test]
+async fn chat_waits_for_its_database_and_keeps_the_way_to_it_for_the_move_back() {
+    let (mut world, _member) = started("127.88.0.4").await;
+    let asked = json!({ "postgresql": { "secretName": "db" } });
+    assert_eq!(changes(&mut world, asked.clone()).await, [""; 0]);
+    assert_eq!(world.condition("ChatReady").1, "SecretMissing");
+
+    // postgres://db:6432
+    let data = json!({ "data": { "uri": "cG9zdGdyZXM6Ly9kYjo2NDMy" } });
+    world.server.put("secrets", "db", data);
+    assert_eq!(
+        changes(&mut world, asked).await,
+        ["move_store", "set_chat", "serve_rooms"]
+    );
+    assert_eq!(
+        ["ChatReady", "StoreReady"].map(|it| world.condition(it).1),
+        ["Served", "Complete"]
+    );
+    assert_eq!(world.reconcile().await.0, [""; 0], "it rests");
+
+    assert_eq!(changes(&mut world, Value::Null).await, ["set_chat"]);
+
+    assert_eq!(
+        changes(&mut world, json!({})).await,
+        ["move_store", "set_chat"]
+    );
+    assert!(may_reach(&world, 6432) && !may_reach(&world, 5432));
+}

@@ -1,0 +1,111 @@
+//! What people who chat expect beside text: history, PEP, files, push, and their own passwords.
+
+use serde::{Deserialize, Serialize};
+
+use super::Secret;
+
+/// The services for chat. A cluster has none of them until they are set; then each is on by default.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Chat {
+    /// Whether messages of users and rooms are archived (XEP-0313).
+    pub archive: bool,
+    /// The days after which archived messages are erased, 1 to 36500. By default they stay.
+    pub archive_days: Option<u32>,
+    /// Whether users have PEP (XEP-0163), and with it OMEMO, bookmarks, avatars and vCards.
+    pub pep: bool,
+    /// The upload of files (XEP-0363). It is off without this, since it needs a URL.
+    pub upload: Option<Upload>,
+    /// Whether clients may register for push notifications (XEP-0357).
+    pub push: bool,
+    /// Whether users may change their own passwords (XEP-0077).
+    pub password_change: bool,
+}
+
+impl Default for Chat {
+    fn default() -> Self {
+        Self {
+            archive: true,
+            archive_days: None,
+            pep: true,
+            upload: None,
+            push: true,
+            password_change: true,
+        }
+    }
+}
+
+/// The upload of files.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Upload {
+    /// The URL at which clients reach the port for browsers of any node, such as `https://chat.example.test`. Files are below `/upload`.
+    pub url: String,
+    /// The largest file. Default 10 MiB, or 1 GiB with a bucket.
+    pub file_bytes: Option<u64>,
+    /// What one user may upload in a day. Default ten of the largest files.
+    pub daily_bytes: Option<u64>,
+    /// What all files may take together. Default 4 GiB, or no limit with a bucket.
+    pub total_bytes: Option<u64>,
+    /// The days after which files are erased. Default 30.
+    pub days: u32,
+    /// The bucket for the files. By default they are in the store.
+    pub bucket: Option<UploadBucket>,
+}
+
+impl Default for Upload {
+    fn default() -> Self {
+        Self {
+            url: String::new(),
+            file_bytes: None,
+            daily_bytes: None,
+            total_bytes: None,
+            days: 30,
+            bucket: None,
+        }
+    }
+}
+
+impl Upload {
+    /// [`Self::file_bytes`], or its default.
+    #[must_use]
+    pub fn file_limit(&self) -> u64 {
+        let default = if self.bucket.is_some() {
+            1 << 30
+        } else {
+            10 << 20
+        };
+        self.file_bytes.unwrap_or(default)
+    }
+
+    /// [`Self::daily_bytes`], or its default.
+    #[must_use]
+    pub fn daily_limit(&self) -> u64 {
+        self.daily_bytes
+            .unwrap_or_else(|| self.file_limit().saturating_mul(10))
+    }
+
+    /// [`Self::total_bytes`], or its default; `None` if there is no limit.
+    #[must_use]
+    pub fn total_limit(&self) -> Option<u64> {
+        self.total_bytes
+            .or_else(|| self.bucket.is_none().then_some(4 << 30))
+    }
+}
+
+/// A bucket of S3 for uploaded files.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct UploadBucket {
+    /// The URL of the service, which clients must reach too.
+    pub endpoint: String,
+    /// The name of the bucket.
+    pub name: String,
+    /// Its region. Default `us-east-1`.
+    #[serde(default)]
+    pub region: Option<String>,
+    /// The id of the access key.
+    pub access_key_id: String,
+    /// The access key. A node shows it as empty, and keeps the one in force if it gets an empty one with the same id.
+    pub secret_access_key: Secret,
+}

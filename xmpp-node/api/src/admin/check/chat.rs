@@ -1,0 +1,15 @@
+//! Checks the settings of the services for chat.
+
+use super::Fault;
+use crate::admin::Chat;
+
+pub(super) fn check(chat: &Chat) -> Option<Fault> {
+    chat.archive_days
+        .and_then(days_fault)
+        .map(|rule| Fault::new("archive_days", rule))
+        .or_else(|| super::upload::check(chat.upload.as_ref()?))
+}
+
+pub(super) fn days_fault(days: u32) -> Option<&'static str> {
+    (!(1..=36_500).contains(&days)).then_some("must be 1 to 36500")
+}

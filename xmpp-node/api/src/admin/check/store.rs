@@ -1,0 +1,24 @@
+//! Checks the database of the store. No text of a fault repeats the URL, which has a password.
+
+use super::Fault;
+use crate::admin::Secret;
+
+/// The longest connection URL.
+const URL_BYTES: usize = 4096;
+/// The longest list of certificates.
+const CA_BYTES: usize = 32 << 10;
+
+pub(super) fn check(url: Option<&Secret>, ca: Option<&str>) -> Option<Fault> {
+    let Some(url) = url.map(Secret::expose) else {
+        return ca.map(|_| Fault::new("ca", "is only for PostgreSQL"));
+    };
+    if !url.starts_with("postgresql://") && !url.starts_with("postgres://") {
+        let rule = "must be a URL such as postgresql://user:password@host:5432/database";
+        return Some(Fault::new("postgresql", rule));
+    }
+    if url.len() > URL_BYTES {
+        return Some(Fault::new("postgresql", "must have at most 4096 bytes"));
+    }
+    ca.filter(|ca| ca.len() > CA_BYTES)
+        .map(|_| Fault::new("ca", "must have at most 32 KiB"))
+}

@@ -1,0 +1,160 @@
+//! Checks the settings of upload.
+
+use std::net::{Ipv4Addr, Ipv6Addr};
+
+use super::{Fault, MAX_SECRET_BYTES};
+use crate::admin::{Upload, UploadBucket};
+use crate::config::domain_fault;
+
+/// The largest file in the store. It passes through the log, and every node keeps it.
+const STORE_FILE_BYTES: u64 = 100 << 20;
+/// The largest file that S3 takes in one request.
+const BUCKET_FILE_BYTES: u64 = 5 << 30;
+const URL_BYTES: usize = 512;
+
+pub(super) fn check(upload: &Upload) -> Option<Fault> {
+    let file = upload.file_limit();
+    let size = match upload.bucket {
+        None => (!(1..=STORE_FILE_BYTES).contains(&file))
+            .then_some("must be 1 byte to 100 MiB; larger files need a bucket"),
+        Some(_) => (!(1..=BUCKET_FILE_BYTES).contains(&file)).then_some("must be 1 byte to 5 GiB"),
+    };
+    let below =
+        format!("must be at least the largest file, which has {file} bytes (upload.file_bytes)");
+    let quota = |bytes: u64| (bytes < file).then_some(below.as_str());
+    let rules = [
+        ("url", url_fault(&upload.url)),
+        ("file_bytes", size),
+        ("daily_bytes", quota(upload.daily_limit())),
+        ("total_bytes", upload.total_limit().and_then(quota)),
+        ("days", super::chat::days_fault(upload.days)),
+    ];
+    let mut rules = rules
+        .into_iter()
+        .chain(upload.bucket.iter().flat_map(bucket_rules));
+    rules.find_map(|(field, rule)| Some(Fault::new(format!("upload.{field}"), rule?)))
+}
+
+fn bucket_rules<'a>(bucket: &UploadBucket) -> [(&'a str, Option<&'a str>); 5] {
+    let is_word = |text: &str, marks: &[u8]| {
+        (1..=255).contains(&text.len())
+            && text
+                .bytes()
+                .all(|it| it.is_ascii_alphanumeric() || marks.contains(&it))
+    };
+    let is_name = is_word(&bucket.name, b"-._:") && bucket.name.starts_with(char::is_alphanumeric);
+    let is_region = bucket
+        .region
+        .as_deref()
+        .is_none_or(|it| is_word(it, b"-._"));
+    let is_id = is_word(&bucket.access_key_id, b"-._:+=@$");
+    let secret = bucket.secret_access_key.expose();
+    let is_secret = secret.len() <= MAX_SECRET_BYTES && !secret.contains(char::is_control);
+    [
+        ("bucket.endpoint", url_fault(&bucket.endpoint)),
+        (
+            "bucket.name",
+            (!is_name)
+                .then_some("must be the name of a bucket, without s3:// and without a folder"),
+        ),
+        (
+            "bucket.region",
+            (!is_region).then_some("must be a name such as eu-central-1"),
+        ),
+        (
+            "bucket.access_key_id",
+            (!is_id).then_some("must be the id of a key, without blanks and line breaks"),
+        ),
+        (
+            "bucket.secret_access_key",
+            (!is_secret).then_some("must have at most 1024 bytes, and no line break"),
+        ),
+    ]
+}
+
+/// A path is allowed, for a proxy that removes it.
+fn url_fault(url: &str) -> Option<&'static str> {
+    let is_url = || {
+        let rest = url
+            .strip_prefix("https://")
+            .or_else(|| url.strip_prefix("http://"))?;
+        let (authority, path) = rest.split_once('/').unwrap_or((rest, ""));
+        let with_port = authority
+            .rsplit_once(':')
+            .filter(|_| !authority.ends_with(']'));
+        let (host, port) = with_port.unwrap_or((authority, "443"));
+        let is_host = match host.strip_prefix('[') {
+            Some(address) => address.strip_suffix(']')?.parse::<Ipv6Addr>().is_ok(),
+            None => host.parse::<Ipv4Addr>().is_ok() || domain_fault(host).is_none(),
+        };
+        let is_port = !port.starts_with('+') && port.parse::<u16>().ok()? > 0;
+        let is_path = path
+            .bytes()
+            .all(|it| it.is_ascii_alphanumeric() || b"-._~/".contains(&it));
+        (is_host && is_port && is_path && url.len() <= URL_BYTES).then_some(())
+    };
+    if is_url().is_none() {
+        return Some(
+            "must be a URL such as https://chat.example.test:5443, in lower case, and without a user or a query",
+        );
+    }
+    None
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn key_of_fault(fields: &str) -> Option<String> {
+        check(&toml::from_str(fields).expect("settings")).map(|it| it.key)
+    }
+
+    #[test]
+    fn a_url_has_a_host_and_may_have_a_port_and_a_path() {
+        for good in [
+            "https://a.test",
+            "http://127.0.0.1:5280/",
+            "https://[::1]",
+            "https://[::1]:5443/chat",
+        ] {
+            assert_eq!(url_fault(good), None, "{good}");
+        }
+        for bad in [
+            "",
+            "a.test",
+            "https://",
+            "https://a.test:0",
+            "https://u:p@a.test",
+            "https://a.test/?q",
+            "https://a.test/ b",
+            "https://::1",
+        ] {
+            assert!(url_fault(bad).is_some(), "{bad}");
+        }
+    }
+
+    #[test]
+    fn a_fault_names_its_field() {
+        let bucket = "[bucket]\nendpoint = 'https://s3.test'\naccess_key_id = 'id'\nsecret_access_key = ''\n";
+        for (fields, key) in [
+            (String::new(), None),
+            ("file_bytes = 0".to_owned(), Some("file_bytes")),
+            ("file_bytes = 200_000_000".to_owned(), Some("file_bytes")),
+            (
+                format!("file_bytes = 200_000_000\n{bucket}name = 'files'"),
+                None,
+            ),
+            ("daily_bytes = 1000".to_owned(), Some("daily_bytes")),
+            ("total_bytes = 1000".to_owned(), Some("total_bytes")),
+            ("days = 0".to_owned(), Some("days")),
+            (format!("{bucket}name = 's3://files'"), Some("bucket.name")),
+            (
+                format!("{bucket}name = 'files'\nregion = ''"),
+                Some("bucket.region"),
+            ),
+        ] {
+            let found = key_of_fault(&format!("url = 'https://a.test'\n{fields}"));
+            assert_eq!(found, key.map(|it| format!("upload.{it}")), "{fields}");
+        }
+    }
+}

@@ -1,0 +1,72 @@
+//! What is wrong with a store, in the words that all programs use.
+
+use std::fmt;
+
+use super::{LimitUsage, NodeStatus, StoreBackend, StoreState, StoreStatus};
+
+impl StoreState {
+    /// The state as words that follow "the store".
+    #[must_use]
+    pub const fn words(self) -> &'static str {
+        match self {
+            Self::Complete => "is complete",
+            Self::Filling => "is being filled",
+            Self::Slow => "is slow",
+            Self::Full => "is full",
+            Self::Failed => "has failed",
+            Self::Gap => "lacks records that no member has",
+        }
+    }
+}
+
+impl StoreStatus {
+    /// What is wrong, as words that follow "the store".
+    #[must_use]
+    pub fn fault(&self) -> Option<String> {
+        let (words, lacks) = (self.state.words(), self.last.saturating_sub(self.cursor));
+        let state = match self.state {
+            StoreState::Complete => return None,
+            StoreState::Filling | StoreState::Slow => format!("{words}, {lacks} records behind"),
+            StoreState::Full | StoreState::Failed | StoreState::Gap => words.to_owned(),
+        };
+        Some(match &self.cause {
+            Some(cause) => format!("{state}: {cause}"),
+            None => state,
+        })
+    }
+}
+
+impl NodeStatus {
+    /// The store of this node, and those of the members that it reaches, by their own word; each with the member's name.
+    pub fn stores(&self) -> impl Iterator<Item = (&str, &StoreStatus)> {
+        let peers = self.peers.iter().filter(|it| it.reachable);
+        let peers =
+            peers.filter_map(|it| Some((it.name.as_str(), it.health.as_ref()?.store.as_ref()?)));
+        self.store
+            .iter()
+            .map(|it| (self.name.as_str(), it))
+            .chain(peers)
+    }
+
+    /// How full the journal is, which holds what the stores have not synced yet; none without a store.
+    #[must_use]
+    pub fn journal(&self) -> Option<&LimitUsage> {
+        self.store.as_ref()?;
+        self.budgets.iter().find(|it| it.name == "store")
+    }
+
+    /// The journal, if half of it is used. Files can take only a quarter, so the stores do not keep up then.
+    #[must_use]
+    pub fn filling_journal(&self) -> Option<&LimitUsage> {
+        self.journal().filter(|it| it.used >= it.most / 2)
+    }
+}
+
+impl fmt::Display for StoreBackend {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Sqlite => "SQLite",
+            Self::Postgresql => "PostgreSQL",
+        })
+    }
+}

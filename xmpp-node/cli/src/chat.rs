@@ -1,0 +1,139 @@
+//! `xmpp chat`: switches history, PEP, files, push and the change of passwords on and off.
+
+mod options;
+mod shown;
+
+use std::net::SocketAddr;
+
+use clap::Subcommand;
+use serde_json::json;
+use xmpp_core::router::Level;
+use xmpp_node_api::admin::{Chat, Request, Response};
+use xmpp_node_api::status::NodeStatus;
+use xmpp_node_client::admin::AdminClient;
+
+use self::options::Options;
+use self::shown::Shown;
+use super::home::Home;
+use super::home::node_file::NodeFile;
+use super::setup::success;
+use super::target::Target;
+use super::{Answer, Failure, Output, managed, odd, room};
+
+#[derive(Debug, Subcommand)]
+pub(super) enum ChatCommand {
+    /// Switch all services for chat on, in the whole cluster. While any is on, this changes only what it names.
+    Enable(Box<Options>),
+    /// Show which services are on, and what chat still lacks.
+    Show,
+    /// Switch all services for chat off. What is stored stays.
+    Disable,
+    /// Open the port for files and browsers, in the configuration of this node. Run it on every member.
+    Listen {
+        /// The port, at the address where clients connect.
+        #[arg(default_value_t = 5443, value_parser = clap::value_parser!(u16).range(1..))]
+        port: u16,
+    },
+}
+
+impl ChatCommand {
+    pub(super) async fn execute(self, target: &Target, output: Output) -> Result<Answer, Failure> {
+        let options = match self {
+            Self::Listen { port } => {
+                managed::refuse("where the node listens")?;
+                return listen(&target.home()?, port, output);
+            }
+            Self::Show => return show(&target.client()?, "", output).await,
+            Self::Enable(options) => Some(options),
+            Self::Disable => None,
+        };
+        managed::refuse("which services there are for chat")?;
+        let client = target.client()?;
+        require_level(&client.status().await?, "chat")?;
+        let before = settings(&client).await?;
+        let (wanted, text) = match options {
+            Some(options) => (
+                options.applied_to(before)?,
+                "Success: the cluster has these services\n",
+            ),
+            None => (
+                options::all_off(&before),
+                "Success: chat is off; what is stored stays\n",
+            ),
+        };
+        client.call(&Request::SetChat(Box::new(wanted))).await?;
+        show(&client, text, output).await
+    }
+}
+
+/// Refuses a node whose cluster cannot have a store yet.
+pub(super) fn require_level(status: &NodeStatus, what: &str) -> Result<(), Failure> {
+    let needed = Level::V0_3.0;
+    match status.level.as_ref().filter(|it| it.supported >= needed) {
+        _ if status.cluster_id.is_none() => Err(Failure::refused(
+            format!("{} belongs to no cluster yet", status.name),
+            "xmpp cluster initialize, or xmpp cluster join <host>",
+        )),
+        None => Err(Failure::refused(
+            format!(
+                "{what} needs release 0.3.0, and {} runs {}",
+                status.name, status.version
+            ),
+            "upgrade all members, then run `xmpp cluster level raise`",
+        )),
+        Some(level) if level.current >= needed => Ok(()),
+        Some(level) => Err(Failure::refused(
+            format!(
+                "{what} needs level {needed} of the cluster, which has level {}",
+                level.current
+            ),
+            match level.blocked_by.is_empty() {
+                true => {
+                    "run `xmpp cluster level raise`; no member can go back to an older release then"
+                        .to_owned()
+                }
+                false => format!(
+                    "upgrade all members ({}), then run `xmpp cluster level raise`",
+                    level.blocked_by.join("; ")
+                ),
+            },
+        )),
+    }
+}
+
+async fn settings(client: &AdminClient) -> Result<Chat, Failure> {
+    match client.call(&Request::ShowChat {}).await? {
+        Response::Chat(chat) => Ok(*chat),
+        other => Err(odd(&other)),
+    }
+}
+
+/// Prints what the node says, which may be less than was asked for.
+async fn show(client: &AdminClient, heading: &str, output: Output) -> Result<Answer, Failure> {
+    let status = client.status().await?;
+    require_level(&status, "chat")?;
+    let shown = Shown::new(settings(client).await?, &status, &room::list(client).await?);
+    Answer::of(output, &shown, || format!("{heading}{}", shown.text()))
+}
+
+fn listen(home: &Home, port: u16, output: Output) -> Result<Answer, Failure> {
+    let unset = || {
+        Failure::refused(
+            "no port for clients is set",
+            "xmpp domain <domain>, then xmpp listen <interface>",
+        )
+    };
+    let mut file = NodeFile::open(home)?.ok_or_else(unset)?;
+    let clients = file
+        .text("clients", "listen")
+        .and_then(|it| it.parse::<SocketAddr>().ok());
+    let address = SocketAddr::new(clients.ok_or_else(unset)?.ip(), port);
+    file.set("clients", "websocket_listen", address.to_string());
+    file.save()?;
+    Answer::of(output, &json!({ "websocket_listen": address }), || {
+        success(
+            home,
+            &format!("files and browsers use {address}; every member needs this port"),
+        )
+    })
+}

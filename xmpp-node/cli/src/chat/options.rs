@@ -1,0 +1,280 @@
+//! The options of `xmpp chat enable`, and the settings that result from them.
+
+use std::path::PathBuf;
+
+use bytesize::ByteSize;
+use clap::{Args, ValueEnum};
+use xmpp_node_api::admin::{Chat, Upload, UploadBucket};
+
+use crate::{Failure, prompt};
+
+#[derive(Debug, Args)]
+pub(crate) struct Options {
+    /// Switch these services off.
+    #[arg(long, value_name = "SERVICE", value_delimiter = ',')]
+    without: Vec<Service>,
+    /// Switch these services on again.
+    #[arg(long, value_name = "SERVICE", value_delimiter = ',')]
+    with: Vec<Service>,
+    /// Erase archived messages after so many days, or `never` [at first: never].
+    #[arg(long, value_name = "DAYS", value_parser = days)]
+    archive_days: Option<Setting<u32>>,
+    #[command(flatten, next_help_heading = "Files")]
+    files: Files,
+}
+
+#[derive(Debug, Default, PartialEq, Args)]
+struct Files {
+    /// URL at which clients reach the port for browsers of any node, such as `https://chat.example.test:5443`. Files need it.
+    #[arg(long, value_name = "URL")]
+    upload_url: Option<String>,
+    /// The largest file, or `default`: 10MiB, with a bucket 1GiB.
+    #[arg(long, value_name = "SIZE", value_parser = size)]
+    file_bytes: Option<Setting<u64>>,
+    /// What one user may upload in a day, or `default`: ten of the largest files.
+    #[arg(long, value_name = "SIZE", value_parser = size)]
+    daily_bytes: Option<Setting<u64>>,
+    /// What all files may take together, or `default`: 4GiB, with a bucket no limit.
+    #[arg(long, value_name = "SIZE", value_parser = size)]
+    total_bytes: Option<Setting<u64>>,
+    /// Erase files after so many days [at first: 30].
+    #[arg(long, value_name = "DAYS")]
+    file_days: Option<u32>,
+    /// Put new files into this bucket of S3.
+    #[arg(long, value_name = "NAME")]
+    bucket: Option<String>,
+    /// URL of the bucket's service, which clients must reach too.
+    #[arg(long, value_name = "URL")]
+    bucket_endpoint: Option<String>,
+    /// Region of the bucket [at first: us-east-1].
+    #[arg(long, value_name = "REGION")]
+    bucket_region: Option<String>,
+    /// Id of the access key.
+    #[arg(long, value_name = "ID", requires = "bucket_secret_file")]
+    bucket_key_id: Option<String>,
+    /// File with the secret access key, or `-` for standard input.
+    #[arg(long, value_name = "FILE")]
+    bucket_secret_file: Option<PathBuf>,
+    /// Put new files into the store again.
+    #[arg(long, conflicts_with_all = ["bucket", "bucket_endpoint", "bucket_region", "bucket_key_id", "bucket_secret_file"])]
+    no_bucket: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum Service {
+    /// History of users and rooms (XEP-0313).
+    Archive,
+    /// OMEMO, avatars, vCards and bookmarks (XEP-0163).
+    Pep,
+    /// Files (XEP-0363).
+    Upload,
+    /// Push notifications (XEP-0357).
+    Push,
+    /// Users change their own passwords (XEP-0077).
+    PasswordChange,
+}
+
+/// The value of an option that can also bring the default back.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Setting<T>(Option<T>);
+
+impl Options {
+    /// The settings that follow `before`: all services if none was on, and what the options name.
+    pub(super) fn applied_to(self, before: Chat) -> Result<Chat, Failure> {
+        if let Some(both) = self.with.iter().find(|it| self.without.contains(it)) {
+            let name = both.to_possible_value().unwrap_or_default();
+            return Err(Failure::Usage(format!(
+                "--with and --without both name {}",
+                name.get_name()
+            )));
+        }
+        let mut chat = match is_off(&before) {
+            true => Chat {
+                archive_days: before.archive_days,
+                ..Chat::default()
+            },
+            false => before,
+        };
+        for (service, is_on) in [
+            (Service::Archive, &mut chat.archive),
+            (Service::Pep, &mut chat.pep),
+            (Service::Push, &mut chat.push),
+            (Service::PasswordChange, &mut chat.password_change),
+        ] {
+            *is_on = (*is_on || self.with.contains(&service)) && !self.without.contains(&service);
+        }
+        chat.archive_days = self.archive_days.map_or(chat.archive_days, |it| it.0);
+        let names_files = self.files != Files::default();
+        chat.upload = match (self.without.contains(&Service::Upload), names_files) {
+            (true, true) => {
+                return Err(Failure::Usage(
+                    "--without upload contradicts the options for files".to_owned(),
+                ));
+            }
+            (true, false) => None,
+            (false, false) if !self.with.contains(&Service::Upload) => chat.upload,
+            (false, _) => Some(self.files.applied_to(chat.upload.unwrap_or_default())?),
+        };
+        Ok(chat)
+    }
+}
+
+impl Files {
+    fn applied_to(self, before: Upload) -> Result<Upload, Failure> {
+        let bucket = self.bucket_after(before.bucket)?;
+        let url = self.upload_url.unwrap_or(before.url);
+        if url.is_empty() {
+            return Err(Failure::Usage(
+                "files need --upload-url, such as https://chat.example.test:5443".to_owned(),
+            ));
+        }
+        Ok(Upload {
+            url,
+            file_bytes: self.file_bytes.map_or(before.file_bytes, |it| it.0),
+            daily_bytes: self.daily_bytes.map_or(before.daily_bytes, |it| it.0),
+            total_bytes: self.total_bytes.map_or(before.total_bytes, |it| it.0),
+            days: self.file_days.unwrap_or(before.days),
+            bucket,
+        })
+    }
+
+    fn bucket_after(&self, before: Option<UploadBucket>) -> Result<Option<UploadBucket>, Failure> {
+        let named = [&self.bucket, &self.bucket_endpoint, &self.bucket_region];
+        if named.iter().all(|it| it.is_none()) && self.bucket_secret_file.is_none() {
+            return Ok(before.filter(|_| !self.no_bucket));
+        }
+        let before = before.as_ref();
+        let missing = |option: &str| Failure::Usage(format!("a bucket needs {option}"));
+        let either = |new: &Option<String>, old: Option<&String>, option| {
+            new.as_ref().or(old).cloned().ok_or_else(|| missing(option))
+        };
+        Ok(Some(UploadBucket {
+            name: either(&self.bucket, before.map(|it| &it.name), "--bucket")?,
+            endpoint: either(
+                &self.bucket_endpoint,
+                before.map(|it| &it.endpoint),
+                "--bucket-endpoint",
+            )?,
+            region: self
+                .bucket_region
+                .clone()
+                .or_else(|| before?.region.clone()),
+            access_key_id: either(
+                &self.bucket_key_id,
+                before.map(|it| &it.access_key_id),
+                "--bucket-key-id",
+            )?,
+            // A node shows an empty key, and keeps its own when it gets that back.
+            secret_access_key: match (&self.bucket_secret_file, before) {
+                (Some(file), _) => prompt::read_secret(file)?,
+                (None, Some(before)) => before.secret_access_key.clone(),
+                (None, None) => return Err(missing("--bucket-secret-file")),
+            },
+        }))
+    }
+}
+
+/// No service, but the same retention, so that what is stored is erased when it would have been.
+pub(super) const fn all_off(before: &Chat) -> Chat {
+    Chat {
+        archive: false,
+        archive_days: before.archive_days,
+        pep: false,
+        upload: None,
+        push: false,
+        password_change: false,
+    }
+}
+
+pub(super) fn is_off(chat: &Chat) -> bool {
+    *chat == all_off(chat)
+}
+
+fn days(text: &str) -> Result<Setting<u32>, &'static str> {
+    let days = (text != "never").then(|| text.parse()).transpose();
+    days.map(Setting)
+        .map_err(|_| "it must be a number of days, or `never`")
+}
+
+fn size(text: &str) -> Result<Setting<u64>, &'static str> {
+    let size = (text != "default")
+        .then(|| text.parse::<ByteSize>())
+        .transpose();
+    size.map(|size| Setting(size.map(|it| it.0)))
+        .map_err(|_| "it must be a size such as 50MiB, or `default`")
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::Parser as _;
+
+    use super::*;
+    use crate::chat::ChatCommand;
+    use crate::{Cli, Command};
+
+    fn enable(before: &Chat, options: &str) -> Result<Chat, String> {
+        let words = format!("xmpp chat enable {options}");
+        match Cli::try_parse_from(words.split_whitespace())
+            .expect(options)
+            .command
+        {
+            Some(Command::Chat(ChatCommand::Enable(options))) => options
+                .applied_to(before.clone())
+                .map_err(|it| it.as_error().message),
+            other => panic!("{other:?}"),
+        }
+    }
+
+    #[test]
+    fn the_first_run_switches_all_on_and_a_second_changes_only_what_it_names() {
+        let off = all_off(&Chat::default());
+        assert_eq!(enable(&off, ""), Ok(Chat::default()));
+        let first = enable(
+            &off,
+            "--without push,pep --archive-days 90 --upload-url https://a.test --file-bytes 1MiB",
+        )
+        .expect("valid");
+        assert_eq!(enable(&first, "").as_ref(), Ok(&first));
+        let second = enable(&first, "--with pep --file-days 7").expect("valid");
+        let upload = Upload {
+            url: "https://a.test".to_owned(),
+            file_bytes: Some(1 << 20),
+            days: 7,
+            ..Upload::default()
+        };
+        assert_eq!(
+            second,
+            Chat {
+                push: false,
+                archive_days: Some(90),
+                upload: Some(upload),
+                ..Chat::default()
+            }
+        );
+        assert_eq!(
+            enable(&second, "--with push --without upload --archive-days never"),
+            Ok(Chat::default())
+        );
+        assert_eq!(
+            enable(&all_off(&second), "").map(|it| it.archive_days),
+            Ok(Some(90))
+        );
+    }
+
+    #[test]
+    fn options_that_contradict_each_other_or_lack_another_are_named() {
+        for (options, fault) in [
+            ("--with pep --without pep", "both name pep"),
+            ("--with upload", "need --upload-url"),
+            ("--file-days 3", "need --upload-url"),
+            ("--without upload --file-days 3", "contradicts"),
+            (
+                "--upload-url https://a.test --bucket b",
+                "needs --bucket-endpoint",
+            ),
+        ] {
+            let said = enable(&Chat::default(), options).expect_err(options);
+            assert!(said.contains(fault), "{said}");
+        }
+    }
+}

@@ -1,0 +1,120 @@
+//! What `xmpp chat` prints: the services that are on, and what people still lack to chat.
+
+use bytesize::ByteSize;
+use serde::Serialize;
+use xmpp_node_api::admin::{Chat, Rooms, Upload};
+use xmpp_node_api::status::NodeStatus;
+use xmpp_node_client::text::store_text;
+
+use super::options::is_off;
+
+#[derive(Debug, Serialize)]
+pub(super) struct Shown {
+    #[serde(flatten)]
+    chat: Chat,
+    /// The domains of rooms.
+    rooms: Vec<String>,
+    #[serde(skip)]
+    store: Option<String>,
+    /// What is missing, each with its fix.
+    missing: Vec<String>,
+}
+
+impl Shown {
+    pub(super) fn new(chat: Chat, status: &NodeStatus, rooms: &Rooms) -> Self {
+        let rooms: Vec<String> = rooms.services.iter().map(|it| it.domain.clone()).collect();
+        let missing = match is_off(&chat) {
+            true => vec!["all services for chat: `xmpp chat enable` switches them on".to_owned()],
+            false => missing(&chat, status, !rooms.is_empty()),
+        };
+        Self {
+            chat,
+            rooms,
+            store: status.store.as_ref().map(store_text),
+            missing,
+        }
+    }
+
+    pub(super) fn text(&self) -> String {
+        let switch = |is_on, text: &str| if is_on { text } else { "off" }.to_owned();
+        let kept = self.chat.archive_days.map_or_else(
+            || "on, messages stay for ever".to_owned(),
+            |days| format!("on, messages stay for {}", self::days(days)),
+        );
+        let rows = [
+            ("Archive", switch(self.chat.archive, &kept)),
+            (
+                "PEP",
+                switch(
+                    self.chat.pep,
+                    "on, for OMEMO, avatars, vCards and bookmarks",
+                ),
+            ),
+            (
+                "Upload",
+                self.chat
+                    .upload
+                    .as_ref()
+                    .map_or_else(|| "off".to_owned(), upload),
+            ),
+            ("Push", switch(self.chat.push, "on")),
+            ("Password change", switch(self.chat.password_change, "on")),
+            (
+                "Rooms",
+                switch(!self.rooms.is_empty(), &self.rooms.join(", ")),
+            ),
+        ];
+        let store = self.store.iter().map(|it| ("Store", it.clone()));
+        let missing = self.missing.iter().map(|it| ("Missing", it.clone()));
+        let rows = rows.into_iter().chain(store).chain(missing);
+        rows.map(|(label, value)| format!("{label:<15}: {value}\n"))
+            .collect()
+    }
+}
+
+/// A node knows only its own ports.
+fn missing(chat: &Chat, status: &NodeStatus, has_rooms: bool) -> Vec<String> {
+    let (name, serves) = (&status.name, status.serves.as_ref());
+    let has_clients = serves.is_some_and(|it| it.client.or(it.client_direct).is_some());
+    let websocket = status.web_apps.as_ref().and_then(|it| it.websocket);
+    let has_http = websocket.or_else(|| serves?.http).is_some();
+    let who = if chat.upload.is_some() {
+        "files and browsers"
+    } else {
+        "browsers"
+    };
+    [
+        (!has_clients && !has_http).then(|| format!("a port for clients at {name}: set clients.listen in node.toml, and restart the node")),
+        (!has_http).then(|| format!("the port for {who} at {name}: run `xmpp chat listen` on every member, and restart each")),
+        chat.upload.is_none().then(|| "files: `xmpp chat enable --upload-url URL` names the URL at which clients reach the port for browsers".to_owned()),
+        (!has_rooms).then(|| "rooms: `xmpp room serve` offers them".to_owned()),
+    ]
+    .into_iter()
+    .flatten()
+    .collect()
+}
+
+fn upload(upload: &Upload) -> String {
+    let place = upload.bucket.as_ref().map_or_else(
+        || "the store".to_owned(),
+        |it| format!("the bucket {} of {}", it.name, it.endpoint),
+    );
+    let limits = [
+        (upload.file_bytes, "for a file"),
+        (upload.daily_bytes, "for a user in a day"),
+        (upload.total_bytes, "in all"),
+    ];
+    let limits: String = limits
+        .into_iter()
+        .filter_map(|(bytes, what)| Some(format!(", {} {what}", ByteSize(bytes?))))
+        .collect();
+    format!(
+        "on, at {}/upload, files stay in {place} for {}{limits}",
+        upload.url.trim_end_matches('/'),
+        days(upload.days)
+    )
+}
+
+fn days(days: u32) -> String {
+    format!("{days} day{}", if days == 1 { "" } else { "s" })
+}

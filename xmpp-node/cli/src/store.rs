@@ -1,0 +1,174 @@
+//! `xmpp store`: shows the store of messages, items of PEP and files, and moves it to another database.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use bytesize::ByteSize;
+use clap::{Args, Subcommand, ValueEnum};
+use serde_json::json;
+use xmpp_node_api::admin::Request;
+use xmpp_node_api::status::{NodeStatus, StoreBackend};
+use xmpp_node_client::admin::AdminClient;
+use xmpp_node_client::progress::step;
+use xmpp_node_client::text::store_text;
+
+use super::chat::require_level;
+use super::{Answer, Failure, Output, managed, prompt};
+
+#[derive(Debug, Subcommand)]
+pub(super) enum StoreCommand {
+    /// Show the database, its size, and whether it keeps up.
+    Status,
+    /// Move the store to another database while the cluster runs, or begin it there. Naming the present one ends a move.
+    Move(Move),
+    /// Go on without the records that no reachable member has. They are lost for good.
+    AcceptGap {
+        /// Do not ask.
+        #[arg(long)]
+        yes: bool,
+    },
+}
+
+#[derive(Debug, Args)]
+pub(super) struct Move {
+    /// The database.
+    to: Database,
+    /// File with the connection URL, such as `postgresql://user:password@host/database`, or `-` [default: ask].
+    #[arg(long, value_name = "FILE")]
+    url_file: Option<PathBuf>,
+    /// PEM file with the CA by which the server is verified.
+    // `--ca` is for the admin port.
+    #[arg(long, value_name = "FILE")]
+    ca_file: Option<PathBuf>,
+    /// Return when the move has begun; `xmpp store status` shows how far it is.
+    #[arg(long)]
+    no_wait: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum Database {
+    /// A file on each node.
+    Sqlite,
+    /// One server for all nodes.
+    Postgresql,
+}
+
+impl StoreCommand {
+    pub(super) async fn execute(
+        self,
+        client: &AdminClient,
+        output: Output,
+    ) -> Result<Answer, Failure> {
+        match self {
+            Self::Status => show(&client.status().await?, "", output),
+            Self::Move(wanted) => wanted.execute(client, output).await,
+            Self::AcceptGap { yes } => {
+                if !yes {
+                    let warning = "Messages, items and files that only absent members have will be lost, also if those members return";
+                    prompt::confirmed(warning, "accept", "--yes")?;
+                }
+                let response = client.call(&Request::AcceptStoreGap {}).await?;
+                Answer::of(output, &response, || {
+                    "Success: the store goes on without the missing records\n".to_owned()
+                })
+            }
+        }
+    }
+}
+
+impl Move {
+    async fn execute(self, client: &AdminClient, output: Output) -> Result<Answer, Failure> {
+        managed::refuse("the database of the store")?;
+        if self.to == Database::Sqlite && (self.url_file.is_some() || self.ca_file.is_some()) {
+            return Err(Failure::Usage(
+                "--url-file and --ca-file are for postgresql".to_owned(),
+            ));
+        }
+        require_level(&client.status().await?, "a store")?;
+        let (to, postgresql) = match self.to {
+            Database::Sqlite => (StoreBackend::Sqlite, None),
+            Database::Postgresql => (
+                StoreBackend::Postgresql,
+                Some(prompt::secret(self.url_file.as_deref(), "Connection URL")?),
+            ),
+        };
+        let ca = self.ca_file.as_deref().map(prompt::read_text).transpose()?;
+        client
+            .call(&Request::MoveStore {
+                postgresql,
+                ca: ca.map(|it| it.to_string()),
+            })
+            .await?;
+        let mut told = String::new();
+        loop {
+            let status = client.status().await?;
+            match &status.store {
+                Some(store) if store.moving.is_none() && store.backend == to => {
+                    return show(&status, &format!("Success: the store is in {to}\n"), output);
+                }
+                Some(store) if store.moving.is_none() => {
+                    return Err(Failure::refused(
+                        format!("the move has ended, and the store is in {}", store.backend),
+                        "somebody has ended it by `xmpp store move`; run this command again to begin anew",
+                    ));
+                }
+                _ if self.no_wait => {
+                    return show(
+                        &status,
+                        &format!("Success: the move to {to} has begun\n"),
+                        output,
+                    );
+                }
+                None => {}
+                Some(store) => {
+                    let now = store_text(store);
+                    if told.is_empty() {
+                        step("The move goes on if you end this command.");
+                    }
+                    if now != told {
+                        step(&now);
+                        told = now;
+                    }
+                }
+            }
+            tokio::time::sleep(POLL).await;
+        }
+    }
+}
+
+/// Finds something if the store is not complete or the journal fills, unless it follows a heading.
+fn show(status: &NodeStatus, heading: &str, output: Output) -> Result<Answer, Failure> {
+    let value = json!({ "node": status.name, "store": status.store, "journal": status.journal() });
+    let mut answer = Answer::of(output, &value, || format!("{heading}{}", text(status)))?;
+    answer.found = heading.is_empty()
+        && (status.filling_journal().is_some()
+            || status.store.as_ref().is_some_and(|it| it.fault().is_some()));
+    Ok(answer)
+}
+
+fn text(status: &NodeStatus) -> String {
+    let Some(store) = &status.store else {
+        return "The cluster has no store; `xmpp chat enable` begins one\n".to_owned();
+    };
+    let mut rows = vec![
+        ("Node", status.name.clone()),
+        ("Store", store_text(store)),
+        (
+            "Records",
+            format!("{} of {} are synced", store.cursor, store.last),
+        ),
+    ];
+    rows.extend(status.journal().map(|it| {
+        (
+            "Journal",
+            format!("{} of {}", ByteSize(it.used), ByteSize(it.most)),
+        )
+    }));
+    let others = status.stores().filter(|(name, _)| *name != status.name);
+    rows.extend(others.map(|(name, store)| ("Member", format!("{name}: {}", store_text(store)))));
+    rows.iter()
+        .map(|(label, value)| format!("{label:<8}: {value}\n"))
+        .collect()
+}
+
+const POLL: Duration = Duration::from_millis(500);

@@ -1,0 +1,303 @@
+//! The message archives of users and rooms (XEP-0313), whose rows are in the [store](super::store).
+//!
+//! A message that is archived gets its `stanza-id` here, as a part of its text, so that each copy and each repeated delivery has it.
+//! Only such messages have an id by the user: a client may page after any id that the user has given.
+//!
+//! | Module | Contents |
+//! |---|---|
+//! | `rules` | which messages are archived |
+//! | `entry` | gives them their ids, and appends their rows |
+//! | `preferences` | what users say about that (XEP-0441) |
+//! | `query` | reads a request |
+//! | `results` | answers it |
+//! | `moderation` | moderators retract messages of a room (XEP-0425) |
+//!
+//! While the journal is full, a message that would be archived is refused. Anonymous users and the rooms of Jitsi have no archives.
+
+mod entry;
+mod moderation;
+mod preferences;
+mod query;
+mod results;
+mod rules;
+
+use serde::{Deserialize, Serialize};
+
+pub use self::entry::issuer;
+pub(super) use self::entry::{Entry, id_of_sent, receive};
+use self::preferences::Preferences;
+use super::jitsi;
+use super::muc::{self, RoomEvent};
+use super::store::{self, Change, Collection, Content};
+use crate::error::StanzaCondition;
+use crate::jid::{BareJid, Jid};
+use crate::module::{Entity, Envelope, Event, Iq, Module, Outcome, Stored, Target};
+use crate::router::{
+    ChecksummedMap, ConfigureError, Digest, Effects, Level, ModuleCommand, Router, Shared,
+    checksum_numbers,
+};
+use crate::stanza::{Kind, RoutedStanza};
+
+const MAM: &str = "urn:xmpp:mam:2";
+const EXTENDED: &str = "urn:xmpp:mam:2#extended";
+const SEARCH: &str = "urn:xmpp:fulltext:0";
+const HOUR: u64 = 3_600_000;
+/// The bytes that the archive of a user or room counts for in memory.
+const OVERHEAD: u64 = 64;
+
+#[derive(Clone, Copy)]
+pub(crate) struct Archive(());
+
+const THIS: Archive = Archive(());
+
+/// What administrators set.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Settings {
+    /// Whether messages are archived, and archives can be read.
+    pub is_on: bool,
+    /// The days after which messages are erased, also while the archive is off.
+    pub days: Option<u32>,
+}
+
+/// The commands of this module.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Command {
+    /// Replaces the settings. The cluster must have a store.
+    Set(Settings),
+}
+
+impl From<Command> for crate::router::Command<'static> {
+    fn from(command: Command) -> Self {
+        ModuleCommand::wrap::<Archive>(&command)
+    }
+}
+
+/// The settings in force.
+#[must_use]
+pub fn settings(router: &Router) -> Settings {
+    router.state(THIS).settings
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Archives {
+    settings: Settings,
+    /// When old messages are erased next.
+    expiry: u64,
+    /// The numbers of the collections of rooms.
+    rooms: Shared<ChecksummedMap<String, u64>>,
+}
+
+impl Stored for Archives {
+    fn size(&self) -> u64 {
+        self.rooms.len() as u64 * OVERHEAD
+    }
+
+    fn checksum(&self) -> u64 {
+        let Settings { is_on, days } = self.settings;
+        match *self == Self::default() {
+            true => 0,
+            false => checksum_numbers([
+                is_on.into(),
+                days.unwrap_or(0).into(),
+                self.expiry,
+                self.rooms.checksum(),
+            ]),
+        }
+    }
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct UserArchive {
+    /// The number of its collection; 0 until the first message.
+    collection: u64,
+    preferences: Option<Shared<Preferences>>,
+}
+
+impl Stored for UserArchive {
+    fn size(&self) -> u64 {
+        self.preferences.as_ref().map_or(0, |it| it.size())
+    }
+
+    fn checksum(&self) -> u64 {
+        self.collection
+            .wrapping_add(self.preferences.as_ref().map_or(0, |it| it.checksum()))
+    }
+}
+
+impl Module for Archive {
+    const SINCE: Level = Level::V0_3;
+    const XEPS: &[(u16, &str)] = &[
+        (313, "Message Archive Management"),
+        (425, "Moderated Message Retraction"),
+        (431, "Full Text Search in MAM"),
+        (441, "Message Archive Management Preferences"),
+    ];
+    const HAS_BUDGET: bool = true;
+
+    type State = Archives;
+    type User = UserArchive;
+    type Session = ();
+    type Command = Command;
+
+    fn outbound(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
+        match envelope.stanza.kind {
+            _ if !settings(cx).is_on => None,
+            Kind::Message if envelope.from_client => entry::keep_sent(cx, envelope),
+            Kind::Iq if envelope.to_service && envelope.stanza.answerable => {
+                serve_room(cx, envelope)
+            }
+            Kind::Message | Kind::Iq | Kind::Presence => None,
+        }
+    }
+
+    fn iq(cx: &mut Effects<'_>, iq: &Iq<'_>) -> Option<Outcome> {
+        let (_, name, MAM) = iq.request else {
+            return None;
+        };
+        match iq.target {
+            _ if !settings(cx).is_on => None,
+            Target::Own(user) if !has_archive(cx, user) => None,
+            Target::Own(user) if name == "prefs" => {
+                Some(preferences::serve(cx, user, iq.stanza).into())
+            }
+            Target::Own(user) => Some(results::begin(cx, iq.sender, iq.stanza, of_user(cx, user))),
+            Target::Other(_) => Some(Outcome::Error(StanzaCondition::Forbidden)),
+            Target::Server => None,
+        }
+    }
+
+    fn on(cx: &mut Effects<'_>, event: Event<'_>) {
+        match event {
+            Event::Answered(lookup, answer)
+                if lookup.query.collection.content == Content::Messages =>
+            {
+                let request = lookup.request();
+                match moderation::Retraction::read(&request) {
+                    Some(retraction) => retraction.finish(cx, lookup, answer),
+                    None => results::finish(cx, lookup, &request, answer),
+                }
+            }
+            Event::Room(room, RoomEvent::Ended) => {
+                if let Some(collection) = of_room(cx, room) {
+                    cx.change_state(THIS, |it| it.rooms.to_mut().remove(room.as_str()));
+                    store::append(cx, Change::EraseAll(collection));
+                }
+            }
+            Event::Tick => expire(cx),
+            _ => {}
+        }
+    }
+
+    fn command(
+        cx: &mut Effects<'_>,
+        Command::Set(settings): Command,
+    ) -> Result<(), ConfigureError> {
+        if settings != Settings::default() && !store::is_on(cx) {
+            return Err(ConfigureError::Unknown);
+        }
+        cx.change_state(THIS, |it| (it.settings, it.expiry) = (settings, 0));
+        expire(cx);
+        Ok(())
+    }
+
+    fn user_removed(cx: &mut Effects<'_>, _: BareJid<'_>, archive: UserArchive) {
+        if let Some(collection) = numbered(archive.collection) {
+            store::append(cx, Change::EraseAll(collection));
+        }
+    }
+
+    fn features(router: &Router, entity: Entity<'_>) -> &'static [&'static str] {
+        match entity {
+            Entity::User(user) if has_archive(router, user) => &[MAM, EXTENDED, SEARCH],
+            Entity::Room(room) if room_has_archive(router, room) => &[
+                MAM,
+                EXTENDED,
+                SEARCH,
+                moderation::MODERATE[0],
+                moderation::MODERATE[1],
+            ],
+            Entity::Server(_) | Entity::User(_) | Entity::Room(_) => &[],
+        }
+    }
+
+    fn deadline(archives: &Archives) -> Option<u64> {
+        archives.settings.days.map(|_| archives.expiry)
+    }
+
+    fn digest_configuration(archives: &Archives, digest: &mut Digest) {
+        if archives.settings != Settings::default() {
+            digest.add(&archives.settings);
+        }
+    }
+}
+
+/// Answers a request to the archive of a room.
+fn serve_room(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
+    let stanza = envelope.stanza;
+    let retraction = moderation::Retraction::read(stanza);
+    if retraction.is_none() && stanza.payload()?.1.as_deref() != Some(MAM) {
+        return None;
+    }
+    let (from, to) = parties(stanza)?;
+    let room = to
+        .entity()
+        .filter(|room| to.is_bare() && room_has_archive(cx, *room))?;
+    Some(match (muc::may_read(cx, &from, room), retraction) {
+        (Err(condition), _) => Outcome::Error(condition),
+        (Ok(()), Some(retraction)) => retraction.begin(cx, envelope.sender),
+        (Ok(()), None) => results::begin(cx, envelope.sender, stanza, of_room(cx, room)),
+    })
+}
+
+fn expire(cx: &mut Effects<'_>) {
+    let now = cx.now();
+    if let Some(days) = settings(cx).days.filter(|_| cx.state(THIS).expiry <= now) {
+        cx.change_state(THIS, |it| it.expiry = now + HOUR);
+        store::append(
+            cx,
+            Change::Expire(
+                Content::Messages,
+                now.saturating_sub(u64::from(days) * 24 * HOUR),
+            ),
+        );
+    }
+}
+
+fn has_archive(router: &Router, user: BareJid<'_>) -> bool {
+    settings(router).is_on && router.account(user).is_some_and(|it| !it.is_temporary())
+}
+
+pub(super) fn room_has_archive(router: &Router, room: BareJid<'_>) -> bool {
+    settings(router).is_on
+        && router.room_service_at(room.domain()).is_some()
+        && !jitsi::has_rooms_at(router, room.domain())
+}
+
+fn of_user(router: &Router, user: BareJid<'_>) -> Option<Collection> {
+    numbered(router.user_state(THIS, user)?.collection)
+}
+
+fn of_room(router: &Router, room: BareJid<'_>) -> Option<Collection> {
+    numbered(*router.state(THIS).rooms.get(room.as_str())?)
+}
+
+fn numbered(number: u64) -> Option<Collection> {
+    (number != 0).then_some(Collection {
+        content: Content::Messages,
+        number,
+    })
+}
+
+/// The sender and the recipient of a stanza.
+fn parties(stanza: &RoutedStanza) -> Option<(Jid, Jid)> {
+    Jid::from_normalized(&stanza.from()?)
+        .ok()
+        .zip(Jid::from_normalized(&stanza.to()?).ok())
+}
+
+/// A JID that a client has written into a request. Nodes may know different versions of Unicode, so only ASCII is folded.
+fn read_jid(text: &str) -> Result<Jid, StanzaCondition> {
+    let (bare, resource) = text.split_at(text.find('/').unwrap_or(text.len()));
+    Jid::from_normalized(&(bare.to_ascii_lowercase() + resource))
+        .map_err(|_| StanzaCondition::JidMalformed)
+}

@@ -1,0 +1,200 @@
+//! Puts messages into archives, and gives them their ids.
+
+use super::{THIS, has_archive, of_room, of_user, preferences, room_has_archive, rules, settings};
+use crate::error::StanzaCondition;
+use crate::jid::BareJid;
+use crate::module::{Envelope, Outcome};
+use crate::modules::store::{self, Change, Collection, Content, Data, Row, RowId};
+use crate::ns;
+use crate::router::{Effects, Router, Session};
+use crate::stanza::{Kind, RoutedStanza};
+use crate::xml::{Xml, element};
+
+/// The place that the stanza which is being applied gets in an archive.
+#[derive(Clone, Copy)]
+pub(in crate::modules) struct Entry {
+    collection: Collection,
+    id: RowId,
+}
+
+impl Entry {
+    fn new(
+        cx: &Effects<'_>,
+        collection: Collection,
+        message: &RoutedStanza,
+    ) -> Result<Self, StanzaCondition> {
+        let entry = Self {
+            collection,
+            id: store::row_id(cx, collection),
+        };
+        store::has_space(cx, Content::Messages, message.bytes.len())
+            .then_some(entry)
+            .ok_or(StanzaCondition::ResourceConstraint)
+    }
+
+    /// The entry for a message that a user sends to `peer` or gets from it, if it is to be archived.
+    ///
+    /// # Errors
+    /// The journal is full.
+    pub(in crate::modules) fn of_user(
+        cx: &mut Effects<'_>,
+        user: BareJid<'_>,
+        peer: &str,
+        message: &RoutedStanza,
+    ) -> Result<Option<Self>, StanzaCondition> {
+        if !is_wanted(cx, user, peer, message) {
+            return Ok(None);
+        }
+        let collection = of_user(cx, user).unwrap_or_else(|| {
+            let new = store::new_collection(cx, Content::Messages);
+            cx.change_user(THIS, user, |it| it.collection = new.number);
+            new
+        });
+        Self::new(cx, collection, message).map(Some)
+    }
+
+    /// The same for a message to all occupants of a room.
+    pub(in crate::modules) fn of_room(
+        cx: &mut Effects<'_>,
+        room: BareJid<'_>,
+        message: &RoutedStanza,
+    ) -> Result<Option<Self>, StanzaCondition> {
+        if !room_has_archive(cx, room) || !rules::is_conversation(message) {
+            return Ok(None);
+        }
+        let collection = of_room(cx, room).unwrap_or_else(|| {
+            let new = store::new_collection(cx, Content::Messages);
+            cx.change_state(THIS, |it| {
+                it.rooms.to_mut().insert(room.to_string(), new.number)
+            });
+            new
+        });
+        Self::new(cx, collection, message).map(Some)
+    }
+
+    /// The element that tells the id.
+    pub(in crate::modules) fn stanza_id(self, owner: BareJid<'_>) -> Xml {
+        element("stanza-id")
+            .ns(ns::STANZA_ID)
+            .attr("id", self.id)
+            .attr("by", owner)
+            .empty()
+    }
+
+    /// Archives the message, with `added` in front of its children.
+    pub(in crate::modules) fn keep(
+        self,
+        cx: &mut Effects<'_>,
+        peer: &str,
+        message: &RoutedStanza,
+        added: &Xml,
+    ) {
+        let data = Data(String::from(message.forwarded(added)).into());
+        store::append(
+            cx,
+            Change::Put(
+                self.collection,
+                Row {
+                    id: self.id,
+                    peer: peer.to_owned(),
+                    data,
+                },
+            ),
+        );
+    }
+}
+
+/// Lets `deliver` queue a message for a user, with its id, and archives it if that succeeds.
+pub(in crate::modules) fn receive(
+    cx: &mut Effects<'_>,
+    user: BareJid<'_>,
+    message: &RoutedStanza,
+    deliver: impl FnOnce(&mut Effects<'_>, &RoutedStanza) -> Outcome,
+) -> Outcome {
+    let Some(from) = (settings(cx).is_on && message.kind == Kind::Message)
+        .then(|| message.from())
+        .flatten()
+    else {
+        return deliver(cx, message);
+    };
+    match Entry::of_user(cx, user, &from, message) {
+        Ok(Some(entry)) => {
+            let outcome = deliver(cx, &message.with(None, &entry.stanza_id(user)));
+            if matches!(outcome, Outcome::Queued) {
+                // A private message through a room is addressed to the occupant.
+                match message.to().filter(|to| cx.is_at_service(to)) {
+                    Some(_) => entry.keep(
+                        cx,
+                        &from,
+                        &message.with(Some(user.as_str()), ""),
+                        &Xml::default(),
+                    ),
+                    None => entry.keep(cx, &from, message, &Xml::default()),
+                }
+            }
+            outcome
+        }
+        Ok(None) => deliver(cx, message),
+        Err(condition) => Outcome::Error(condition),
+    }
+}
+
+/// The element with the id under which the message that is being applied was archived for its sender, if it was.
+pub(in crate::modules) fn id_of_sent(
+    cx: &Effects<'_>,
+    user: BareJid<'_>,
+    message: &RoutedStanza,
+) -> Option<Xml> {
+    let collection = of_user(cx, user).filter(|_| {
+        message
+            .to()
+            .is_some_and(|to| is_wanted(cx, user, &to, message))
+    })?;
+    Some(
+        Entry {
+            collection,
+            id: store::row_id(cx, collection),
+        }
+        .stanza_id(user),
+    )
+}
+
+/// The JID in whose name a stanza for a client gets the id of its place in the log; `None` if it has an id of the user's archive.
+#[must_use]
+pub fn issuer<'a>(router: &Router, client: &'a Session, stanza: &RoutedStanza) -> Option<&'a str> {
+    let user = client.name.bare_str();
+    // Nodes remove the ids that senders have written in the name of a local JID.
+    let has_id = || {
+        stanza.children().next().is_some_and(|it| {
+            it.is("stanza-id", ns::STANZA_ID) && it.value("by").as_deref() == Some(user)
+        })
+    };
+    match store::is_on(router) {
+        true if stanza.kind == Kind::Message && has_id() => None,
+        _ if settings(router).is_on => Some(client.name.domain()),
+        _ => Some(user),
+    }
+}
+
+/// Archives a message for its sender. One to the user itself is archived when it is received.
+pub(super) fn keep_sent(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
+    let (message, client) = (envelope.stanza, cx.jid_of(envelope.sender)?);
+    let to = message
+        .to()
+        .filter(|to| to.split('/').next() != Some(client.bare_str()))?;
+    // A room sends an invitation in its own name.
+    if message.from().as_deref() != Some(client.as_str()) {
+        return None;
+    }
+    match Entry::of_user(cx, client.entity()?, &to, message) {
+        Ok(entry) => entry?.keep(cx, &to, message, &Xml::default()),
+        Err(condition) => return Some(Outcome::Error(condition)),
+    }
+    None
+}
+
+fn is_wanted(router: &Router, user: BareJid<'_>, peer: &str, message: &RoutedStanza) -> bool {
+    has_archive(router, user)
+        && rules::is_personal(message)
+        && preferences::allow(router, user, peer)
+}

@@ -1,0 +1,144 @@
+//! Moderators retract messages of a room (XEP-0425). The message leaves the archive and the history, and the room tells all occupants.
+//!
+//! Clients know version 0.2 or 0.3 of the XEP. Both requests are taken, and the announcement has both forms.
+
+use super::{Entry, of_room, parties, query};
+use crate::error::StanzaCondition;
+use crate::jid::{BareJid, Jid};
+use crate::module::Outcome;
+use crate::modules::muc::{self, Role};
+use crate::modules::store::{self, Answer, Change, Collection, Lookup, Query, RowId};
+use crate::router::{Effects, Router, SessionId};
+use crate::stanza::{Kind, RoutedStanza};
+use crate::xml::{Xml, element};
+
+pub(super) const MODERATE: [&str; 2] =
+    ["urn:xmpp:message-moderate:0", "urn:xmpp:message-moderate:1"];
+const RETRACT: [&str; 2] = ["urn:xmpp:message-retract:0", "urn:xmpp:message-retract:1"];
+const FASTEN: &str = "urn:xmpp:fasten:0";
+
+/// The request of a moderator.
+pub(super) struct Retraction<'a> {
+    request: &'a RoutedStanza,
+    from: Jid,
+    room: Jid,
+    id: String,
+    reason: Option<String>,
+}
+
+impl<'a> Retraction<'a> {
+    pub(super) fn read(request: &'a RoutedStanza) -> Option<Self> {
+        let (name, namespace) = request.payload()?;
+        if !matches!(name, "moderate" | "apply-to")
+            || request.stanza_type().as_deref() != Some("set")
+        {
+            return None;
+        }
+        let payload = request.children().next()?;
+        let moderate = match namespace.as_deref()? {
+            FASTEN => payload
+                .children()
+                .find(|it| it.is("moderate", MODERATE[0]))?,
+            namespace if namespace == MODERATE[1] => payload.clone(),
+            _ => return None,
+        };
+        moderate.child("retract")?;
+        let (from, room) = parties(request)?;
+        Some(Self {
+            request,
+            from,
+            room,
+            id: payload.value("id")?.into_owned(),
+            reason: moderate.text_of("reason"),
+        })
+    }
+
+    /// Asks the store whether the message exists.
+    pub(super) fn begin(&self, cx: &mut Effects<'_>, sender: SessionId) -> Outcome {
+        match self.check(cx) {
+            Ok((_, collection, id)) => store::look_up(
+                cx,
+                sender,
+                self.request,
+                Query {
+                    ids: vec![id],
+                    limit: 0,
+                    ..Query::of(collection)
+                },
+            ),
+            Err(condition) => Outcome::Error(condition),
+        }
+    }
+
+    pub(super) fn finish(&self, cx: &mut Effects<'_>, lookup: &Lookup, answer: &Answer) {
+        let done = answer
+            .as_ref()
+            .map_err(|failure| (*failure).into())
+            .and_then(|_| self.retract(cx));
+        store::reply(cx, lookup, done.map(|()| Xml::default()));
+    }
+
+    fn check(&self, router: &Router) -> Result<(BareJid<'_>, Collection, RowId), StanzaCondition> {
+        let room = self.room.entity().ok_or(StanzaCondition::ItemNotFound)?;
+        let occupant = muc::nick_of(router, &self.from, room)
+            .and_then(|nick| muc::find_occupant(router, room, nick));
+        if occupant.is_none_or(|it| it.role != Role::Moderator) {
+            return Err(StanzaCondition::Forbidden);
+        }
+        Ok((
+            room,
+            of_room(router, room).ok_or(StanzaCondition::ItemNotFound)?,
+            query::id(&self.id)?,
+        ))
+    }
+
+    fn retract(&self, cx: &mut Effects<'_>) -> Result<(), StanzaCondition> {
+        let (room, collection, id) = self.check(cx)?;
+        let by = format!(
+            "{room}/{}",
+            muc::nick_of(cx, &self.from, room).unwrap_or_default()
+        );
+        let occupant_id = muc::occupant_id(cx, room, self.from.bare_str());
+        let reason = || {
+            self.reason
+                .as_ref()
+                .map(|it| element("reason").text(it))
+                .unwrap_or_default()
+        };
+        let old = element("moderated")
+            .ns(MODERATE[0])
+            .attr("by", &by)
+            .children([
+                element("retract").ns(RETRACT[0]).empty(),
+                reason(),
+                occupant_id.clone(),
+            ]);
+        let new = element("moderated")
+            .ns(MODERATE[1])
+            .attr("by", &by)
+            .child(occupant_id);
+        let content = element("retract")
+            .ns(RETRACT[1])
+            .attr("id", id)
+            .child(new + reason())
+            + element("apply-to").ns(FASTEN).attr("id", id).child(old);
+        let attributes = [
+            ("from", room.as_str()),
+            ("type", "groupchat"),
+            ("id", &format!("retract-{id}")),
+        ];
+        let announcement = RoutedStanza::made(Kind::Message, &attributes, &content);
+        let entry =
+            Entry::of_room(cx, room, &announcement)?.ok_or(StanzaCondition::ServiceUnavailable)?;
+        store::append(cx, Change::erase(collection, id));
+        muc::remove_from_history(cx, room, &self.id);
+        entry.keep(cx, room.as_str(), &announcement, &Xml::default());
+        muc::send_to_each(
+            cx,
+            room,
+            &announcement.with(None, &entry.stanza_id(room)),
+            |_, _| true,
+        );
+        Ok(())
+    }
+}

@@ -1,0 +1,356 @@
+//! The capabilities of clients (XEP-0115), as far as PEP needs them: a feature `node+notify` is an *interest* in the events of that node.
+//!
+//! A presence names a hash. If the table lacks it, the server asks the client. An answer that has this hash serves all clients with the
+//! same one; any other answer serves only the client that gave it.
+//!
+//! # Bounds
+//! The interests of a client take at most [`INTEREST_BYTES`]. Beyond [`REMEMBERED`] entries, the table keeps only those in use.
+
+use std::collections::BTreeSet;
+
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
+use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, SHA256, SHA512, digest};
+use serde::{Deserialize, Serialize};
+
+use super::{pep, presence};
+use crate::module::{Envelope, Event, Module, NoCommand, Outcome, Stored};
+use crate::ns;
+use crate::router::{
+    ChecksumHasher, ChecksumInput, ChecksummedMap, Effects, Level, Router, SessionId, Shared,
+    checksum,
+};
+use crate::stanza::{Kind, RoutedStanza};
+use crate::tag::Child;
+use crate::xml::element;
+
+const REMEMBERED: usize = 1024;
+/// Enough for 150 nodes. Clients ask for about 15.
+const INTEREST_BYTES: u64 = 16 << 10;
+/// The longest hash with the name of its function.
+const KEY_BYTES: usize = 128;
+/// The bytes that a text counts for in addition to its length.
+const OVERHEAD: u64 = 64;
+/// The id of a request to a client is this, and the key that it is about.
+const ID: &str = "caps ";
+
+#[derive(Clone, Copy)]
+pub(crate) struct Capabilities(());
+
+const THIS: Capabilities = Capabilities(());
+
+/// Interests by their keys: `function hash` if they are verified, or else the id of the one session that they serve.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Table {
+    entries: Shared<ChecksummedMap<String, Entry>>,
+    bytes: u64,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+struct Entry {
+    interests: BTreeSet<String>,
+    /// The number of sessions that have them.
+    sessions: u64,
+}
+
+impl ChecksumInput for Entry {
+    fn feed(&self, hasher: &mut ChecksumHasher) {
+        hasher.number(self.sessions);
+        self.interests.iter().for_each(|it| it.feed(hasher));
+    }
+}
+
+impl Table {
+    fn take(&mut self, key: &str) -> Option<Entry> {
+        let entry = self.entries.to_mut().remove(key)?;
+        self.bytes -= size(key, &entry.interests);
+        Some(entry)
+    }
+
+    fn put(&mut self, key: &str, entry: Entry) {
+        self.bytes += size(key, &entry.interests);
+        self.entries.to_mut().insert(key.to_owned(), entry);
+    }
+
+    /// Counts one more session for a key, whose interests are these unless it is known.
+    fn hold(&mut self, key: &str, interests: BTreeSet<String>) {
+        let mut entry = self.take(key).unwrap_or(Entry {
+            interests,
+            sessions: 0,
+        });
+        if self.entries.len() >= REMEMBERED {
+            let unused = self
+                .entries
+                .iter()
+                .take(REMEMBERED)
+                .find(|(_, it)| it.sessions == 0);
+            if let Some(unused) = unused.map(|(key, _)| key.clone()) {
+                self.take(&unused);
+            }
+        }
+        entry.sessions += 1;
+        self.put(key, entry);
+    }
+
+    fn release(&mut self, key: &str) {
+        if let Some(mut entry) = self.take(key) {
+            entry.sessions -= 1;
+            if entry.sessions > 0 || key.contains(' ') && self.entries.len() < REMEMBERED {
+                self.put(key, entry);
+            }
+        }
+    }
+}
+
+impl Stored for Table {
+    fn size(&self) -> u64 {
+        self.bytes
+    }
+
+    fn checksum(&self) -> u64 {
+        self.entries.checksum()
+    }
+}
+
+/// What is known of an available client that has named capabilities.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Client(Option<Box<Keys>>);
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+struct Keys {
+    /// What its last presence has named.
+    named: String,
+    /// Whether its answer is awaited.
+    is_asked: bool,
+    /// The entry of the table that it holds.
+    held: Option<String>,
+}
+
+impl Stored for Client {
+    fn size(&self) -> u64 {
+        self.0
+            .as_ref()
+            .map_or(0, |it| 2 * (OVERHEAD + it.named.len() as u64))
+    }
+
+    fn checksum(&self) -> u64 {
+        self.0.as_ref().map_or(0, |it| {
+            checksum(&(&it.named, it.held.as_deref().unwrap_or_default())) ^ u64::from(it.is_asked)
+        })
+    }
+}
+
+impl Module for Capabilities {
+    const SINCE: Level = Level::V0_3;
+    const HAS_BUDGET: bool = true;
+
+    type State = Table;
+    type User = ();
+    type Session = Client;
+    type Command = NoCommand;
+
+    fn outbound(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
+        let Envelope { sender, stanza, .. } = *envelope;
+        match stanza.kind {
+            _ if !envelope.from_client || !pep::is_on(cx) => None,
+            Kind::Presence => {
+                see_presence(cx, sender, stanza);
+                None
+            }
+            Kind::Iq if !stanza.answerable => take_answer(cx, sender, stanza),
+            Kind::Iq | Kind::Message => None,
+        }
+    }
+
+    fn on(cx: &mut Effects<'_>, event: Event<'_>) {
+        if let Event::Unavailable(session, _) = event
+            && let Some(keys) = cx.change_session(THIS, session, |it| it.0.take()).flatten()
+            && let Some(held) = keys.held
+        {
+            cx.change_state(THIS, |it| it.release(&held));
+        }
+    }
+}
+
+/// The nodes whose events a client wants.
+pub(super) fn interests(router: &Router, session: SessionId) -> &BTreeSet<String> {
+    static NONE: BTreeSet<String> = BTreeSet::new();
+    let entry =
+        keys(router, session).and_then(|it| router.state(THIS).entries.get(it.held.as_ref()?));
+    entry.map_or(&NONE, |it| &it.interests)
+}
+
+fn keys(router: &Router, session: SessionId) -> Option<&Keys> {
+    router.session_state(THIS, session)?.0.as_deref()
+}
+
+fn size(key: &str, interests: &BTreeSet<String>) -> u64 {
+    let texts = interests.iter().map(String::len).chain([key.len()]);
+    texts.map(|it| it as u64 + OVERHEAD).sum()
+}
+
+/// A presence without capabilities changes none (XEP-0115, 8.4).
+fn see_presence(cx: &mut Effects<'_>, session: SessionId, stanza: &RoutedStanza) -> Option<()> {
+    let is_available = stanza.to().is_none()
+        && stanza.stanza_type().is_none()
+        && stanza.bytes.len() <= presence::PRESENCE_BYTES;
+    if !is_available || cx.is_temporary(session) {
+        return None;
+    }
+    if presence::availability(cx, session).is_none() {
+        pep::send_subscribed_items(cx, session);
+    }
+    let named = stanza.children().find(|it| it.is("c", ns::CAPABILITIES))?;
+    let (node, hash) = (named.value("node")?, named.value("ver")?);
+    let key = format!("{} {hash}", named.value("hash").unwrap_or_default());
+    if key.len() > KEY_BYTES || keys(cx, session).is_some_and(|it| it.named == key) {
+        return None;
+    }
+    let is_known = cx.state(THIS).entries.contains_key(&key);
+    cx.change_session(THIS, session, |it| {
+        let keys = it.0.get_or_insert_default();
+        (keys.named, keys.is_asked) = (key.clone(), !is_known);
+    });
+    if is_known {
+        adopt(cx, session, &key, BTreeSet::new());
+    } else {
+        let client = cx.jid_of(session)?;
+        let query = element("query")
+            .ns(ns::DISCO_INFO)
+            .attr("node", format_args!("{node}#{hash}"));
+        let attributes = [
+            ("from", client.domain()),
+            ("to", client.as_str()),
+            ("id", &format!("{ID}{key}")),
+            ("type", "get"),
+        ];
+        cx.send(
+            session,
+            RoutedStanza::made(Kind::Iq, &attributes, &query.empty()),
+        );
+    }
+    Some(())
+}
+
+fn take_answer(cx: &mut Effects<'_>, session: SessionId, stanza: &RoutedStanza) -> Option<Outcome> {
+    let key = keys(cx, session).filter(|it| it.is_asked)?.named.clone();
+    if stanza.id()?.strip_prefix(ID)? != key {
+        return None;
+    }
+    cx.change_session(THIS, session, |it| {
+        it.0.get_or_insert_default().is_asked = false
+    });
+    let query = stanza.children().find(|it| it.is("query", ns::DISCO_INFO));
+    let Some(query) = query.filter(|_| stanza.stanza_type().as_deref() == Some("result")) else {
+        return Some(Outcome::Handled);
+    };
+    // Different answers can have one verification string. The interests follow from that string alone, so no answer can mislead others.
+    let (text, mut bytes) = (verification(&query), 0);
+    let names = text.split('<').filter_map(|it| it.strip_suffix("+notify"));
+    let fits = |name: &&str| {
+        bytes += name.len() as u64 + OVERHEAD;
+        bytes <= INTEREST_BYTES
+    };
+    let interests: BTreeSet<String> = names.take_while(fits).map(String::from).collect();
+    let key = if has_hash(&text, &key) {
+        key
+    } else {
+        format!("{:x}", session.0)
+    };
+    if cx.budget(THIS).fits(size(&key, &interests)) {
+        adopt(cx, session, &key, interests);
+    }
+    Some(Outcome::Handled)
+}
+
+/// Gives a client the interests of a key, and sends it the last items of those that it did not have.
+fn adopt(cx: &mut Effects<'_>, session: SessionId, key: &str, if_unknown: BTreeSet<String>) {
+    let old = interests(cx, session).clone();
+    let held = cx.change_session(THIS, session, |it| {
+        it.0.get_or_insert_default().held.replace(key.to_owned())
+    });
+    cx.change_state(THIS, |table| {
+        let interests = table
+            .entries
+            .get(key)
+            .filter(|_| key.contains(' '))
+            .map_or(if_unknown, |it| it.interests.clone());
+        held.iter().flatten().for_each(|held| table.release(held));
+        table.hold(key, interests);
+    });
+    let added = interests(cx, session) - &old;
+    if !added.is_empty() {
+        pep::send_last_items(cx, session, &added);
+    }
+}
+
+fn has_hash(text: &str, key: &str) -> bool {
+    let (function, hash) = match key.split_once(' ') {
+        Some(("sha-1", hash)) => (&SHA1_FOR_LEGACY_USE_ONLY, hash),
+        Some(("sha-256", hash)) => (&SHA256, hash),
+        Some(("sha-512", hash)) => (&SHA512, hash),
+        _ => return false,
+    };
+    BASE64_STANDARD.encode(digest(function, text.as_bytes())) == hash
+}
+
+/// The verification string of an answer (XEP-0115, 5.1).
+fn verification(query: &Child<'_>) -> String {
+    let (mut identities, mut features, mut forms) = (Vec::new(), Vec::new(), Vec::new());
+    for child in query.children() {
+        let value = |name| child.value(name).unwrap_or_default().into_owned();
+        match child.name {
+            "identity" => identities.push([
+                value("category"),
+                value("type"),
+                language(&child),
+                value("name"),
+            ]),
+            "feature" => features.push(value("var")),
+            "x" => forms.extend(form_words(&child)),
+            _ => {}
+        }
+    }
+    identities.sort();
+    features.sort();
+    forms.sort();
+    let words = identities
+        .iter()
+        .map(|it| it.join("/"))
+        .chain(features)
+        .chain(forms.concat());
+    words.map(|it| it + "<").collect()
+}
+
+fn language(identity: &Child<'_>) -> String {
+    let tag = crate::tag::TagReader::new(crate::tag::first_tag(identity.whole)).ok();
+    let found = tag.and_then(|it| it.find(|name| (name.prefix, name.local) == ("xml", "lang")));
+    found.map(|it| it.value().into_owned()).unwrap_or_default()
+}
+
+/// The type of a form, and then each field with its values; `None` if it has no type.
+fn form_words(form: &Child<'_>) -> Option<Vec<String>> {
+    let fields = form
+        .children()
+        .filter(|it| it.name == "field")
+        .map(|field| {
+            let mut values: Vec<String> = field
+                .children()
+                .filter(|it| it.name == "value")
+                .map(|it| it.text())
+                .collect();
+            values.sort();
+            let var = field.value("var").unwrap_or_default().into_owned();
+            (var != "FORM_TYPE", var, values)
+        });
+    let mut fields: Vec<_> = fields.collect();
+    fields.sort();
+    fields.first().filter(|(is_other, ..)| !is_other)?;
+    Some(
+        fields
+            .into_iter()
+            .flat_map(|(_, var, values)| [var].into_iter().chain(values))
+            .skip(1)
+            .collect(),
+    )
+}

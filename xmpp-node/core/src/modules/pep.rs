@@ -1,0 +1,299 @@
+//! The personal eventing protocol (XEP-0163): each user is a service for publish-subscribe (XEP-0060), where clients keep keys of OMEMO,
+//! avatars and bookmarks. vCards (XEP-0054) are kept in the same way.
+//!
+//! The router has each user's *directory*: the nodes with their settings, and the ids of their items. So `apply` decides access, displaces
+//! items and notifies from memory. A small item is in the directory too, and a large one is a row in the store.
+//!
+//! | Module | Contents |
+//! |---|---|
+//! | `directory` | nodes and items, and their bounds; no side effects |
+//! | `config` | the settings of a node, their form, and publish-options |
+//! | `access`, `refusal` | who may read a node, and the errors |
+//! | `publishing`, `nodes` | the owner changes items, and nodes |
+//! | `reading` | answers that may need rows of the store |
+//! | `subscriptions` | explicit subscriptions, and affiliations |
+//! | `notifications` | events, and last items |
+//! | `discovery` | what a bare JID says of itself |
+//! | `bookmarks` | one list behind XEP-0402, XEP-0411 and private storage |
+//! | `vcard`, `avatar`, `rooms` | vCards of users, their photos as avatars, and both in rooms |
+//!
+//! While it is switched off, it keeps what users have published. Anonymous users may read, but store nothing.
+
+mod access;
+mod avatar;
+pub(super) mod bookmarks;
+mod config;
+mod directory;
+mod discovery;
+mod nodes;
+mod notifications;
+mod publishing;
+mod reading;
+mod refusal;
+mod rooms;
+mod subscriptions;
+mod vcard;
+
+use serde::{Deserialize, Serialize};
+
+use self::directory::{Directory, Node};
+pub(super) use self::discovery::identity;
+pub(super) use self::notifications::{send_last_items, send_subscribed_items, show_to_contact};
+use self::refusal::Refusal;
+pub(super) use self::rooms::{ask_occupant, ask_room, hash_field};
+pub(super) use self::vcard::VCARD;
+use super::store::{self, Change, Content};
+use crate::error::StanzaCondition;
+use crate::jid::{BareJid, Jid};
+use crate::module::{Entity, Envelope, Event, Iq, Module, Outcome, Stored, Target};
+use crate::ns;
+use crate::router::{
+    ChecksummedMap, ConfigureError, Digest, Effects, Level, ModuleCommand, Router, Shared,
+};
+use crate::stanza::Kind;
+use crate::tag::Child;
+use crate::xml::Xml;
+
+const PUBSUB: &str = "http://jabber.org/protocol/pubsub";
+const OWNER: &str = "http://jabber.org/protocol/pubsub#owner";
+/// The bytes that a room's vCard, or an entry of [`State::named`], counts for.
+const ENTRY_BYTES: u64 = 256;
+
+#[derive(Clone, Copy)]
+pub(crate) struct Pep(());
+
+const THIS: Pep = Pep(());
+
+/// The commands of this module.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Command {
+    /// Switches it on or off.
+    Enable(bool),
+}
+
+impl From<Command> for crate::router::Command<'static> {
+    fn from(command: Command) -> Self {
+        ModuleCommand::wrap::<Pep>(&command)
+    }
+}
+
+/// What belongs to no single user.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct State {
+    is_on: bool,
+    /// The vCards of rooms, by their JIDs.
+    rooms: Shared<ChecksummedMap<String, rooms::Card>>,
+    /// `user/owner` for each user who has a subscription or an affiliation at a node of that owner.
+    named: Shared<ChecksummedMap<String, ()>>,
+}
+
+impl Stored for State {
+    fn size(&self) -> u64 {
+        (self.rooms.len() + self.named.len()) as u64 * ENTRY_BYTES
+    }
+
+    fn checksum(&self) -> u64 {
+        u64::from(self.is_on) ^ self.rooms.checksum() ^ self.named.checksum()
+    }
+}
+
+/// Whether it is switched on.
+#[must_use]
+pub fn is_on(router: &Router) -> bool {
+    router.state(THIS).is_on
+}
+
+impl Module for Pep {
+    const SINCE: Level = Level::V0_3;
+    const XEPS: &[(u16, &str)] = &[
+        (54, "vcard-temp"),
+        (60, "Publish-Subscribe"),
+        (84, "User Avatar"),
+        (153, "vCard-Based Avatars"),
+        (163, "Personal Eventing Protocol"),
+        (222, "Persistent Storage of Public Data via PubSub"),
+        (223, "Persistent Storage of Private Data via PubSub"),
+        (398, "User Avatar to vCard-Based Avatars Conversion"),
+        (402, "PEP Native Bookmarks"),
+        (411, "Bookmarks Conversion"),
+        (486, "MUC Avatars"),
+    ];
+    const HAS_BUDGET: bool = true;
+
+    type State = State;
+    type User = Directory;
+    type Session = ();
+    type Command = Command;
+
+    fn outbound(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
+        (envelope.stanza.kind == Kind::Presence && envelope.from_client && is_on(cx))
+            .then(|| avatar::add_hash(cx, envelope))?
+    }
+
+    fn iq(cx: &mut Effects<'_>, iq: &Iq<'_>) -> Option<Outcome> {
+        let (Target::Own(owner) | Target::Other(owner)) = iq.target else {
+            return None;
+        };
+        let (kind, name, namespace) = Some(iq.request).filter(|_| is_on(cx))?;
+        let from = Jid::from_normalized(&iq.stanza.from()?).ok()?;
+        let payload = iq.stanza.children().next()?;
+        let request = Request {
+            iq,
+            owner,
+            from: &from,
+            payload: &payload,
+        };
+        let answer = match (kind, name, namespace) {
+            ("get", "vCard", VCARD) => return Some(reading::begin(cx, iq.sender, iq.stanza)),
+            ("set", "vCard", VCARD) => vcard::set(cx, &request).map(Outcome::Result),
+            ("get", "query", ns::DISCO_INFO | ns::DISCO_ITEMS) => {
+                discovery::describe(cx, &request)?.map(Outcome::Result)
+            }
+            (_, "pubsub", PUBSUB | OWNER) => serve(cx, &request),
+            _ => return None,
+        };
+        Some(answer.unwrap_or_else(|refusal| refusal.answer(iq.stanza)))
+    }
+
+    fn on(cx: &mut Effects<'_>, event: Event<'_>) {
+        if let Event::Answered(lookup, answer) = event
+            && lookup.query.collection.content == Content::Items
+        {
+            reading::resume(cx, lookup, answer);
+        } else if let Event::Room(room, event) = event {
+            rooms::follow(cx, room, event);
+        }
+    }
+
+    fn command(
+        cx: &mut Effects<'_>,
+        Command::Enable(is_on): Command,
+    ) -> Result<(), ConfigureError> {
+        if is_on && !store::is_on(cx) {
+            return Err(ConfigureError::Unknown);
+        }
+        cx.change_state(THIS, |it| it.is_on = is_on);
+        Ok(())
+    }
+
+    fn user_removed(cx: &mut Effects<'_>, user: BareJid<'_>, directory: Directory) {
+        if let Some(collection) = directory.collection() {
+            store::append(cx, Change::EraseAll(collection));
+        }
+        subscriptions::forget(cx, user, &directory);
+    }
+
+    fn features(router: &Router, entity: Entity<'_>) -> &'static [&'static str] {
+        match entity {
+            _ if !is_on(router) => &[],
+            Entity::Room(_) => &[VCARD],
+            Entity::User(user) if router.is_anonymous(user) => &[],
+            Entity::User(_) => discovery::FEATURES,
+            // The domain has no nodes, but some clients ask it what the nodes of its users can do.
+            Entity::Server(_) => &[
+                PUBSUB,
+                "http://jabber.org/protocol/pubsub#access-whitelist",
+                "http://jabber.org/protocol/pubsub#publish-options",
+                VCARD,
+            ],
+        }
+    }
+
+    fn digest_configuration(state: &State, digest: &mut Digest) {
+        if state.is_on {
+            digest.add(&PUBSUB);
+        }
+    }
+}
+
+/// A request to the bare JID of a user, who may not exist.
+struct Request<'a> {
+    iq: &'a Iq<'a>,
+    owner: BareJid<'a>,
+    from: &'a Jid,
+    payload: &'a Child<'a>,
+}
+
+impl Request<'_> {
+    fn is_of_owner(&self) -> bool {
+        matches!(self.iq.target, Target::Own(_))
+    }
+
+    /// Refuses all but an owner who may store something.
+    fn require_owner(&self, router: &Router) -> Result<(), Refusal> {
+        if !self.is_of_owner() {
+            Err(StanzaCondition::Forbidden.into())
+        } else if router.is_anonymous(self.owner) {
+            Err(Refusal::ANONYMOUS)
+        } else {
+            Ok(())
+        }
+    }
+}
+
+/// Serves a request of publish-subscribe.
+fn serve(cx: &mut Effects<'_>, request: &Request<'_>) -> Result<Outcome, Refusal> {
+    let (kind, _, namespace) = request.iq.request;
+    let is_further = |it: &Child<'_>| matches!(it.name, "publish-options" | "set");
+    let action = request.payload.children().find(|it| !is_further(it));
+    let action = action.ok_or(StanzaCondition::BadRequest)?;
+    let name = action.value("node").unwrap_or_default();
+    if request.is_of_owner() && bookmarks::is_node(&name) {
+        bookmarks::adopt(cx, request.owner);
+    }
+    if namespace == OWNER || matches!(action.name, "publish" | "retract" | "create") {
+        request.require_owner(cx)?;
+    }
+    let answer: Xml = match (namespace, kind, action.name) {
+        (PUBSUB, "get", "subscriptions") => subscriptions::list_own(cx, request, &name),
+        (PUBSUB, "get", "affiliations") => subscriptions::list_own_affiliations(cx, request, &name),
+        (OWNER, "get", "default") => nodes::show_default(),
+        (PUBSUB, _, "options" | "default") => return Err(Refusal::NO_OPTIONS),
+        (PUBSUB, "set", "create") if name.is_empty() => return Err(Refusal::NO_INSTANT_NODES),
+        _ if name.is_empty() => return Err(Refusal::bad("nodeid-required")),
+        (PUBSUB, "get", "items") => {
+            return Ok(reading::begin(cx, request.iq.sender, request.iq.stanza));
+        }
+        (PUBSUB, "set", "publish") => publishing::publish(cx, request, &name, &action)?,
+        (PUBSUB, "set", "retract") => publishing::retract(cx, request.owner, &name, &action)?,
+        (PUBSUB, "set", "create") => nodes::create(cx, request, &name)?,
+        (PUBSUB, "set", "subscribe") => subscriptions::subscribe(cx, request, &name, &action)?,
+        (PUBSUB, "set", "unsubscribe") => subscriptions::unsubscribe(cx, request, &name, &action)?,
+        (OWNER, "get", "configure") => nodes::show(cx, request.owner, &name)?,
+        (OWNER, "set", "configure") => nodes::configure(cx, request.owner, &name, &action)?,
+        (OWNER, "set", "purge") => nodes::purge(cx, request.owner, &name)?,
+        (OWNER, "set", "delete") => nodes::delete(cx, request.owner, &name)?,
+        (OWNER, "get", "subscriptions") => subscriptions::list(cx, request.owner, &name)?,
+        (OWNER, "set", "subscriptions") => subscriptions::end(cx, request.owner, &name, &action)?,
+        (OWNER, "get", "affiliations") => {
+            subscriptions::list_affiliations(cx, request.owner, &name)?
+        }
+        (OWNER, "set", "affiliations") => {
+            subscriptions::affiliate(cx, request.owner, &name, &action)?
+        }
+        _ => return Err(StanzaCondition::BadRequest.into()),
+    };
+    Ok(Outcome::Result(answer))
+}
+
+/// The directory of a user. One who does not exist has an empty one, so that no answer tells the difference.
+fn directory<'a>(router: &'a Router, user: BareJid<'_>) -> &'a Directory {
+    static EMPTY: Directory = Directory::EMPTY;
+    router.user_state(THIS, user).unwrap_or(&EMPTY)
+}
+
+fn existing<'a>(router: &'a Router, user: BareJid<'_>, name: &str) -> Result<&'a Node, Refusal> {
+    let node = directory(router, user).node(name);
+    node.ok_or_else(|| StanzaCondition::ItemNotFound.into())
+}
+
+/// Changes a node, which is created with the defaults for its name if it does not exist.
+fn change_node<T: Default>(
+    cx: &mut Effects<'_>,
+    user: BareJid<'_>,
+    name: &str,
+    change: impl FnOnce(&mut Node) -> T,
+) -> T {
+    cx.change_user(THIS, user, |it| it.change(name, change))
+        .unwrap_or_default()
+}

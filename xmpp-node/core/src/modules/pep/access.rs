@@ -1,0 +1,59 @@
+//! Who may read a node (XEP-0060, 4.5).
+
+use super::config::Access;
+use super::directory::{Node, bare};
+use super::{Refusal, existing};
+use crate::error::StanzaCondition;
+use crate::jid::BareJid;
+use crate::modules::{blocking, roster};
+use crate::router::Router;
+
+/// Stands for somebody who asks through a room, and so is nobody's contact.
+pub(super) const STRANGER: &str = "";
+
+pub(super) fn may_read(router: &Router, owner: BareJid<'_>, node: &Node, reader: &str) -> bool {
+    let bare = bare(reader);
+    let by_model = || match node.config.access {
+        Access::Open => true,
+        Access::Presence => roster::is_subscribed(router, bare, owner),
+        Access::Roster => roster::groups_of(router, owner, bare)
+            .iter()
+            .any(|it| node.config.groups.contains(it)),
+        Access::Whitelist => false,
+    };
+    bare == owner.as_str()
+        || node
+            .affiliations
+            .get(bare)
+            .copied()
+            .unwrap_or_else(by_model)
+            && !(blocking::is_used(router) && blocking::are_apart(router, owner.as_str(), reader))
+}
+
+/// A node for somebody who may read it. For a stranger, a closed node is like a missing one: else it would show that its user exists.
+pub(super) fn readable<'a>(
+    router: &'a Router,
+    owner: BareJid<'_>,
+    name: &str,
+    reader: &str,
+) -> Result<&'a Node, Refusal> {
+    let node = existing(router, owner, name)?;
+    if may_read(router, owner, node, reader) {
+        return Ok(node);
+    }
+    let is_outcast = node.affiliations.contains_key(bare(reader));
+    Err(match node.config.access {
+        _ if !roster::is_subscribed(router, bare(reader), owner) => {
+            StanzaCondition::ItemNotFound.into()
+        }
+        Access::Roster if !is_outcast => {
+            Refusal::new(StanzaCondition::NotAuthorized).with("not-in-roster-group")
+        }
+        Access::Whitelist if !is_outcast => {
+            Refusal::new(StanzaCondition::NotAllowed).with("closed-node")
+        }
+        Access::Open | Access::Presence | Access::Roster | Access::Whitelist => {
+            StanzaCondition::Forbidden.into()
+        }
+    })
+}

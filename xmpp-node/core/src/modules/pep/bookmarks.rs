@@ -1,0 +1,309 @@
+//! One list of bookmarks, which clients see in three ways: as the items of [`NODE`] (XEP-0402), as one element in private storage
+//! (XEP-0048), and as the one item of [`LEGACY`] (XEP-0411).
+//!
+//! The rooms are the items of [`NODE`]. Private storage keeps only the *rest* of its element, such as bookmarks of web pages. It hands
+//! its rooms over when a client first asks for the node. From then on it shows those of the node, also while PEP is switched off.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::directory::{ITEMS, Item, NAME_BYTES, Payload, bare};
+use super::notifications::{notify, notify_owner, published, retracted};
+use super::publishing::{READ_BYTES, check_growth};
+use super::{Refusal, change_node, directory, is_on};
+use crate::error::StanzaCondition;
+use crate::jid::BareJid;
+use crate::modules::private_xml;
+use crate::router::{Effects, Router};
+use crate::tag::{Child, Children};
+use crate::xml::{Element, Xml, element};
+
+pub(super) const NODE: &str = "urn:xmpp:bookmarks:1";
+/// The name of the older node, and the namespace of the element in private storage.
+pub(super) const LEGACY: &str = "storage:bookmarks";
+pub(super) const LEGACY_ID: &str = "current";
+/// The key of that element in private storage.
+pub(in crate::modules) const KEY: &str = "{storage:bookmarks}storage";
+
+const TOO_MANY: Refusal = Refusal::full("an account may have 2000 bookmarks; remove some");
+
+/// What both forms say of a room.
+#[derive(PartialEq, Eq)]
+struct Bookmark {
+    name: Option<String>,
+    autojoin: bool,
+    nick: Option<String>,
+    password: Option<String>,
+    /// Elements that only some clients know.
+    extensions: Xml,
+}
+
+impl Bookmark {
+    /// The older form has extensions among its children, and the newer one in a child of their own.
+    fn read(conference: &Child<'_>) -> Self {
+        let holder = conference
+            .child("extensions")
+            .unwrap_or_else(|| conference.clone());
+        let is_free = !conference.declares_prefix() && !holder.declares_prefix();
+        let extensions = holder
+            .children()
+            .filter(|it| is_free && !matches!(it.name, "nick" | "password"));
+        Self {
+            name: conference.value("name").map(String::from),
+            autojoin: matches!(conference.value("autojoin").as_deref(), Some("1" | "true")),
+            nick: conference.text_of("nick"),
+            password: conference.text_of("password"),
+            extensions: extensions.map(|it| Xml::checked(it.whole)).collect(),
+        }
+    }
+
+    fn of(item: &Item) -> Option<Self> {
+        Some(Self::read(&parsed(item.inline()?)?))
+    }
+
+    fn write(&self, start: Element<'_>, extensions: Xml) -> Xml {
+        let nick = self.nick.iter().map(|it| element("nick").text(it));
+        let password = self.password.iter().map(|it| element("password").text(it));
+        let start = start
+            .attr_if("name", self.name.as_ref())
+            .attr("autojoin", self.autojoin);
+        start.children(nick.chain(password).chain([extensions]))
+    }
+
+    fn payload(&self) -> Xml {
+        let extensions = (!self.extensions.is_empty())
+            .then(|| element("extensions").child(self.extensions.clone()));
+        self.write(
+            element("conference").ns(NODE),
+            extensions.unwrap_or_default(),
+        )
+    }
+}
+
+/// A list in the older form, taken apart.
+pub(in crate::modules) struct List {
+    items: Vec<Item>,
+    /// The element without the rooms of `items`.
+    pub(in crate::modules) rest: String,
+    is_cut: bool,
+}
+
+impl List {
+    fn read(cx: &Effects<'_>, user: BareJid<'_>, storage: &Child<'_>) -> Self {
+        let old: BTreeMap<&str, &Item> = items(cx, user)
+            .iter()
+            .map(|it| (it.id.as_str(), it))
+            .collect();
+        let (mut items, mut rest, mut seen, mut is_cut) =
+            (Vec::new(), Xml::default(), BTreeSet::new(), false);
+        for child in storage.children() {
+            let is_room = child.is("conference", LEGACY) && !child.declares_prefix();
+            let id = child
+                .value("jid")
+                .filter(|it| is_room && (1..=NAME_BYTES).contains(&it.len()));
+            let item = id.map(|id| {
+                item(
+                    &id,
+                    Bookmark::read(&child),
+                    old.get(&*id).copied(),
+                    cx.now(),
+                )
+            });
+            match item.filter(|it| it.inline().is_some_and(|it| it.len() <= READ_BYTES)) {
+                // The older form may name a room twice, such as with two nicks.
+                Some(item) if !seen.insert(item.id.clone()) => rest += Xml::checked(child.whole),
+                Some(item) if items.len() < ITEMS.into() => items.push(item),
+                other => {
+                    is_cut |= other.is_some();
+                    rest += Xml::checked(child.whole);
+                }
+            }
+        }
+        let rest = element("storage").ns(LEGACY).child(rest).into();
+        Self {
+            items,
+            rest,
+            is_cut,
+        }
+    }
+
+    /// Takes apart what a client stores; `None` if private storage keeps it as it is.
+    pub(in crate::modules) fn check(
+        cx: &Effects<'_>,
+        user: BareJid<'_>,
+        storage: &Child<'_>,
+    ) -> Result<Option<Self>, Refusal> {
+        if !storage.is("storage", LEGACY) || !is_on(cx) && directory(cx, user).node(NODE).is_none()
+        {
+            return Ok(None);
+        }
+        if storage.declares_prefix() {
+            return Err(Refusal::bad("invalid-payload")
+                .saying("the list of bookmarks must declare no prefix"));
+        }
+        let list = Self::read(cx, user, storage);
+        if list.is_cut {
+            return Err(TOO_MANY);
+        }
+        let size = |items: &[Item]| items.iter().map(Item::size).sum::<u64>();
+        check_growth(
+            cx,
+            user,
+            NODE,
+            size(&list.items).saturating_sub(size(items(cx, user))),
+        )?;
+        Ok(Some(list))
+    }
+
+    /// Replaces the rooms, and notifies of each that has changed.
+    pub(in crate::modules) fn store(self, cx: &mut Effects<'_>, user: BareJid<'_>) {
+        let mut old: BTreeMap<&String, &Item> =
+            items(cx, user).iter().map(|it| (&it.id, it)).collect();
+        let changed = self
+            .items
+            .iter()
+            .filter(|it| old.remove(&it.id) != Some(it));
+        let mut events: Vec<Xml> = changed
+            .map(|it| published(NODE, &it.id, it.inline().map(Xml::checked)))
+            .collect();
+        events.extend(old.into_keys().map(|id| retracted(NODE, [id])));
+        change_node(cx, user, NODE, |node| node.items = self.items);
+        for event in events {
+            notify(cx, user, NODE, event);
+        }
+        notify_legacy(cx, user, NODE);
+    }
+}
+
+/// The item for a bookmark in the older form. A client that knows no extensions does not remove them (XEP-0402, 5.3).
+fn item(id: &str, mut new: Bookmark, old: Option<&Item>, time: u64) -> Item {
+    if let Some((item, old)) = old.and_then(|it| Some((it, Bookmark::of(it)?))) {
+        if new.extensions.is_empty() {
+            new.extensions.clone_from(&old.extensions);
+        }
+        if new == old {
+            return item.clone();
+        }
+    }
+    Item {
+        id: id.to_owned(),
+        time,
+        payload: Payload::Inline((*new.payload()).to_owned()),
+    }
+}
+
+fn items<'a>(router: &'a Router, user: BareJid<'_>) -> &'a [Item] {
+    directory(router, user)
+        .node(NODE)
+        .map_or(&[], |it| &it.items)
+}
+
+pub(super) fn parsed(text: &str) -> Option<Child<'_>> {
+    Children::new("<a>", text).next()
+}
+
+/// The element in private storage, if its children can stand elsewhere.
+fn stored<'a>(router: &'a Router, user: BareJid<'_>) -> Option<Child<'a>> {
+    parsed(private_xml::get(router, user, KEY)?).filter(|it| !it.declares_prefix())
+}
+
+pub(super) fn is_node(name: &str) -> bool {
+    matches!(name, NODE | LEGACY)
+}
+
+/// The node that has the settings for this name.
+pub(super) fn real_node(name: &str) -> &str {
+    if name == LEGACY { NODE } else { name }
+}
+
+/// A client that tidies the older node away after it has moved to the newer one would remove the whole list.
+pub(super) fn refuse_legacy(name: &str) -> Result<(), Refusal> {
+    let refusal = Refusal::new(StanzaCondition::NotAllowed)
+        .saying("this node shows the items of urn:xmpp:bookmarks:1; remove them there");
+    if name == LEGACY { Err(refusal) } else { Ok(()) }
+}
+
+/// Takes over the rooms that private storage got before PEP was switched on. They only move, so no budget can refuse that.
+pub(super) fn adopt(cx: &mut Effects<'_>, user: BareJid<'_>) {
+    if directory(cx, user).node(NODE).is_none()
+        && let Some(storage) = stored(cx, user)
+        && let List { items, rest, .. } = List::read(cx, user, &storage)
+        && !items.is_empty()
+    {
+        change_node(cx, user, NODE, |node| node.items = items);
+        private_xml::shorten(cx, user, KEY, rest);
+    }
+}
+
+/// The list in the older form; `None` if private storage has all of it.
+pub(in crate::modules) fn as_storage(router: &Router, user: BareJid<'_>) -> Option<Xml> {
+    let rooms = directory(router, user)
+        .node(NODE)?
+        .items
+        .iter()
+        .filter_map(|item| {
+            let bookmark = Bookmark::of(item)?;
+            Some(bookmark.write(
+                element("conference").attr("jid", &item.id),
+                bookmark.extensions.clone(),
+            ))
+        });
+    let rest = stored(router, user).map(|it| Xml::checked(it.inner()));
+    Some(element("storage").ns(LEGACY).children(rooms.chain(rest)))
+}
+
+/// The payload of the one item of the older node, which only its owner may read.
+pub(super) fn legacy_payload(
+    router: &Router,
+    user: BareJid<'_>,
+    reader: &str,
+) -> Result<Xml, Refusal> {
+    let list = || {
+        as_storage(router, user).or_else(|| private_xml::get(router, user, KEY).map(Xml::checked))
+    };
+    (bare(reader) == user.as_str())
+        .then(list)
+        .flatten()
+        .ok_or_else(|| StanzaCondition::ItemNotFound.into())
+}
+
+pub(super) fn publish_legacy(
+    cx: &mut Effects<'_>,
+    user: BareJid<'_>,
+    payload: &str,
+) -> Result<(), Refusal> {
+    let storage = parsed(payload).filter(|it| it.is("storage", LEGACY));
+    Ok(private_xml::put(
+        cx,
+        user,
+        [storage.ok_or(Refusal::bad("invalid-payload"))?],
+    )?)
+}
+
+/// Checks an item for a node. A bookmark never displaces another one.
+pub(super) fn check(
+    router: &Router,
+    user: BareJid<'_>,
+    name: &str,
+    id: &str,
+    payload: &Child<'_>,
+) -> Result<(), Refusal> {
+    let all = items(router, user);
+    if name != NODE {
+        Ok(())
+    } else if payload.name != "conference" {
+        Err(Refusal::bad("invalid-payload"))
+    } else if all.len() >= ITEMS.into() && all.iter().all(|it| it.id != id) {
+        Err(TOO_MANY)
+    } else {
+        Ok(())
+    }
+}
+
+/// Sends the whole list to clients of the older node, if it is the newer one that has changed.
+pub(super) fn notify_legacy(cx: &mut Effects<'_>, user: BareJid<'_>, changed: &str) {
+    if changed == NODE {
+        notify_owner(cx, user, LEGACY, |router| {
+            published(LEGACY, LEGACY_ID, as_storage(router, user))
+        });
+    }
+}

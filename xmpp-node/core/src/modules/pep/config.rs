@@ -1,0 +1,270 @@
+//! The settings of a node, and the forms that show, change and demand them (XEP-0060, 8.2 and 7.1.5).
+
+use serde::{Deserialize, Serialize};
+
+use super::directory::ITEMS;
+use super::{Refusal, bookmarks};
+use crate::data_form::{DataForm, Field};
+use crate::modules::roster::items::{GROUPS, TEXT_BYTES};
+use crate::tag::Child;
+use crate::xml::Xml;
+
+const NODE_CONFIG: &str = "http://jabber.org/protocol/pubsub#node_config";
+const ACCESS: [(&str, Access); 4] = [
+    ("open", Access::Open),
+    ("presence", Access::Presence),
+    ("roster", Access::Roster),
+    ("whitelist", Access::Whitelist),
+];
+const SEND_LAST: [(&str, SendLast); 3] = [
+    ("never", SendLast::Never),
+    ("on_sub", SendLast::OnSubscription),
+    ("on_sub_and_presence", SendLast::OnPresence),
+];
+/// Settings that cannot be changed, with the spellings of their values.
+const FIXED: [(&str, &[&str]); 7] = [
+    ("pubsub#publish_model", &["publishers"]),
+    ("pubsub#node_type", &["leaf"]),
+    ("pubsub#notification_type", &["headline"]),
+    ("pubsub#item_expire", &["max", "never", ""]),
+    ("pubsub#notify_config", &["0", "false"]),
+    ("pubsub#purge_offline", &["0", "false"]),
+    ("pubsub#subscribe", &["1", "true"]),
+];
+
+/// An access model.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) enum Access {
+    Open,
+    Presence,
+    Roster,
+    Whitelist,
+}
+
+/// When the last item is sent.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) enum SendLast {
+    Never,
+    OnSubscription,
+    /// Also when a client becomes available.
+    OnPresence,
+}
+
+/// The settings of a node.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(
+    clippy::struct_excessive_bools,
+    reason = "they are the fields of the form"
+)]
+pub(super) struct Config {
+    pub(super) access: Access,
+    /// The groups of the roster that [`Access::Roster`] admits, sorted.
+    pub(super) groups: Vec<String>,
+    max_items: u16,
+    persists: bool,
+    pub(super) send_last: SendLast,
+    pub(super) notifies: bool,
+    pub(super) sends_payloads: bool,
+    pub(super) notifies_retract: bool,
+    pub(super) notifies_delete: bool,
+    pub(super) title: String,
+    payload_type: String,
+}
+
+impl Config {
+    /// The defaults of XEP-0163, or what the standard of a well-known node needs. Not all clients send publish-options.
+    pub(super) fn for_node(name: &str) -> Self {
+        let is_omemo = ["eu.siacs.conversations.axolotl.", "urn:xmpp:omemo:"]
+            .iter()
+            .any(|it| name.starts_with(it));
+        let (access, max_items, send_last) = match name {
+            bookmarks::NODE | "urn:xmpp:mds:displayed:0" => {
+                (Access::Whitelist, ITEMS, SendLast::Never)
+            }
+            "urn:xmpp:openpgp:0:secret-key" => (Access::Whitelist, 1, SendLast::OnPresence),
+            "urn:xmpp:omemo:2:bundles" => (Access::Open, ITEMS, SendLast::OnPresence),
+            _ if is_omemo => (Access::Open, 1, SendLast::OnPresence),
+            _ => (Access::Presence, 1, SendLast::OnPresence),
+        };
+        Self {
+            access,
+            groups: Vec::new(),
+            max_items,
+            persists: true,
+            send_last,
+            notifies: true,
+            sends_payloads: true,
+            notifies_retract: true,
+            notifies_delete: true,
+            title: String::new(),
+            payload_type: String::new(),
+        }
+    }
+
+    /// The number of items that the node keeps.
+    pub(super) fn kept(&self) -> usize {
+        if self.persists {
+            self.max_items.into()
+        } else {
+            0
+        }
+    }
+
+    pub(super) fn size(&self) -> usize {
+        let groups = self
+            .groups
+            .iter()
+            .map(|it| it.len() + size_of::<[u64; 4]>());
+        self.title.len() + self.payload_type.len() + groups.sum::<usize>()
+    }
+
+    /// The settings after the form inside `parent`, if there is one. An unknown field is ignored, unless it is a precondition.
+    pub(super) fn changed(
+        &self,
+        name: &str,
+        parent: Option<&Child<'_>>,
+        is_precondition: bool,
+    ) -> Result<Self, Refusal> {
+        let mut new = self.clone();
+        let form = parent.and_then(|it| it.child("x"));
+        let form = form.filter(|it| it.value("type").as_deref() != Some("cancel"));
+        let fields = form.iter().flat_map(Child::children);
+        for field in fields.filter(|it| it.name == "field") {
+            let values = field.children().filter(|it| it.name == "value");
+            let values: Vec<String> = values.map(|it| it.text()).collect();
+            if !new.set(&field.value("var").unwrap_or_default(), values)? && is_precondition {
+                return Err(Refusal::unacceptable(
+                    "the options have a field that the node's form lacks",
+                ));
+            }
+        }
+        if name == bookmarks::NODE {
+            if new.access != Access::Whitelist || !new.persists {
+                return Err(Refusal::unacceptable(
+                    "bookmarks need the access model whitelist, and persistent items",
+                ));
+            }
+            // A client that knows a lower limit must not cut off what others have stored.
+            new.max_items = ITEMS;
+        }
+        Ok(new)
+    }
+
+    /// Returns whether the field is known.
+    fn set(&mut self, var: &str, mut values: Vec<String>) -> Result<bool, Refusal> {
+        if values.len() > GROUPS || values.iter().any(|it| it.len() > TEXT_BYTES) {
+            return Err(Refusal::unacceptable(
+                "a field has more than 32 values, or one of more than 1023 bytes",
+            ));
+        }
+        let value = values.first().map_or("", |it| it.trim());
+        let flag = || match value {
+            "1" | "true" => Ok(true),
+            "0" | "false" | "" => Ok(false),
+            _ => Err(Refusal::unacceptable(
+                "a boolean field must be true or false",
+            )),
+        };
+        match var {
+            "FORM_TYPE" => {}
+            "pubsub#access_model" => {
+                let refusal = Refusal::unacceptable(
+                    "pubsub#access_model must be open, presence, roster or whitelist",
+                );
+                self.access = named(&ACCESS, value)
+                    .ok_or_else(|| refusal.with("unsupported-access-model"))?;
+            }
+            "pubsub#send_last_published_item" => {
+                self.send_last = named(&SEND_LAST, value).ok_or(Refusal::unacceptable(
+                    "pubsub#send_last_published_item must be never, on_sub or on_sub_and_presence",
+                ))?;
+            }
+            "pubsub#max_items" if value == "max" => self.max_items = ITEMS,
+            "pubsub#max_items" => {
+                let number = value.parse::<u64>().ok().filter(|it| *it > 0);
+                let number = number.ok_or(Refusal::unacceptable(
+                    "pubsub#max_items must be max, or a number from 1 on",
+                ))?;
+                self.max_items = number.min(ITEMS.into()) as u16;
+            }
+            "pubsub#persist_items" => self.persists = flag()?,
+            "pubsub#deliver_notifications" => self.notifies = flag()?,
+            "pubsub#deliver_payloads" => self.sends_payloads = flag()?,
+            "pubsub#notify_retract" => self.notifies_retract = flag()?,
+            "pubsub#notify_delete" => self.notifies_delete = flag()?,
+            "pubsub#title" => value.clone_into(&mut self.title),
+            "pubsub#type" => value.clone_into(&mut self.payload_type),
+            "pubsub#roster_groups_allowed" => {
+                values.sort();
+                values.dedup();
+                self.groups = values;
+            }
+            _ => return Ok(named(&FIXED, var).is_some_and(|it| it.contains(&value))),
+        }
+        Ok(true)
+    }
+
+    /// The form for the owner, whose roster has these groups.
+    pub(super) fn form(&self, groups: impl IntoIterator<Item = String>) -> Xml {
+        let text = |var: &str, label| Field::new(var, "text-single", label);
+        let most = match self.max_items {
+            ITEMS => "max".to_owned(),
+            number => number.to_string(),
+        };
+        let fields = [
+            text("pubsub#title", "Title").value(&self.title),
+            text("pubsub#type", "Type of payloads").value(&self.payload_type),
+            choice("pubsub#access_model", "Who may read", &ACCESS, &self.access),
+            Field::new(
+                "pubsub#roster_groups_allowed",
+                "list-multi",
+                "Groups that may read",
+            )
+            .values(&self.groups)
+            .options(groups.into_iter().map(|it| (it.clone(), it))),
+            choice(
+                "pubsub#publish_model",
+                "Who may publish",
+                &[("publishers", ())],
+                &(),
+            ),
+            text("pubsub#max_items", "Most items").value(most),
+            Field::boolean("pubsub#persist_items", "Keep items", self.persists),
+            choice(
+                "pubsub#send_last_published_item",
+                "When to send the last item",
+                &SEND_LAST,
+                &self.send_last,
+            ),
+            Field::boolean("pubsub#deliver_notifications", "Notify", self.notifies),
+            Field::boolean(
+                "pubsub#deliver_payloads",
+                "Notify with payloads",
+                self.sends_payloads,
+            ),
+            Field::boolean(
+                "pubsub#notify_retract",
+                "Notify of retracted items",
+                self.notifies_retract,
+            ),
+            Field::boolean(
+                "pubsub#notify_delete",
+                "Notify when the node is deleted",
+                self.notifies_delete,
+            ),
+        ];
+        DataForm::form(NODE_CONFIG, "Settings of the node")
+            .with(fields)
+            .xml()
+    }
+}
+
+fn named<T: Copy>(table: &[(&str, T)], name: &str) -> Option<T> {
+    table.iter().find(|it| it.0 == name).map(|it| it.1)
+}
+
+fn choice<T: PartialEq>(var: &str, label: &'static str, table: &[(&str, T)], value: &T) -> Field {
+    Field::new(var, "list-single", label)
+        .values(table.iter().filter(|it| it.1 == *value).map(|it| it.0))
+        .options(table.iter().map(|it| (it.0, it.0)))
+}

@@ -1,0 +1,265 @@
+//! Events, and last items (XEP-0163, 4.3).
+//!
+//! An event goes to the clients of the owner and of subscribed contacts whose capabilities ask for the node, and to JIDs with an explicit
+//! subscription. Each must have access at that moment. All clients share one text of an event, as occupants do that of a message.
+
+use std::collections::BTreeSet;
+
+use jiff::Timestamp;
+
+use super::access::{may_read, readable};
+use super::config::SendLast;
+use super::reading::{Rows, send_last};
+use super::{Refusal, bookmarks, directory, is_on, subscriptions};
+use crate::error::StanzaCondition;
+use crate::jid::{BareJid, Jid};
+use crate::modules::{caps, presence, roster};
+use crate::ns;
+use crate::router::{Effects, Router, SessionId, checksum_numbers};
+use crate::stanza::{Kind, RoutedStanza};
+use crate::xml::{Xml, element};
+
+const EVENT: &str = "http://jabber.org/protocol/pubsub#event";
+
+pub(super) fn published(name: &str, id: &str, payload: Option<Xml>) -> Xml {
+    element("items")
+        .attr("node", name)
+        .child(element("item").attr("id", id).children(payload))
+}
+
+pub(super) fn retracted<'a>(name: &str, ids: impl IntoIterator<Item = &'a String>) -> Xml {
+    let ids = ids
+        .into_iter()
+        .map(|id| element("retract").attr("id", id).empty());
+    element("items").attr("node", name).children(ids)
+}
+
+pub(super) fn message(
+    cx: &Effects<'_>,
+    owner: &str,
+    to: Option<&str>,
+    content: &Xml,
+) -> RoutedStanza {
+    let (index, offset) = cx.position();
+    let id = format!(
+        "{:016x}",
+        checksum_numbers([index, offset.into(), cx.now()])
+    );
+    let mut attributes = vec![("from", owner), ("id", &id), ("type", "headline")];
+    attributes.extend(to.map(|to| ("to", to)));
+    RoutedStanza::made(Kind::Message, &attributes, content)
+}
+
+/// Sends an event of a node to all who want it and may have it.
+pub(super) fn notify(cx: &mut Effects<'_>, owner: BareJid<'_>, name: &str, event: Xml) {
+    let Some(node) = directory(cx, owner)
+        .node(name)
+        .filter(|it| it.config.notifies && is_on(cx) && !name.is_empty())
+    else {
+        return;
+    };
+    let may_have = |id: &SessionId| {
+        cx.session(*id)
+            .is_some_and(|it| may_read(cx, owner, node, it.name.as_str()))
+    };
+    let contacts = roster::contacts(cx, owner, |_, it| it.from);
+    let users = contacts
+        .iter()
+        .filter_map(|it| BareJid::of(it))
+        .chain([owner]);
+    let mut sessions: BTreeSet<SessionId> = users.flat_map(|it| interested(cx, it, name)).collect();
+    let mut at_bridges = Vec::new();
+    for jid in node
+        .subscribers
+        .iter()
+        .filter_map(|it| Jid::from_normalized(it).ok())
+    {
+        if cx.is_local(jid.domain()) {
+            sessions.extend(clients_at(cx, &jid));
+        } else if may_read(cx, owner, node, jid.as_str()) {
+            at_bridges.push(jid);
+        }
+    }
+    sessions.retain(may_have);
+    let event = element("event").ns(EVENT).child(event);
+    send_to_clients(cx, owner, sessions, &event);
+    for jid in at_bridges {
+        let stanza = message(cx, owner.as_str(), Some(jid.as_str()), &event);
+        cx.send_to(&jid, &stanza);
+    }
+}
+
+/// Sends an event to the owner's clients that want it. It is made only if there is one.
+pub(super) fn notify_owner(
+    cx: &mut Effects<'_>,
+    owner: BareJid<'_>,
+    name: &str,
+    event: impl FnOnce(&Router) -> Xml,
+) {
+    let sessions: BTreeSet<SessionId> = interested(cx, owner, name).collect();
+    if is_on(cx) && !sessions.is_empty() {
+        let event = element("event").ns(EVENT).child(event(cx));
+        send_to_clients(cx, owner, sessions, &event);
+    }
+}
+
+fn send_to_clients(
+    cx: &mut Effects<'_>,
+    owner: BareJid<'_>,
+    sessions: BTreeSet<SessionId>,
+    event: &Xml,
+) {
+    let stanza = message(cx, owner.as_str(), None, event);
+    let position = cx.reserve(1);
+    for session in sessions {
+        if has_space(cx, session) {
+            cx.broadcast(session, &stanza, position);
+        }
+    }
+}
+
+/// Events leave a part of a queue to rooms, from which a client with a full queue is removed.
+fn has_space(router: &Router, session: SessionId) -> bool {
+    router
+        .session(session)
+        .is_some_and(|it| router.server_load(it) < 1.0)
+}
+
+fn interested<'a>(
+    router: &'a Router,
+    user: BareJid<'_>,
+    name: &'a str,
+) -> impl Iterator<Item = SessionId> + use<'a> {
+    let sessions = router.sessions_of(user).into_iter();
+    sessions.filter(move |id| caps::interests(router, *id).contains(name))
+}
+
+/// The client with a full JID, or the available ones of a bare JID.
+fn clients_at(router: &Router, jid: &Jid) -> Vec<SessionId> {
+    match (jid.entity(), jid.resource()) {
+        (None, _) => Vec::new(),
+        (Some(user), None) => presence::resources(router, user)
+            .map(|(id, _)| id)
+            .collect(),
+        (Some(user), Some(resource)) => {
+            let session = router
+                .account(user)
+                .and_then(|it| it.sessions.get(resource));
+            session.copied().into_iter().collect()
+        }
+    }
+}
+
+/// The content of the message with the last item of a node (XEP-0060, 6.1.7).
+pub(super) fn last_item(
+    router: &Router,
+    owner: BareJid<'_>,
+    name: &str,
+    reader: &str,
+    rows: &mut Rows<'_>,
+) -> Result<Xml, Refusal> {
+    let event = element("event").ns(EVENT);
+    if name == bookmarks::LEGACY {
+        let storage = bookmarks::legacy_payload(router, owner, reader)?;
+        return Ok(event.child(published(name, bookmarks::LEGACY_ID, Some(storage))));
+    }
+    let node = readable(router, owner, name, reader)?;
+    let item = node.items.last().ok_or(StanzaCondition::ItemNotFound)?;
+    let payload = node
+        .config
+        .sends_payloads
+        .then(|| rows.text(directory(router, owner).collection(), &item.payload));
+    let time = Timestamp::from_millisecond(item.time.cast_signed()).unwrap_or_default();
+    let delay = element("delay")
+        .ns(ns::DELAY)
+        .attr("from", owner)
+        .attr("stamp", format!("{time:.3}"));
+    Ok(event.child(published(name, &item.id, payload)) + delay.empty())
+}
+
+/// Sends a client the last items of nodes that it has begun to ask for: those of its user, and of all whose presence it may see.
+pub(in crate::modules) fn send_last_items(
+    cx: &mut Effects<'_>,
+    session: SessionId,
+    names: &BTreeSet<String>,
+) {
+    let Some(client) = cx.jid_of(session) else {
+        return;
+    };
+    let Some(user) = client.entity() else { return };
+    if names.contains(bookmarks::LEGACY) {
+        send_last(cx, session, client.as_str(), user, bookmarks::LEGACY);
+    }
+    let contacts = roster::contacts(cx, user, |_, it| it.to);
+    let owners = contacts.iter().filter_map(|it| BareJid::of(it));
+    for owner in [user].into_iter().chain(owners) {
+        send_chosen(
+            cx,
+            (session, &client),
+            owner,
+            SendLast::OnPresence,
+            |name, _| names.contains(name),
+        );
+    }
+}
+
+/// Sends a client that has become available the last items of the nodes to which it has an explicit subscription.
+pub(in crate::modules) fn send_subscribed_items(cx: &mut Effects<'_>, session: SessionId) {
+    let Some(client) = cx.jid_of(session) else {
+        return;
+    };
+    let is_client = |it: &String| it == client.as_str() || it == client.bare_str();
+    for owner in subscriptions::owners_naming(cx, client.bare_str())
+        .iter()
+        .filter_map(|it| BareJid::of(it))
+    {
+        send_chosen(
+            cx,
+            (session, &client),
+            owner,
+            SendLast::OnPresence,
+            |_, subscribers| subscribers.iter().any(is_client),
+        );
+    }
+}
+
+/// Sends the last items of a user to a contact that may see the user's presence from now on.
+pub(in crate::modules) fn show_to_contact(cx: &mut Effects<'_>, owner: BareJid<'_>, contact: &str) {
+    let Some(contact) = BareJid::of(contact).filter(|_| is_on(cx)) else {
+        return;
+    };
+    for session in cx.sessions_of(contact) {
+        let names = caps::interests(cx, session).clone();
+        if let Some(client) = cx.jid_of(session) {
+            send_chosen(
+                cx,
+                (session, &client),
+                owner,
+                SendLast::OnSubscription,
+                |name, _| names.contains(name),
+            );
+        }
+    }
+}
+
+/// `chosen` gets the name of each node, and its subscribers.
+fn send_chosen(
+    cx: &mut Effects<'_>,
+    (session, client): (SessionId, &Jid),
+    owner: BareJid<'_>,
+    occasion: SendLast,
+    chosen: impl Fn(&str, &[String]) -> bool,
+) {
+    if !has_space(cx, session) {
+        return;
+    }
+    let nodes = directory(cx, owner).nodes().filter(|(name, node)| {
+        !name.is_empty()
+            && node.config.notifies
+            && node.config.send_last >= occasion
+            && chosen(name, &node.subscribers)
+    });
+    for name in nodes.map(|(name, _)| name.to_owned()).collect::<Vec<_>>() {
+        send_last(cx, session, client.as_str(), owner, &name);
+    }
+}

@@ -1,0 +1,311 @@
+//! The owner publishes and retracts items (XEP-0060, 7.1 and 7.2).
+
+use std::collections::BTreeSet;
+
+use super::config::Config;
+use super::directory::{
+    Directory, Item, MEMORY_BYTES, NAME_BYTES, NODES, Node, Payload, STORED_BYTES, entry_size,
+};
+use super::notifications::{notify, published, retracted};
+use super::{PUBSUB, Refusal, Request, THIS, avatar, bookmarks, change_node, directory, existing};
+use crate::error::StanzaCondition;
+use crate::jid::BareJid;
+use crate::modules::store::{self, Change, Collection, Content, Data, Row};
+use crate::router::{Effects, Router, checksum_numbers};
+use crate::tag::{Child, TagReader, checked, first_tag};
+use crate::xml::{Xml, element};
+
+/// The longest payload that stays in the router, so that a log-in needs no lookup for lists of devices, nicks and the like.
+const INLINE_BYTES: usize = 2 << 10;
+/// The longest payload of the nodes that the router reads itself, and therefore always keeps.
+pub(super) const READ_BYTES: usize = 16 << 10;
+
+pub(super) fn publish(
+    cx: &mut Effects<'_>,
+    request: &Request<'_>,
+    name: &str,
+    action: &Child<'_>,
+) -> Result<Xml, Refusal> {
+    let owner = request.owner;
+    let item = only(action, "item-required")?;
+    let payload = only(&item, "payload-required")?;
+    if item.name != "item" {
+        return Err(Refusal::bad("item-required"));
+    }
+    let config = preconditions(cx, request, bookmarks::real_node(name))?;
+    let id = match item.value("id").filter(|it| !it.is_empty()) {
+        _ if name == bookmarks::LEGACY => bookmarks::LEGACY_ID.to_owned(),
+        Some(id) => id.into_owned(),
+        None if name == bookmarks::NODE => {
+            return Err(Refusal::bad("item-required")
+                .saying("the id of a bookmark must be the JID of its room"));
+        }
+        None => {
+            let (index, offset) = cx.reserve(1);
+            format!(
+                "{:016x}",
+                checksum_numbers([index, offset.into(), cx.now()])
+            )
+        }
+    };
+    let around = [
+        item.whole,
+        action.whole,
+        request.payload.whole,
+        checked(&request.iq.stanza.bytes),
+    ];
+    let text = detached(&payload, &around);
+    if name == bookmarks::LEGACY {
+        bookmarks::publish_legacy(cx, owner, &text)?;
+    } else {
+        bookmarks::check(cx, owner, name, &id, &payload)?;
+        check_space(cx, owner, (name, &config), &id, &text)?;
+        avatar::watch(cx, owner, name, |cx| {
+            put(cx, owner, (name, config), &id, &text)
+        });
+    }
+    let item = element("item").attr("id", id).empty();
+    Ok(element("pubsub")
+        .ns(PUBSUB)
+        .child(element("publish").attr("node", name).child(item)))
+}
+
+/// The settings of the node, which must be as the publish-options say, and follow from them if the node is new (XEP-0060, 7.1.5).
+fn preconditions(router: &Router, request: &Request<'_>, name: &str) -> Result<Config, Refusal> {
+    let old = directory(router, request.owner)
+        .node(name)
+        .map(|it| &it.config);
+    let base = old.cloned().unwrap_or_else(|| Config::for_node(name));
+    let options = request.payload.child("publish-options");
+    let wanted = base
+        .changed(name, options.as_ref(), true)
+        .map_err(Refusal::as_precondition)?;
+    if old.is_some_and(|old| *old != wanted) {
+        return Err(
+            Refusal::unacceptable("the node has other settings; configure it first")
+                .as_precondition(),
+        );
+    }
+    Ok(wanted)
+}
+
+pub(super) fn retract(
+    cx: &mut Effects<'_>,
+    owner: BareJid<'_>,
+    name: &str,
+    action: &Child<'_>,
+) -> Result<Xml, Refusal> {
+    bookmarks::refuse_legacy(name)?;
+    let node = existing(cx, owner, name)?;
+    let ids = action.children().map(|it| it.value("id").map(String::from));
+    let ids = ids
+        .collect::<Option<BTreeSet<String>>>()
+        .filter(|it| !it.is_empty());
+    let ids = ids.ok_or(Refusal::bad("item-required"))?;
+    if node.items.iter().filter(|it| ids.contains(&it.id)).count() < ids.len() {
+        return Err(StanzaCondition::ItemNotFound.into());
+    }
+    let notifies = node.config.notifies_retract
+        || matches!(action.value("notify").as_deref(), Some("1" | "true"));
+    avatar::watch(cx, owner, name, |cx| {
+        remove_items(cx, owner, name, |node| {
+            node.items
+                .extract_if(.., |it| ids.contains(&it.id))
+                .collect()
+        });
+        if notifies {
+            notify(cx, owner, name, retracted(name, &ids));
+        }
+    });
+    bookmarks::notify_legacy(cx, owner, name);
+    Ok(Xml::default())
+}
+
+/// Checks that a node may have these settings and this item.
+pub(super) fn check_space(
+    router: &Router,
+    owner: BareJid<'_>,
+    (name, config): (&str, &Config),
+    id: &str,
+    text: &str,
+) -> Result<(), Refusal> {
+    let all = directory(router, owner);
+    let is_inline = is_inline(all, name, text);
+    if id.len() > NAME_BYTES {
+        return Err(Refusal::unacceptable(
+            "the id of an item may have 1023 bytes",
+        ));
+    }
+    if is_inline && text.len() > READ_BYTES {
+        return Err(
+            Refusal::unacceptable("an item of this node may have 16 KiB").with("payload-too-big"),
+        );
+    }
+    let displaced = all.node(name).and_then(|node| {
+        let oldest = node
+            .items
+            .first()
+            .filter(|_| node.items.len() >= config.kept());
+        node.item(id).or(oldest)
+    });
+    let size = entry_size(id.len() + if is_inline { text.len() } else { 0 });
+    let growth = size.saturating_sub(displaced.map_or(0, Item::size));
+    check_growth(
+        router,
+        owner,
+        name,
+        growth + settings_growth(all, name, config),
+    )?;
+    if is_inline {
+        Ok(())
+    } else if all.stored_bytes() - displaced.map_or(0, Item::stored_bytes) + text.len() as u64
+        > STORED_BYTES
+    {
+        Err(Refusal::USER_FULL)
+    } else if store::has_space(router, Content::Items, text.len()) {
+        Ok(())
+    } else {
+        Err(Refusal::SERVER_FULL)
+    }
+}
+
+/// By how much new settings make a node grow.
+pub(super) fn settings_growth(all: &Directory, name: &str, config: &Config) -> u64 {
+    config
+        .size()
+        .saturating_sub(all.node(name).map_or(0, |it| it.config.size())) as u64
+}
+
+/// Checks that a node may exist, and grow by so many bytes.
+pub(super) fn check_growth(
+    router: &Router,
+    owner: BareJid<'_>,
+    name: &str,
+    mut growth: u64,
+) -> Result<(), Refusal> {
+    let all = directory(router, owner);
+    if all.node(name).is_none() {
+        if name.len() > NAME_BYTES {
+            return Err(Refusal::unacceptable(
+                "the name of a node may have 1023 bytes",
+            ));
+        }
+        if all.nodes().count() >= NODES {
+            return Err(Refusal::USER_FULL.with("max-nodes-exceeded"));
+        }
+        growth += Node::new(name).size(name);
+    }
+    if growth > 0 && all.memory_bytes() + growth > MEMORY_BYTES {
+        Err(Refusal::USER_FULL)
+    } else if growth > 0 && !router.budget(THIS).fits(growth) {
+        Err(Refusal::SERVER_FULL)
+    } else {
+        Ok(())
+    }
+}
+
+/// Publishes an item for which there is [space](check_space).
+pub(super) fn put(
+    cx: &mut Effects<'_>,
+    owner: BareJid<'_>,
+    (name, config): (&str, Config),
+    id: &str,
+    text: &str,
+) {
+    let all = directory(cx, owner);
+    let payload = if is_inline(all, name, text) || config.kept() == 0 {
+        Payload::Inline(text.to_owned())
+    } else {
+        let collection = all
+            .collection()
+            .unwrap_or_else(|| store::new_collection(cx, Content::Items));
+        cx.change_user(THIS, owner, |it| it.set_collection(collection));
+        put_row(cx, collection, text)
+    };
+    let event = published(name, id, config.sends_payloads.then(|| Xml::checked(text)));
+    let item = Item {
+        id: id.to_owned(),
+        time: cx.now(),
+        payload,
+    };
+    remove_items(cx, owner, name, |node| {
+        let replaced: Vec<Item> = node.items.extract_if(.., |it| it.id == id).collect();
+        node.config = config;
+        node.items.push(item);
+        [replaced, node.displace()].concat()
+    });
+    notify(cx, owner, name, event);
+    bookmarks::notify_legacy(cx, owner, name);
+}
+
+pub(super) fn put_row(cx: &mut Effects<'_>, collection: Collection, text: &str) -> Payload {
+    let id = store::row_id(cx, collection);
+    cx.reserve(1);
+    let row = Row {
+        id,
+        peer: String::new(),
+        data: Data::copied(text.as_bytes()),
+    };
+    store::append(cx, Change::Put(collection, row));
+    Payload::Stored(id, text.len())
+}
+
+/// Changes a node, and erases the rows of the items that the change returns.
+pub(super) fn remove_items(
+    cx: &mut Effects<'_>,
+    owner: BareJid<'_>,
+    name: &str,
+    change: impl FnOnce(&mut Node) -> Vec<Item>,
+) {
+    for item in change_node(cx, owner, name, change) {
+        if let (Payload::Stored(id, _), Some(collection)) =
+            (item.payload, directory(cx, owner).collection())
+        {
+            store::append(cx, Change::erase(collection, id));
+        }
+    }
+}
+
+/// Small items go to the store too once a user has many, so that they leave space for nodes and bookmarks.
+fn is_inline(all: &Directory, name: &str, text: &str) -> bool {
+    matches!(name, bookmarks::NODE | avatar::METADATA)
+        || text.len() <= INLINE_BYTES && all.memory_bytes() < MEMORY_BYTES / 4
+}
+
+/// The one child of an element.
+fn only<'a>(parent: &Child<'a>, if_none: &'static str) -> Result<Child<'a>, Refusal> {
+    let mut children = parent.children();
+    match (children.next(), children.next()) {
+        (Some(child), None) => Ok(child),
+        (None, _) => Err(Refusal::bad(if_none)),
+        (Some(_), Some(_)) => {
+            Err(Refusal::bad("invalid-payload")
+                .saying("publish one item with one element at a time"))
+        }
+    }
+}
+
+/// An element with the namespaces that it inherits from those `around` it, of which the innermost comes first.
+pub(super) fn detached(child: &Child<'_>, around: &[&str]) -> String {
+    let (mut known, mut added, mut after_name) = (BTreeSet::new(), String::new(), 0);
+    for (depth, text) in [child.whole].iter().chain(around).enumerate() {
+        let Ok(mut reader) = TagReader::new(first_tag(text)) else {
+            continue;
+        };
+        if depth == 0 {
+            after_name = 1 + reader.name().len();
+        }
+        while let Ok(Some(attribute)) = reader.next_attribute() {
+            if let ("xmlns", prefix) | (prefix @ "", "xmlns") =
+                (attribute.name.prefix, attribute.name.local)
+                && known.insert(prefix)
+                && depth > 0
+            {
+                let colon = if prefix.is_empty() { "" } else { ":" };
+                added.extend([" xmlns", colon, prefix, "=", attribute.quoted]);
+            }
+        }
+    }
+    let (name, rest) = child.whole.split_at_checked(after_name).unwrap_or_default();
+    [name, &added, rest].concat()
+}

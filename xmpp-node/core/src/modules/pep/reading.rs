@@ -1,0 +1,280 @@
+//! Answers that may need rows of the store: items (XEP-0060, 6.5), vCards, and a last item.
+//!
+//! An answer is always made from the present directory. If it lacks rows, they are looked up, and the answer is made anew when they come. If
+//! an item was replaced meanwhile, the new row is looked up. So no answer is older than a notification before it, and none goes to
+//! somebody who has lost access meanwhile.
+
+use std::collections::BTreeSet;
+
+use super::access::{STRANGER, readable};
+use super::directory::{Item, Node, Payload};
+use super::notifications::{last_item, message};
+use super::{PUBSUB, Refusal, bookmarks, directory, rooms, vcard};
+use crate::error::StanzaCondition;
+use crate::jid::{BareJid, Jid};
+use crate::module::Outcome;
+use crate::modules::store::{
+    self, Answer, Collection, Failure, Lookup, PAGE_BYTES, PAGE_ROWS, Query, Row, RowId,
+};
+use crate::ns;
+use crate::router::{Effects, Router, SessionId};
+use crate::stanza::{Kind, RoutedStanza};
+use crate::tag::{Child, checked};
+use crate::xml::{Xml, element};
+
+/// The payload of the request that the server makes for a client that is to get the last item of a node.
+const LAST: &str = "last";
+
+/// The rows that an answer has, and those that it needs.
+#[derive(Default)]
+pub(super) struct Rows<'a> {
+    found: &'a [Row],
+    collection: Collection,
+    needed: Vec<(RowId, usize)>,
+    is_incomplete: bool,
+}
+
+impl Rows<'_> {
+    /// The text of a payload; empty if its row is missing.
+    pub(super) fn text(&mut self, collection: Option<Collection>, payload: &Payload) -> Xml {
+        let (id, bytes) = match payload {
+            Payload::Inline(text) => return Xml::checked(text),
+            Payload::Stored(id, bytes) => (*id, *bytes),
+        };
+        self.collection = collection.unwrap_or_default();
+        self.needed.push((id, bytes));
+        let row = self.found.iter().find(|row| row.id == id);
+        self.is_incomplete |= row.is_none();
+        Xml::checked(row.map_or("", |row| checked(&row.data.0)))
+    }
+
+    fn query(&self) -> Query {
+        // A page ends after a very large row, so that one must come last.
+        let largest = self.needed.iter().max_by_key(|(_, bytes)| bytes);
+        Query {
+            ids: self.needed.iter().map(|(id, _)| *id).collect(),
+            backwards: self
+                .needed
+                .iter()
+                .any(|(id, _)| largest.is_some_and(|it| it.0.time < id.time)),
+            ..Query::of(self.collection)
+        }
+    }
+}
+
+/// Answers a request, or begins a lookup for it.
+pub(super) fn begin(cx: &mut Effects<'_>, session: SessionId, request: &RoutedStanza) -> Outcome {
+    attempt(cx, session, request, &[], None)
+}
+
+/// Goes on with a request whose lookup has ended.
+pub(super) fn resume(cx: &mut Effects<'_>, lookup: &Lookup, answer: &Answer) {
+    let (session, request) = (lookup.session, lookup.request());
+    let outcome = match answer {
+        Ok(page) => attempt(cx, session, &request, &page.rows, Some(&lookup.query)),
+        Err(Failure::NotFound) => attempt(cx, session, &request, &[], Some(&lookup.query)),
+        Err(failure) => Outcome::Error((*failure).into()),
+    };
+    send(cx, session, &request, outcome);
+}
+
+/// Sends the last item of a node to a JID that the session serves.
+pub(super) fn send_last(
+    cx: &mut Effects<'_>,
+    session: SessionId,
+    to: &str,
+    owner: BareJid<'_>,
+    name: &str,
+) {
+    let attributes = [("from", to), ("to", owner.as_str()), ("type", "get")];
+    let request = RoutedStanza::made(
+        Kind::Iq,
+        &attributes,
+        &element(LAST).attr("node", name).empty(),
+    );
+    let outcome = begin(cx, session, &request);
+    send(cx, session, &request, outcome);
+}
+
+fn is_for_last(request: &RoutedStanza) -> bool {
+    request.payload().is_some_and(|(name, _)| name == LAST)
+}
+
+fn send(cx: &mut Effects<'_>, session: SessionId, request: &RoutedStanza, outcome: Outcome) {
+    let stanza = match outcome {
+        Outcome::Result(event) if is_for_last(request) => {
+            let addresses = request.to().zip(request.from());
+            addresses.map(|(owner, to)| message(cx, &owner, Some(&to), &event))
+        }
+        _ if is_for_last(request) => None,
+        Outcome::Result(payload) => request.result_reply(&payload),
+        Outcome::Error(condition) => request.error_reply(condition, None),
+        Outcome::Reply(stanza) | Outcome::Bounce(stanza) => Some(stanza),
+        Outcome::Queued | Outcome::Handled | Outcome::Discarded => None,
+    };
+    if let Some(stanza) = stanza {
+        cx.send(session, stanza);
+    }
+}
+
+fn attempt(
+    cx: &mut Effects<'_>,
+    session: SessionId,
+    request: &RoutedStanza,
+    found: &[Row],
+    asked: Option<&Query>,
+) -> Outcome {
+    let mut rows = Rows {
+        found,
+        ..Rows::default()
+    };
+    let payload = match answer(cx, request, &mut rows) {
+        Ok(payload) => payload,
+        Err(refusal) => return refusal.answer(request),
+    };
+    let missing = rows
+        .needed
+        .iter()
+        .map(|(_, bytes)| bytes)
+        .filter(|_| rows.is_incomplete);
+    if !cx.has_space_for_reply(session, (payload.len() + missing.sum::<usize>()) as u64) {
+        return Outcome::Error(StanzaCondition::ResourceConstraint);
+    }
+    if !rows.is_incomplete {
+        return Outcome::Result(payload);
+    }
+    match rows.query() {
+        query if asked == Some(&query) => {
+            let lost = Refusal::new(StanzaCondition::ItemNotFound);
+            lost.saying("the store has lost this item; its owner must publish it again")
+                .answer(request)
+        }
+        query => store::look_up(cx, session, request, query),
+    }
+}
+
+fn answer(router: &Router, request: &RoutedStanza, rows: &mut Rows<'_>) -> Result<Xml, Refusal> {
+    let to = request.to().and_then(|it| Jid::from_normalized(&it).ok());
+    let (to, from) = to.zip(request.from()).ok_or(StanzaCondition::BadRequest)?;
+    let (entity, payload) = to
+        .entity()
+        .zip(request.children().next())
+        .ok_or(StanzaCondition::BadRequest)?;
+    let (owner, reader) = match to.resource() {
+        _ if !router.is_service(to.domain()) => (entity, &*from),
+        None => return Ok(rooms::card(router, entity, rows)),
+        Some(nick) => (
+            rooms::user_of(router, entity, nick).ok_or(StanzaCondition::ItemNotFound)?,
+            STRANGER,
+        ),
+    };
+    match payload.name {
+        "vCard" => vcard::get(router, owner, reader, rows),
+        LAST => last_item(
+            router,
+            owner,
+            &payload.value("node").unwrap_or_default(),
+            reader,
+            rows,
+        ),
+        _ => items(router, owner, reader, &payload, rows),
+    }
+}
+
+fn items(
+    router: &Router,
+    owner: BareJid<'_>,
+    reader: &str,
+    pubsub: &Child<'_>,
+    rows: &mut Rows<'_>,
+) -> Result<Xml, Refusal> {
+    let action = pubsub.child("items").ok_or(StanzaCondition::BadRequest)?;
+    let name = action.value("node").unwrap_or_default();
+    let list = element("items").attr("node", &name);
+    let content = if name == bookmarks::LEGACY {
+        let storage = bookmarks::legacy_payload(router, owner, reader)?;
+        list.child(
+            element("item")
+                .attr("id", bookmarks::LEGACY_ID)
+                .child(storage),
+        )
+    } else {
+        let node = readable(router, owner, &name, reader)?;
+        let set = pubsub.children().find(|it| it.is("set", ns::RESULT_SET));
+        let (page, set) = page(&chosen(node, &action)?, set.as_ref())?;
+        let collection = directory(router, owner).collection();
+        let item = |it: &Item| {
+            element("item")
+                .attr("id", &it.id)
+                .child(rows.text(collection, &it.payload))
+        };
+        list.children(page.into_iter().map(item)) + set
+    };
+    Ok(element("pubsub").ns(PUBSUB).child(content))
+}
+
+/// The items that a request names, or the newest so many of them.
+fn chosen<'a>(node: &'a Node, action: &Child<'_>) -> Result<Vec<&'a Item>, Refusal> {
+    let ids: BTreeSet<_> = action.children().filter_map(|it| it.value("id")).collect();
+    let items = node
+        .items
+        .iter()
+        .filter(|it| ids.is_empty() || ids.contains(&*it.id));
+    let mut items: Vec<&Item> = items.collect();
+    let most = number(action.value("max_items").as_deref())?;
+    Ok(items.split_off(items.len().saturating_sub(most)))
+}
+
+/// The items that one lookup can bring, and the element that says which these are (XEP-0059). A plain request gets the newest ones,
+/// and no such element if it gets all.
+fn page<'a>(all: &[&'a Item], set: Option<&Child<'_>>) -> Result<(Vec<&'a Item>, Xml), Refusal> {
+    let text = |name: &str| set?.text_of(name);
+    let place = |id: String| {
+        all.iter()
+            .position(|it| it.id == id)
+            .ok_or(StanzaCondition::ItemNotFound)
+    };
+    let most = number(text("max").as_deref())?;
+    let start = text("after").map(place).transpose()?.map_or(0, |it| it + 1);
+    let end = text("before")
+        .filter(|it| !it.is_empty())
+        .map(place)
+        .transpose()?
+        .unwrap_or(all.len());
+    let between = all.get(start..end).unwrap_or_default().iter().copied();
+    let range = if set.is_none() || text("before").is_some() {
+        end - fitting(between.rev().take(most))..end
+    } else {
+        start..start + fitting(between.take(most))
+    };
+    let page = all.get(range.clone()).unwrap_or_default();
+    if set.is_none() && page.len() == all.len() {
+        return Ok((page.to_vec(), Xml::default()));
+    }
+    let ends = page.first().zip(page.last()).map(|(first, last)| {
+        element("first").attr("index", range.start).text(&first.id) + element("last").text(&last.id)
+    });
+    let content = ends.unwrap_or_default() + element("count").text(all.len());
+    Ok((
+        page.to_vec(),
+        element("set").ns(ns::RESULT_SET).child(content),
+    ))
+}
+
+/// How many of these items one page of the store has space for; at least one.
+fn fitting<'a>(items: impl Iterator<Item = &'a Item>) -> usize {
+    let (mut rows, mut bytes) = (0, 0);
+    let fits = |item: &&Item| {
+        rows += u32::from(item.inline().is_none());
+        bytes += item.stored_bytes();
+        rows <= 1 || rows <= PAGE_ROWS && bytes <= PAGE_BYTES as u64
+    };
+    items.take_while(fits).count()
+}
+
+/// A limit of a request, which may have none.
+fn number(text: Option<&str>) -> Result<usize, Refusal> {
+    let refusal =
+        Refusal::new(StanzaCondition::BadRequest).saying("the most items must be a number");
+    text.map_or(Ok(usize::MAX), |it| it.trim().parse().map_err(|_| refusal))
+}

@@ -1,0 +1,94 @@
+//! The errors of publish-subscribe (XEP-0060), with texts that say what to do.
+
+use crate::error::StanzaCondition;
+use crate::module::Outcome;
+use crate::stanza::RoutedStanza;
+use crate::xml::element;
+
+const ERRORS: &str = "http://jabber.org/protocol/pubsub#errors";
+
+/// Why a request fails.
+#[derive(Debug, Clone, Copy)]
+pub(in crate::modules) struct Refusal {
+    pub(in crate::modules) condition: StanzaCondition,
+    /// The condition of publish-subscribe, and the feature that it names.
+    detail: Option<(&'static str, Option<&'static str>)>,
+    text: Option<&'static str>,
+}
+
+impl Refusal {
+    pub(super) const ANONYMOUS: Self =
+        Self::new(StanzaCondition::NotAllowed).saying("anonymous users cannot store anything");
+    pub(super) const NO_INSTANT_NODES: Self =
+        Self::new(StanzaCondition::NotAcceptable).with("nodeid-required");
+    pub(super) const NO_OPTIONS: Self = Self::unsupported("subscription-options");
+    pub(super) const SERVER_FULL: Self =
+        Self::full("the server has no space at present; tell its administrator");
+    pub(super) const USER_FULL: Self =
+        Self::full("the account stores as much as it may; delete nodes or items");
+
+    pub(super) const fn new(condition: StanzaCondition) -> Self {
+        Self {
+            condition,
+            detail: None,
+            text: None,
+        }
+    }
+
+    pub(super) const fn bad(detail: &'static str) -> Self {
+        Self::new(StanzaCondition::BadRequest).with(detail)
+    }
+
+    pub(super) const fn full(text: &'static str) -> Self {
+        Self::new(StanzaCondition::ResourceConstraint).saying(text)
+    }
+
+    pub(super) const fn unacceptable(text: &'static str) -> Self {
+        Self::new(StanzaCondition::NotAcceptable).saying(text)
+    }
+
+    pub(super) const fn unsupported(feature: &'static str) -> Self {
+        Self {
+            detail: Some(("unsupported", Some(feature))),
+            ..Self::new(StanzaCondition::FeatureNotImplemented)
+        }
+    }
+
+    pub(super) const fn with(mut self, detail: &'static str) -> Self {
+        self.detail = Some((detail, None));
+        self
+    }
+
+    pub(super) const fn saying(mut self, text: &'static str) -> Self {
+        self.text = Some(text);
+        self
+    }
+
+    /// The same reason, as one for which publish-options are not met (XEP-0060, 7.1.5).
+    pub(super) const fn as_precondition(mut self) -> Self {
+        self.condition = StanzaCondition::Conflict;
+        self.with("precondition-not-met")
+    }
+
+    pub(super) fn answer(self, request: &RoutedStanza) -> Outcome {
+        let detail = self
+            .detail
+            .map(|(name, feature)| element(name).ns(ERRORS).attr_if("feature", feature).empty());
+        let error =
+            request.error_reply_with(self.condition, self.text, &detail.unwrap_or_default());
+        error.map_or(
+            Outcome::Discarded,
+            match self.condition {
+                // Clients ask for much that does not exist, and the ledger counts that as served.
+                StanzaCondition::ItemNotFound => Outcome::Reply,
+                _ => Outcome::Bounce,
+            },
+        )
+    }
+}
+
+impl From<StanzaCondition> for Refusal {
+    fn from(condition: StanzaCondition) -> Self {
+        Self::new(condition)
+    }
+}

@@ -1,0 +1,139 @@
+//! The vCard of a user (XEP-0054), which everybody may read.
+//!
+//! It is the item of a node without a name, and is kept without its photo. The photo is the user's avatar (XEP-0398), so it is stored once,
+//! and only those see it who may read that.
+
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
+use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
+
+use super::access::STRANGER;
+use super::bookmarks::parsed;
+use super::config::Config;
+use super::directory::bare;
+use super::publishing::{check_space, detached, put, remove_items};
+use super::reading::Rows;
+use super::{Refusal, Request, avatar, directory};
+use crate::error::StanzaCondition;
+use crate::jid::BareJid;
+use crate::router::{Effects, Router};
+use crate::tag::{Child, checked, first_tag};
+use crate::xml::{Xml, element};
+
+pub(in crate::modules) const VCARD: &str = "vcard-temp";
+/// The longest vCard without its photo. Both must come in one page of the store.
+const CARD_BYTES: usize = 128 << 10;
+
+/// The picture in a vCard.
+pub(super) struct Photo {
+    pub(super) media_type: String,
+    pub(super) base64: String,
+    pub(super) bytes: usize,
+    /// Its SHA-1 in hexadecimal (XEP-0153, 3.1).
+    pub(super) hash: String,
+}
+
+impl Photo {
+    /// The first picture that a vCard contains.
+    pub(super) fn of(card: &Child<'_>) -> Result<Option<Self>, Refusal> {
+        let Some(photo) = card.children().find(is_picture) else {
+            return Ok(None);
+        };
+        let base64: String = photo
+            .text_of("BINVAL")
+            .unwrap_or_default()
+            .split_ascii_whitespace()
+            .collect();
+        let refusal =
+            Refusal::new(StanzaCondition::BadRequest).saying("the BINVAL of PHOTO must be Base64");
+        let bytes = BASE64_STANDARD.decode(&base64).map_err(|_| refusal)?;
+        let hash = digest(&SHA1_FOR_LEGACY_USE_ONLY, &bytes);
+        let media_type = photo.text_of("TYPE").map(|it| it.trim().to_owned());
+        Ok((!bytes.is_empty()).then(|| Self {
+            media_type: media_type
+                .filter(|it| !it.is_empty())
+                .unwrap_or_else(|| "application/octet-stream".to_owned()),
+            base64,
+            bytes: bytes.len(),
+            hash: hash
+                .as_ref()
+                .iter()
+                .flat_map(|it| [it >> 4, it & 15])
+                .filter_map(|it| char::from_digit(it.into(), 16))
+                .collect(),
+        }))
+    }
+}
+
+/// Whether this is a photo, and no link to one.
+fn is_picture(child: &Child<'_>) -> bool {
+    child.name == "PHOTO" && child.child("EXTVAL").is_none()
+}
+
+pub(super) fn set(cx: &mut Effects<'_>, request: &Request<'_>) -> Result<Xml, Refusal> {
+    request.require_owner(cx)?;
+    let whole = detached(request.payload, &[checked(&request.iq.stanza.bytes)]);
+    let card = parsed(&whole).ok_or(StanzaCondition::BadRequest)?;
+    let (photo, text) = (Photo::of(&card)?, rebuilt(&card, |it| !is_picture(it), ""));
+    if text.len() > CARD_BYTES {
+        return Err(Refusal::unacceptable(
+            "a vCard may have 128 KiB beside its photo",
+        ));
+    }
+    let config = Config::for_node("");
+    check_space(cx, request.owner, ("", &config), "", &text)?;
+    let items = avatar::items_for(cx, request.owner, photo.as_ref())?;
+    put(cx, request.owner, ("", config), "", &text);
+    if items.is_empty() {
+        return Ok(Xml::default());
+    }
+    avatar::watch(cx, request.owner, avatar::METADATA, |cx| {
+        for (name, config, id, payload) in items {
+            put(cx, request.owner, (name, config), &id, &payload);
+        }
+        if photo.is_none() {
+            remove_items(cx, request.owner, avatar::DATA, |node| {
+                std::mem::take(&mut node.items)
+            });
+        }
+    });
+    Ok(Xml::default())
+}
+
+pub(super) fn get(
+    router: &Router,
+    owner: BareJid<'_>,
+    reader: &str,
+    rows: &mut Rows<'_>,
+) -> Result<Xml, Refusal> {
+    let all = directory(router, owner);
+    let card = all.node("").and_then(|it| it.items.last());
+    let card = card.map(|it| rows.text(all.collection(), &it.payload));
+    let photo = avatar::visible(router, owner, reader).map(|(media_type, item)| {
+        let data = rows.text(all.collection(), &item.payload);
+        let base64 = parsed(&data).map(|it| it.text()).unwrap_or_default();
+        element("PHOTO").child(element("TYPE").text(media_type) + element("BINVAL").text(base64))
+    });
+    // The same as for a user who does not exist (XEP-0054, 3.3).
+    if card.is_none() && photo.is_none() && reader != STRANGER && bare(reader) != owner.as_str() {
+        return Err(StanzaCondition::ServiceUnavailable.into());
+    }
+    Ok(match card.as_deref().and_then(parsed) {
+        Some(card) => Xml::checked(&rebuilt(&card, |_| true, &photo.unwrap_or_default())),
+        None => element("vCard").ns(VCARD).children(photo),
+    })
+}
+
+/// An element with the children that are `kept`, and `more`.
+fn rebuilt(card: &Child<'_>, kept: impl Fn(&Child<'_>) -> bool, more: &str) -> String {
+    let tag = first_tag(card.whole)
+        .trim_end_matches('>')
+        .trim_end_matches('/');
+    let name = tag
+        .trim_start_matches('<')
+        .split_ascii_whitespace()
+        .next()
+        .unwrap_or_default();
+    let children: String = card.children().filter(kept).map(|it| it.whole).collect();
+    [tag, ">", &children, more, "</", name, ">"].concat()
+}

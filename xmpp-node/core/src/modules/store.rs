@@ -1,0 +1,332 @@
+//! The replicated side of the *store*, which holds what grows for years: messages, items of PEP, and files. `apply` never reads it.
+//!
+//! - Modules append numbered [`Record`]s to the *journal*. Each node's store takes them in order, and remembers the last number, its
+//!   *cursor*. The leader trims the journal up to what enough stores have synced. So each record is in the journal or in a store.
+//! - A module that needs rows begins a [`Lookup`]. The node of the client that has asked reads a store and proposes the answer, which the
+//!   module gets as [`Event::Answered`]. The first answer counts.
+//!
+//! Bounds: the budget of this module bounds the journal, and a session has at most [`LOOKUPS`] lookups.
+
+mod access;
+mod model;
+mod query;
+mod record;
+
+use std::collections::{BTreeMap, VecDeque};
+
+use serde::{Deserialize, Serialize};
+use siphasher::sip128::SipHasher24;
+
+pub(super) use self::access::{
+    append, has_space, is_on, look_up, new_collection, reply, row_id, secret,
+};
+pub use self::model::Model;
+pub use self::query::{Answer, Failure, PAGE_BYTES, PAGE_ROWS, Page, Query};
+pub use self::record::{Change, Collection, Content, Data, Record, Row, RowId};
+use crate::module::{Event, Module, Stored};
+use crate::router::{
+    Budget, ConfigureError, Digest, Effects, Level, ModuleCommand, Router, SessionId,
+    checksum_numbers,
+};
+use crate::stanza::{Kind, RoutedStanza};
+
+/// The most lookups of one session. A client that starts asks for the avatars and keys of all its contacts at once.
+const LOOKUPS: usize = 1024;
+/// The bytes that a lookup counts for, besides its request.
+const LOOKUP_BYTES: u64 = 256;
+
+/// More records and collections than a lost majority can have had beyond its survivor.
+const LEAP: u64 = 1 << 32;
+
+#[derive(Clone, Copy)]
+pub(crate) struct Store(());
+
+const THIS: Store = Store(());
+
+/// The settings of the store.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Settings {
+    /// A random number, which makes ids unpredictable.
+    pub key: u128,
+    /// Where the rows are, in a form that only nodes read; empty for the embedded store of each node.
+    pub backend: Vec<u8>,
+}
+
+impl Settings {
+    /// The command that drops the records up to this number, unless the rows have moved by then.
+    #[must_use]
+    pub fn trim(backend: &[u8], last: u64) -> Command {
+        match backend {
+            [] => Command::Trim(last),
+            _ => Command::TrimFor(SipHasher24::new().hash(backend).as_u128(), last),
+        }
+    }
+}
+
+/// The commands of this module.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Command {
+    /// Switches the store on, for ever, with this key. It has no effect on a cluster that has a store.
+    Start(u128),
+    /// Replaces [`Settings::backend`], if that still is the first of these.
+    SetBackend(Vec<u8>, Vec<u8>),
+    /// Drops the records up to this number from the journal, while [`Settings::backend`] is empty.
+    Trim(u64),
+    /// Ends the lookup of a session that has this number.
+    Answer(SessionId, u64, Answer),
+    /// As [`Self::Trim`], while [`Settings::backend`] has this hash. What one database has synced, the next one may lack.
+    TrimFor(u128, u64),
+    /// As [`Self::SetBackend`], for a database with this cursor. It is refused if the journal has dropped more.
+    Switch(Vec<u8>, Vec<u8>, u64),
+}
+
+impl From<Command> for crate::router::Command<'static> {
+    fn from(command: Command) -> Self {
+        ModuleCommand::wrap::<Store>(&command)
+    }
+}
+
+/// A request of a client that waits for rows.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Lookup {
+    /// The session that has asked. Its node answers.
+    pub session: SessionId,
+    /// The cursor that a store needs to answer.
+    pub cursor: u64,
+    /// The rows that are wanted.
+    pub query: Query,
+    request: (u32, Data),
+}
+
+impl Lookup {
+    /// The IQ of the client.
+    pub(super) fn request(&self) -> RoutedStanza {
+        RoutedStanza::restored(Kind::Iq, self.request.0, self.request.1.0.to_vec())
+    }
+
+    fn size(&self) -> u64 {
+        LOOKUP_BYTES + 2 * self.request.1.0.len() as u64
+    }
+}
+
+/// The journal, and the lookups that wait.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Journal {
+    settings: Option<Settings>,
+    trimmed: u64,
+    last: u64,
+    erased_at: u64,
+    records: VecDeque<Record>,
+    lookups: BTreeMap<(SessionId, u64), Lookup>,
+    /// The last numbers that a collection and a lookup have got.
+    counters: (u64, u64),
+    /// The highest time in an id. The clock of a new leader may be behind.
+    time: u64,
+    bytes: u64,
+    checksum: u64,
+}
+
+/// The journal.
+#[must_use]
+pub fn journal(router: &Router) -> &Journal {
+    router.state(THIS)
+}
+
+/// How full the journal is.
+#[must_use]
+pub fn budget(router: &Router) -> Budget {
+    router.budget(THIS)
+}
+
+impl Journal {
+    /// The settings; `None` if the cluster has no store.
+    #[must_use]
+    pub fn settings(&self) -> Option<&Settings> {
+        self.settings.as_ref()
+    }
+
+    /// The number of the last record that was dropped. A store with a lower cursor has a gap.
+    #[must_use]
+    pub fn trimmed(&self) -> u64 {
+        self.trimmed
+    }
+
+    /// The number of the last record. The first one is 1. After a recovery, many numbers are left out.
+    #[must_use]
+    pub fn last(&self) -> u64 {
+        self.last
+    }
+
+    /// The index of the entry at which the journal last dropped the erasure of a whole collection, and with it the rows.
+    #[must_use]
+    pub fn erased_at(&self) -> u64 {
+        self.erased_at
+    }
+
+    /// The records after a cursor that the journal still has.
+    pub fn after(&self, cursor: u64) -> impl Iterator<Item = &Record> {
+        self.records
+            .range(self.records.partition_point(|it| it.number <= cursor)..)
+    }
+
+    /// The lookups that wait, with their numbers.
+    pub fn lookups(&self) -> impl ExactSizeIterator<Item = (u64, &Lookup)> {
+        self.lookups
+            .iter()
+            .map(|((_, number), lookup)| (*number, lookup))
+    }
+
+    /// The number of the last lookup that has begun.
+    #[must_use]
+    pub fn lookups_begun(&self) -> u64 {
+        self.counters.1
+    }
+
+    /// The sessions that have lookups.
+    pub fn asking(&self) -> impl Iterator<Item = SessionId> {
+        let first = self.lookups.keys().next();
+        let next = |(session, _): &&(SessionId, u64)| {
+            self.lookups
+                .range((*session, u64::MAX)..)
+                .next()
+                .map(|(key, _)| key)
+        };
+        std::iter::successors(first, next).map(|(session, _)| *session)
+    }
+
+    /// The first lookup of a session that has a higher number than `after`, with its number.
+    #[must_use]
+    pub fn next_lookup(&self, session: SessionId, after: u64) -> Option<(u64, &Lookup)> {
+        let mut later = self
+            .lookups
+            .range((session, after + 1)..=(session, u64::MAX));
+        later.next().map(|((_, number), lookup)| (*number, lookup))
+    }
+
+    fn lookups_of(&self, session: SessionId) -> impl Iterator<Item = u64> {
+        self.lookups
+            .range((session, 0)..=(session, u64::MAX))
+            .map(|((_, number), _)| *number)
+    }
+
+    fn end_lookup(&mut self, session: SessionId, number: u64) -> Option<Lookup> {
+        let lookup = self.lookups.remove(&(session, number))?;
+        self.bytes -= lookup.size();
+        Some(lookup)
+    }
+}
+
+impl Stored for Journal {
+    fn size(&self) -> u64 {
+        self.bytes
+    }
+
+    fn checksum(&self) -> u64 {
+        let (collections, lookups) = self.counters;
+        self.settings.as_ref().map_or(0, |_| {
+            checksum_numbers([
+                self.trimmed,
+                self.last,
+                self.erased_at,
+                collections,
+                lookups,
+                self.time,
+                self.bytes,
+                self.checksum,
+            ])
+        })
+    }
+}
+
+impl Module for Store {
+    const SINCE: Level = Level::V0_3;
+    const HAS_BUDGET: bool = true;
+
+    type State = Journal;
+    type User = ();
+    type Session = ();
+    type Command = Command;
+
+    fn on(cx: &mut Effects<'_>, event: Event<'_>) {
+        match event {
+            Event::Unavailable(session, None) => {
+                for number in journal(cx).lookups_of(session).collect::<Vec<_>>() {
+                    cx.change_state(THIS, |it| it.end_lookup(session, number));
+                }
+            }
+            Event::BridgeGone(_) => end_orphans(cx),
+            _ => {}
+        }
+    }
+
+    fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
+        match command {
+            Command::Start(key) => cx.change_state(THIS, |it| {
+                it.settings.get_or_insert(Settings {
+                    key,
+                    backend: Vec::new(),
+                });
+            }),
+            Command::Switch(_, _, cursor) if cursor < journal(cx).trimmed => {
+                return Err(ConfigureError::Changed);
+            }
+            Command::Trim(last) | Command::TrimFor(_, last)
+                if journal(cx)
+                    .settings
+                    .as_ref()
+                    .is_some_and(|it| Settings::trim(&it.backend, last) != command) => {}
+            Command::SetBackend(expected, new) | Command::Switch(expected, new, _) => cx
+                .change_state(THIS, |it| {
+                    let settings = it.settings.as_mut().filter(|it| it.backend == expected);
+                    settings
+                        .map(|it| it.backend = new)
+                        .ok_or(ConfigureError::Changed)
+                })?,
+            Command::Trim(last) | Command::TrimFor(_, last) => {
+                end_orphans(cx);
+                let (index, _) = cx.position();
+                cx.change_state(THIS, |it| {
+                    it.trimmed = last.clamp(it.trimmed, it.last);
+                    while let Some(record) = it.records.pop_front_if(|record| record.number <= last)
+                    {
+                        it.bytes -= record.size();
+                        if let Change::EraseAll(_) = record.change {
+                            it.erased_at = index;
+                        }
+                    }
+                });
+            }
+            Command::Answer(session, number, answer) => {
+                if let Some(lookup) = cx.change_state(THIS, |it| it.end_lookup(session, number)) {
+                    cx.emit(Event::Answered(&lookup, &answer));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn digest_configuration(journal: &Journal, digest: &mut Digest) {
+        journal.settings.iter().for_each(|it| digest.add(it));
+    }
+}
+
+/// The cluster goes on with one copy of the state. A store may have later records, so their numbers and collections are not used again.
+pub(crate) fn leap(cx: &mut Effects<'_>) {
+    if is_on(cx) {
+        cx.change_state(THIS, |it| {
+            it.last += LEAP;
+            it.counters.0 += LEAP;
+        });
+    }
+}
+
+/// Ends the lookups of sessions that have ended. No event tells of the end of one session of a shared bridge.
+fn end_orphans(cx: &mut Effects<'_>) {
+    let all = journal(cx).lookups.keys().copied();
+    for (session, number) in all
+        .filter(|(session, _)| cx.session(*session).is_none())
+        .collect::<Vec<_>>()
+    {
+        cx.change_state(THIS, |it| it.end_lookup(session, number));
+    }
+}

@@ -1,0 +1,174 @@
+//! What the journal says to a store.
+
+use std::fmt;
+use std::str::FromStr;
+
+use bytes::Bytes;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+use crate::router::checksum_numbers;
+
+/// The bytes that a record counts for, besides the texts of its row.
+const OVERHEAD: u64 = 128;
+
+/// One change of a store.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Record {
+    /// Its place in the journal.
+    pub number: u64,
+    /// The change.
+    pub change: Change,
+}
+
+/// What a record does. An erasure concerns only the rows of earlier records.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Change {
+    /// Adds a row, whose id is new in its collection.
+    Put(Collection, Row),
+    /// Erases the rows with this time whose tags are in this range, both ends included.
+    Erase(Collection, RowId, u64),
+    /// Erases all rows of a collection, which gets no more.
+    EraseAll(Collection),
+    /// Erases all rows of this content whose time is lower.
+    Expire(Content, u64),
+}
+
+/// What the rows of a collection are.
+#[derive(
+    Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
+)]
+pub enum Content {
+    /// The archive of a user or a room.
+    #[default]
+    Messages,
+    /// Items of PEP, and vCards.
+    Items,
+    /// Parts of uploaded files.
+    Files,
+}
+
+/// The rows of one content that one user or room has. They are ordered by the time of their ids, then by the numbers of their records.
+#[derive(
+    Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
+)]
+pub struct Collection {
+    /// What its rows are.
+    pub content: Content,
+    /// Its number, which no other collection of any content ever has.
+    pub number: u64,
+}
+
+/// A row.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Row {
+    /// Its id.
+    pub id: RowId,
+    /// The JID of the other party, or what else its module selects by.
+    pub peer: String,
+    /// Its content.
+    pub data: Data,
+}
+
+/// The id of a row. Its time finds the row without a second index, and its tag makes it unpredictable.
+#[derive(
+    Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
+)]
+pub struct RowId {
+    /// When the row was accepted, in milliseconds since 1970; below 2^48.
+    pub time: u64,
+    /// Tells the rows of one time apart.
+    pub tag: u64,
+}
+
+/// Bytes that are encoded as a whole.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Data(pub Bytes);
+
+impl Record {
+    /// The bytes that it counts for.
+    #[must_use]
+    pub fn size(&self) -> u64 {
+        match &self.change {
+            Change::Put(_, row) => OVERHEAD + (row.peer.len() + row.data.0.len()) as u64,
+            Change::Erase(..) | Change::EraseAll(_) | Change::Expire(..) => OVERHEAD,
+        }
+    }
+
+    /// Of the text only the length is included, because its place in the log determines it.
+    pub(super) fn checksum(&self) -> u64 {
+        checksum_numbers(match &self.change {
+            Change::Put(collection, row) => {
+                [self.size(), collection.number, row.id.time, row.id.tag]
+            }
+            Change::Erase(collection, id, last) => [*last, collection.number, id.time, id.tag],
+            Change::EraseAll(collection) => [1, collection.number, 0, 0],
+            Change::Expire(content, time) => [2, *content as u64, *time, 0],
+        })
+    }
+}
+
+impl Change {
+    /// Erases one row.
+    #[must_use]
+    pub const fn erase(collection: Collection, id: RowId) -> Self {
+        Self::Erase(collection, id, id.tag)
+    }
+
+    /// Whether it erases a row that an earlier record has added.
+    #[must_use]
+    pub fn erases(&self, collection: Collection, id: RowId) -> bool {
+        match *self {
+            Self::Put(..) => false,
+            Self::Erase(of, first, last) => {
+                of == collection && id.time == first.time && (first.tag..=last).contains(&id.tag)
+            }
+            Self::EraseAll(of) => of == collection,
+            Self::Expire(content, time) => content == collection.content && id.time < time,
+        }
+    }
+}
+
+impl fmt::Display for RowId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:012x}{:016x}", self.time, self.tag)
+    }
+}
+
+impl FromStr for RowId {
+    type Err = ();
+
+    fn from_str(text: &str) -> Result<Self, ()> {
+        let is_id = text.len() == 28
+            && text
+                .bytes()
+                .all(|it| matches!(it, b'0'..=b'9' | b'a'..=b'f'));
+        let both = u128::from_str_radix(text, 16)
+            .ok()
+            .filter(|_| is_id)
+            .ok_or(())?;
+        Ok(Self {
+            time: (both >> 64) as u64,
+            tag: both as u64,
+        })
+    }
+}
+
+impl Data {
+    /// A copy, which keeps no entry of the log in memory.
+    #[must_use]
+    pub fn copied(bytes: &[u8]) -> Self {
+        Self(Bytes::copy_from_slice(bytes))
+    }
+}
+
+impl Serialize for Data {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_bytes(&self.0)
+    }
+}
+
+impl<'de> Deserialize<'de> for Data {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        <&[u8]>::deserialize(deserializer).map(Self::copied)
+    }
+}

@@ -1,0 +1,250 @@
+//! HTTP File Upload (XEP-0363): slots, quotas and expiry. The service of a domain is at `upload.` before it.
+//!
+//! The state has no entry for a file. A file is a [`Head`] in its user's collection, which the [`FileId`] in its URL finds. Its content
+//! is in further rows, which a node proposes one by one, or in a bucket. Only nodes have the key of the bucket, so the leader signs the
+//! URL of a slot, and does each [`Deletion`].
+//!
+//! Quotas and expiry count by days in UTC, so the state has one number for each day, and one for each user and day.
+
+mod file;
+mod service;
+mod slots;
+mod usage;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+pub use self::file::{FileId, Head, Keys, PART_BYTES};
+pub(super) use self::service::listed;
+pub use self::slots::{ATTEMPTS, SLOT_SECONDS, Slot};
+pub use self::usage::Deletion;
+use self::usage::{DAY, Day, Usage};
+use super::store::{self, Content, Data};
+use crate::jid::BareJid;
+use crate::module::{Envelope, Event, Module, Outcome, Stored};
+use crate::router::{
+    ConfigureError, Digest, Effects, Level, ModuleCommand, Router, checksum_numbers,
+};
+
+/// The bytes that an entry for a day counts for.
+const DAY_BYTES: u64 = 24;
+
+#[derive(Clone, Copy)]
+pub(crate) struct Upload(());
+
+const THIS: Upload = Upload(());
+
+/// What administrators have set.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Settings {
+    /// The URL below which `/upload` is, without a slash at its end.
+    pub url: String,
+    /// The largest file.
+    pub file_bytes: u64,
+    /// What one user may upload in a day.
+    pub daily_bytes: u64,
+    /// What the files in the store, or those in the bucket, may take together.
+    pub total_bytes: u64,
+    /// The whole days for which a file stays.
+    pub days: u32,
+    /// Whether new files go to a bucket.
+    pub has_bucket: bool,
+    /// The settings as they were given, with the key of the bucket. Only nodes can read them.
+    pub sealed: Vec<u8>,
+}
+
+/// The commands of this module.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Command {
+    /// Grants slots with these settings, if the cluster has a store. The first such command also sets the [`Keys`].
+    Set(Settings, Keys),
+    /// Grants no more slots. The files stay until they expire.
+    Stop,
+    /// Begins the attempt with this number to fill a slot, if it is the next one. It ends the attempt before.
+    Begin(FileId, u8),
+    /// Adds the part with this index, if it is the next one of this attempt. The last part finishes the file.
+    Part(FileId, u8, u16, Data),
+    /// Answers the request for a slot in the bucket with this URL for the PUT.
+    Sign(FileId, String),
+    /// The bucket no longer has these objects.
+    Deleted(Deletion),
+}
+
+impl From<Command> for crate::router::Command<'static> {
+    fn from(command: Command) -> Self {
+        ModuleCommand::wrap::<Upload>(&command)
+    }
+}
+
+/// The state of the whole cluster.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Uploads {
+    is_on: bool,
+    /// They stay when upload is switched off, since files still expire.
+    settings: Option<Settings>,
+    keys: Keys,
+    /// [`Settings::sealed`] of the last settings with a bucket, for as long as that has files.
+    bucket: Option<Vec<u8>>,
+    slots: BTreeMap<FileId, Slot>,
+    slot_bytes: u64,
+    /// No slot ends before this time.
+    slots_due: u64,
+    days: BTreeMap<u32, Day>,
+    /// The files of all earlier days are erased.
+    first_day: u32,
+    deletions: BTreeSet<Deletion>,
+    parts: u64,
+}
+
+/// The state.
+#[must_use]
+pub fn uploads(router: &Router) -> &Uploads {
+    router.state(THIS)
+}
+
+/// Whether the journal has space for a part now.
+#[must_use]
+pub fn takes_part(router: &Router) -> bool {
+    store::has_space(router, Content::Files, PART_BYTES)
+}
+
+impl Uploads {
+    /// The settings, while slots are granted.
+    #[must_use]
+    pub fn settings(&self) -> Option<&Settings> {
+        self.settings.as_ref().filter(|_| self.is_on)
+    }
+
+    /// The keys, if upload was ever switched on.
+    #[must_use]
+    pub fn keys(&self) -> Option<Keys> {
+        self.settings.as_ref().map(|_| self.keys)
+    }
+
+    /// The sealed settings that name the bucket, while it takes or has files.
+    #[must_use]
+    pub fn bucket(&self) -> Option<&[u8]> {
+        self.bucket.as_deref()
+    }
+
+    /// The slots that wait for their files or for their signatures.
+    #[must_use]
+    pub fn slots(&self) -> &BTreeMap<FileId, Slot> {
+        &self.slots
+    }
+
+    /// What is still to be deleted in the bucket.
+    #[must_use]
+    pub fn deletions(&self) -> &BTreeSet<Deletion> {
+        &self.deletions
+    }
+
+    /// The number of all parts that were ever taken. Nodes pace themselves by it.
+    #[must_use]
+    pub fn parts(&self) -> u64 {
+        self.parts
+    }
+
+    /// The bytes of all files and slots in the bucket, or in the store.
+    #[must_use]
+    pub fn bytes(&self, in_bucket: bool) -> u64 {
+        let days = self.days.values();
+        days.map(|it| it.bytes[usize::from(in_bucket)]).sum()
+    }
+
+    fn forget_unused_bucket(&mut self) {
+        let is_used = self.settings().is_some_and(|it| it.has_bucket)
+            || !self.deletions.is_empty()
+            || self.days.values().any(|it| it.has_objects);
+        self.bucket.take_if(|_| !is_used);
+    }
+}
+
+impl Stored for Uploads {
+    fn size(&self) -> u64 {
+        self.slot_bytes + DAY_BYTES * (self.days.len() + self.deletions.len()) as u64
+    }
+
+    fn checksum(&self) -> u64 {
+        self.settings.as_ref().map_or(0, |_| {
+            let last = self.days.values().next_back().map_or([0; 2], |it| it.bytes);
+            let first_day = self.first_day.into();
+            checksum_numbers([
+                self.size(),
+                self.slots_due,
+                first_day,
+                self.parts,
+                last[0],
+                last[1],
+            ])
+        })
+    }
+}
+
+impl Module for Upload {
+    const SINCE: Level = Level::V0_3;
+    const XEPS: &[(u16, &str)] = &[(363, "HTTP File Upload")];
+    const HAS_BUDGET: bool = true;
+
+    type State = Uploads;
+    type User = Usage;
+    type Session = ();
+    type Command = Command;
+
+    fn outbound(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
+        service::answer(cx, envelope)
+    }
+
+    fn on(cx: &mut Effects<'_>, event: Event<'_>) {
+        if matches!(event, Event::Tick) {
+            slots::expire(cx);
+            usage::expire(cx);
+        }
+    }
+
+    fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
+        match command {
+            Command::Set(..) if !store::is_on(cx) => return Err(ConfigureError::Unknown),
+            Command::Set(settings, keys) => cx.change_state(THIS, |it| {
+                it.keys = it.keys().unwrap_or(keys);
+                if settings.has_bucket {
+                    it.bucket = Some(settings.sealed.clone());
+                }
+                (it.is_on, it.settings) = (true, Some(settings));
+                it.forget_unused_bucket();
+            }),
+            Command::Stop => cx.change_state(THIS, |it| {
+                it.is_on = false;
+                it.settings.iter_mut().for_each(|it| it.sealed.clear());
+                it.forget_unused_bucket();
+            }),
+            Command::Begin(file, attempt) => slots::begin(cx, file, attempt)?,
+            Command::Part(file, attempt, index, data) => {
+                slots::take_part(cx, file, (attempt, index), data)?;
+            }
+            Command::Sign(file, url) => slots::sign(cx, file, &url)?,
+            Command::Deleted(deletion) => cx.change_state(THIS, |it| {
+                it.deletions.remove(&deletion);
+                it.forget_unused_bucket();
+            }),
+        }
+        Ok(())
+    }
+
+    fn user_removed(cx: &mut Effects<'_>, _: BareJid<'_>, usage: Usage) {
+        usage::erase(cx, &usage);
+    }
+
+    fn deadline(state: &Uploads) -> Option<u64> {
+        let days = u64::from(state.settings.as_ref()?.days);
+        let oldest = state.days.keys().next();
+        let files = oldest.map(|day| (u64::from(*day) + days + 1) * DAY);
+        let slots = (!state.slots.is_empty()).then_some(state.slots_due);
+        files.into_iter().chain(slots).min()
+    }
+
+    fn digest_configuration(state: &Uploads, digest: &mut Digest) {
+        state.settings().into_iter().for_each(|it| digest.add(it));
+    }
+}

@@ -1,0 +1,163 @@
+//! The service at `upload.` before each domain of users: its discovery, and requests for slots (XEP-0363, 3 to 5).
+//!
+//! A bridge, rooms or users that have that domain come first, so an administrator can keep a service of another maker.
+
+use super::slots::{self, USER_SLOTS};
+use super::usage::{self, DAY, day_of};
+use super::{FileId, Head, Settings, THIS, takes_part, uploads};
+use crate::data_form::{DataForm, Field};
+use crate::error::StanzaCondition;
+use crate::module::{Envelope, Outcome};
+use crate::modules::disco::features;
+use crate::ns;
+use crate::router::{Effects, Router};
+use crate::stanza::{Kind, RoutedStanza};
+use crate::xml::{Xml, element};
+
+pub(super) const NS: &str = "urn:xmpp:http:upload:0";
+const LABEL: &str = "upload.";
+/// The longest request. That for a slot in the bucket is kept until it is signed.
+const REQUEST_BYTES: usize = 8 << 10;
+
+/// The condition, the text and the further element of an error.
+struct Refusal(StanzaCondition, &'static str, Xml);
+
+/// The service that a domain of users lists in service discovery.
+pub(in crate::modules) fn listed(router: &Router, domain: &str) -> Option<String> {
+    uploads(router).settings()?;
+    Some(format!("{LABEL}{domain}")).filter(|it| is_served(router, it))
+}
+
+fn is_served(router: &Router, name: &str) -> bool {
+    let above = name.strip_prefix(LABEL);
+    above.is_some_and(|it| router.is_local(it)) && !router.is_domain_taken(name)
+}
+
+/// Answers a stanza, if it goes to the service.
+pub(super) fn answer(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
+    let settings = uploads(cx)
+        .settings()
+        .filter(|_| is_served(cx, envelope.domain))?;
+    let stanza = envelope.stanza;
+    let is_get = stanza.kind == Kind::Iq
+        && stanza.stanza_type().as_deref() == Some("get")
+        && stanza.to().as_deref() == Some(envelope.domain);
+    let (name, namespace) = stanza.payload().filter(|_| is_get).unwrap_or_default();
+    Some(match (name, namespace.as_deref().unwrap_or_default()) {
+        ("query", ns::DISCO_INFO | ns::DISCO_ITEMS)
+            if stanza.payload_attribute("node").is_some() =>
+        {
+            Outcome::Error(StanzaCondition::ItemNotFound)
+        }
+        ("query", ns::DISCO_INFO) => Outcome::Result(describe(settings)),
+        ("query", ns::DISCO_ITEMS) => Outcome::Result(element("query").ns(ns::DISCO_ITEMS).empty()),
+        ("request", NS) => {
+            let settings = settings.clone();
+            request(cx, envelope, &settings).unwrap_or_else(|Refusal(condition, text, more)| {
+                let error = stanza.error_reply_with(condition, Some(text), &more);
+                error.map_or(Outcome::Discarded, Outcome::Bounce)
+            })
+        }
+        _ => Outcome::Error(StanzaCondition::ServiceUnavailable),
+    })
+}
+
+fn describe(settings: &Settings) -> Xml {
+    let identity = element("identity")
+        .attr("category", "store")
+        .attr("type", "file");
+    let size = Field::new("max-file-size", "text-single", "").value(settings.file_bytes);
+    element("query").ns(ns::DISCO_INFO).children([
+        identity.attr("name", "HTTP File Upload").empty(),
+        features([ns::DISCO_INFO, ns::DISCO_ITEMS, NS]),
+        DataForm::result(NS).with([size]).xml(),
+    ])
+}
+
+fn request(
+    cx: &mut Effects<'_>,
+    envelope: &Envelope<'_>,
+    settings: &Settings,
+) -> Result<Outcome, Refusal> {
+    let refusal = |condition, text| Refusal(condition, text, Xml::default());
+    let forbidden = || {
+        refusal(
+            StanzaCondition::Forbidden,
+            "only registered users may upload files",
+        )
+    };
+    let is_registered = envelope.from_client && !cx.is_temporary(envelope.sender);
+    let jid = cx
+        .jid_of(envelope.sender)
+        .filter(|_| is_registered)
+        .ok_or_else(forbidden)?;
+    let user = jid.entity().ok_or_else(forbidden)?;
+    let head = read(envelope.stanza, settings)?;
+
+    let state = uploads(cx);
+    // A clock that went back must not add to a day that has expired.
+    let time = cx.now().max(u64::from(state.first_day) * DAY);
+    let (day, own) = (
+        day_of(time),
+        cx.user_state(THIS, user).ok_or_else(forbidden)?,
+    );
+    let wait = |text| refusal(StanzaCondition::ResourceConstraint, text);
+    if own.bytes_of(day).saturating_add(head.size) > settings.daily_bytes {
+        let tomorrow =
+            jiff::Timestamp::from_millisecond(((u64::from(day) + 1) * DAY).cast_signed());
+        let retry = element("retry")
+            .ns(NS)
+            .attr("stamp", tomorrow.unwrap_or(jiff::Timestamp::MAX));
+        let text = "you have reached your quota for today";
+        return Err(Refusal(
+            StanzaCondition::ResourceConstraint,
+            text,
+            retry.empty(),
+        ));
+    }
+    if state.bytes(head.in_bucket).saturating_add(head.size) > settings.total_bytes {
+        return Err(wait("the server has no space for further files"));
+    }
+    if state.slots.range(FileId::all_of(own.collection())).count() >= USER_SLOTS {
+        return Err(wait("too many of your uploads are not finished"));
+    }
+    // A slot in the store waits for space part by part.
+    if cx.budget(THIS).is_full() || head.in_bucket && !takes_part(cx) {
+        return Err(wait("the server is too busy for further files"));
+    }
+    let file = usage::add(cx, user, time, &head).ok_or_else(forbidden)?;
+    Ok(slots::grant(cx, envelope, user, file, head))
+}
+
+fn read(stanza: &RoutedStanza, settings: &Settings) -> Result<Head, Refusal> {
+    let bad = |text| Refusal(StanzaCondition::BadRequest, text, Xml::default());
+    if stanza.bytes.len() > REQUEST_BYTES {
+        return Err(bad("the request must have at most 8 KiB"));
+    }
+    let name = stanza
+        .payload_attribute("filename")
+        .filter(|it| !it.is_empty());
+    let name = name.ok_or_else(|| bad("filename must not be empty"))?;
+    let size = stanza
+        .payload_attribute("size")
+        .and_then(|it| it.trim().parse::<u128>().ok());
+    let size = size
+        .filter(|it| *it > 0)
+        .ok_or_else(|| bad("size must be a positive number"))?;
+    if size > settings.file_bytes.into() {
+        let most = element("max-file-size").text(settings.file_bytes);
+        let more = element("file-too-large").ns(NS).child(most);
+        return Err(Refusal(
+            StanzaCondition::NotAcceptable,
+            "the file is too large",
+            more,
+        ));
+    }
+    let content_type = stanza.payload_attribute("content-type");
+    Ok(Head::new(
+        &name,
+        content_type.as_deref(),
+        size as u64,
+        settings.has_bucket,
+    ))
+}

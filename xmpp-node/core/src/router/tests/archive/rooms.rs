@@ -1,0 +1,116 @@
+//! The archives of rooms, and moderation.
+
+use super::*;
+
+#[test]
+fn a_room_archives_under_the_delivered_id_and_names_real_jids_only_if_all_see_them() {
+    let mut chat = Chat::new();
+    chat.chat("bob", "hidden");
+    chat.say(
+        "bob",
+        "message",
+        &format!(
+            "to='{ROOM}' type='groupchat'><composing xmlns='{}'/>",
+            ns::CHAT_STATES
+        ),
+    );
+    let mut delivered = ids_by(ROOM, &chat.take("ann"));
+    chat.configure("ann", &[("whois", "anyone")]);
+    chat.chat("ann", "open");
+    delivered.extend(ids_by(ROOM, &chat.take("ann")));
+    let found = chat.query("cat", ROOM, &[], "");
+    assert_eq!(
+        (found.bodies, found.ids),
+        (vec!["hidden".to_owned(), "open".to_owned()], delivered)
+    );
+    assert!(found.text.contains(&format!("jid='{}'", full("ann"))) && !found.text.contains(BOB));
+    assert_eq!(
+        chat.query("cat", ROOM, &[("with", &format!("{ROOM}/bob"))], "")
+            .bodies,
+        ["hidden"]
+    );
+    assert!(chat.all("bob").ids.is_empty());
+}
+
+#[test]
+fn only_those_who_could_enter_a_room_read_its_archive() {
+    let affiliation = |it: &str| format!("<item jid='cat@example.test' affiliation='{it}'/>");
+    for (fields, item, may) in [
+        (&[][..], "none", true),
+        (&[], "outcast", false),
+        (&[("membersonly", "1")], "none", false),
+        (&[("membersonly", "1")], "member", true),
+        (
+            &[("passwordprotectedroom", "1"), ("roomsecret", "s")],
+            "member",
+            false,
+        ),
+    ] {
+        let mut chat = Chat::new();
+        chat.chat("ann", "text");
+        chat.configure("ann", fields);
+        chat.administrate("ann", &affiliation(item));
+        let found = chat.query("cat", ROOM, &[], "");
+        assert_eq!(
+            (found.ids.len() == 1, found.text.contains("forbidden")),
+            (may, !may),
+            "{fields:?} {item}"
+        );
+        assert_eq!(chat.query("ann", ROOM, &[], "").ids.len(), 1);
+    }
+}
+
+#[test]
+fn the_archive_ends_with_its_room() {
+    let mut chat = Chat::new();
+    chat.chat("ann", "former");
+    ["ann", "bob"].into_iter().for_each(|it| chat.leave(it));
+    chat.enter("cat");
+    assert!(chat.query("cat", ROOM, &[], "").ids.is_empty() && !chat.is_stored("former"));
+}
+
+#[test]
+fn xep_0425_a_moderator_retracts_a_message_in_either_form() {
+    let new = "<moderate xmlns='urn:xmpp:message-moderate:1' id='ID'><retract xmlns='urn:xmpp:message-retract:1'/><reason>a &lt; b</reason></moderate>";
+    let old = "<apply-to xmlns='urn:xmpp:fasten:0' id='ID'><moderate xmlns='urn:xmpp:message-moderate:0'><retract xmlns='urn:xmpp:message-retract:0'/><reason>a &lt; b</reason></moderate></apply-to>";
+    for form in [new, old] {
+        let mut chat = Chat::new();
+        chat.chat("bob", "spam");
+        chat.chat("bob", "ham");
+        let id = ids_by(ROOM, &chat.take("ann")).remove(0);
+        let request = form.replace("ID", &id);
+        assert!(
+            chat.request("bob", "set", ROOM, &request)
+                .text
+                .contains("forbidden")
+                && chat.is_stored("spam")
+        );
+        assert!(
+            chat.request("ann", "set", ROOM, &request)
+                .text
+                .contains("type='result'")
+        );
+        let told = chat.take("bob");
+        let text = String::from_utf8_lossy(&told[0].bytes);
+        for part in [
+            &format!("<retract xmlns='urn:xmpp:message-retract:1' id='{id}'>"),
+            &format!("<apply-to xmlns='urn:xmpp:fasten:0' id='{id}'>"),
+            "a &lt; b",
+        ] {
+            assert!(text.contains(part), "{text}");
+        }
+        let found = chat.query("cat", ROOM, &[], "");
+        assert_eq!(
+            (&found.bodies[0][..], &found.ids[1..]),
+            ("ham", &ids_by(ROOM, &told)[..])
+        );
+        chat.enter("cat");
+        let history = chat.heard("cat").concat();
+        assert!(history.contains("ham") && !history.contains("spam") && !chat.is_stored("spam"));
+        assert!(
+            chat.request("ann", "set", ROOM, &request)
+                .text
+                .contains("item-not-found")
+        );
+    }
+}

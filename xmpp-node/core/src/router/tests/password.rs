@@ -1,0 +1,128 @@
+//! Users change their passwords.
+
+use super::rooms::{Place, client, full, session};
+use super::*;
+use crate::modules::password;
+
+fn request(content: &str) -> String {
+    format!("<query xmlns='{}'>{content}</query>", ns::REGISTER)
+}
+
+fn switched_on() -> Place {
+    let mut place = Place::new();
+    assert_eq!(
+        place.answer("ann", "get", DOMAIN, &request("")),
+        "service-unavailable"
+    );
+    place
+        .harness
+        .propose(1, &password::Command::Enable(true).into());
+    place
+}
+
+fn set(place: &mut Place, ticket: &str) -> Vec<u8> {
+    let command = password::Command::Set {
+        session: id(session("ann")),
+        ticket: ticket.to_owned(),
+        sealed: b"new".to_vec(),
+    };
+    place.harness.propose(2, &command.into());
+    place
+        .harness
+        .router
+        .user("ann")
+        .expect("there")
+        .credentials
+        .sealed
+        .clone()
+}
+
+#[test]
+fn no_form_of_the_request_takes_the_password_into_the_log() {
+    let client = Jid::parse(&full("ann")).expect("a JID");
+    let form = "<x xmlns='jabber:x:data'><field var='password'><value>s&amp;cret</value></field><field var='old_password'><value>cret</value></field></x>";
+    for (to, payload, is_taken) in [
+        (
+            "to='example.test'",
+            request("<username>Ann</username><password>s&amp;cret</password>"),
+            true,
+        ),
+        ("", request(form), true),
+        (
+            "to='ann@example.test' xmlns:r='jabber:iq:register'",
+            "<r:query><r:password>s&amp;cret</r:password></r:query>".to_owned(),
+            true,
+        ),
+        (
+            "to='a.example.test'",
+            request("<password>s&amp;cret</password>"),
+            false,
+        ),
+    ] {
+        let mut stanza = stanza(&format!(
+            "<iq from='{client}' {to} type='set' id='1'>{payload}</iq>"
+        ));
+        let taken = stanza.take_password(&client, || "ticket".to_owned());
+        assert_eq!(
+            taken.as_ref().map(|(_, it)| it.expose()),
+            is_taken.then_some("s&cret"),
+            "{payload}"
+        );
+        assert_eq!(
+            String::from_utf8_lossy(stanza.content()).contains("cret"),
+            !is_taken,
+            "{payload}"
+        );
+    }
+}
+
+#[test]
+fn the_keys_of_the_ticket_replace_the_old_ones_and_end_the_other_sessions() {
+    let mut place = switched_on();
+    place.harness.propose(2, &client("ann", 11, "s"));
+    let asked = place.ask(
+        "ann",
+        "set",
+        DOMAIN,
+        &request("<username>ann</username><password>1</password>"),
+    );
+    place.harness.router = restored(&snapshot(&place.harness.router)).expect("whole");
+    assert_eq!(set(&mut place, "2"), b"sealed");
+    assert_eq!(set(&mut place, "1"), b"new");
+    assert_eq!(place.harness.waiting(session("ann")), [asked]);
+    let ann = place.harness.router.user("ann").expect("there");
+    assert_eq!((ann.generation(), ann.sessions.len()), (2, 1));
+}
+
+#[test]
+fn a_request_whose_node_has_failed_gets_an_error_and_changes_nothing() {
+    let mut place = switched_on();
+    place.ask("ann", "set", DOMAIN, &request("<password>1</password>"));
+    place.harness.index = place.harness.router.deadline().expect("a deadline") / 1000;
+    place.harness.propose(1, &Command::Tick);
+    assert_eq!(place.heard("ann"), ["room!resource-constraint"]);
+    assert_eq!(set(&mut place, "1"), b"sealed");
+}
+
+#[test]
+fn nobody_registers_or_removes_an_account() {
+    let mut place = switched_on();
+    for (content, condition) in [
+        (
+            "<username>bob</username><password>1</password>",
+            "not-allowed",
+        ),
+        ("<remove/>", "not-allowed"),
+        ("<username>ann</username>", "bad-request"),
+    ] {
+        assert_eq!(
+            place.answer("ann", "set", DOMAIN, &request(content)),
+            condition
+        );
+    }
+    assert!(
+        place
+            .answer("ann", "get", DOMAIN, &request(""))
+            .contains("<registered/><username>ann</username>")
+    );
+}

@@ -1,0 +1,137 @@
+//! Push notifications. Each entry of these tests takes a second.
+
+use super::rooms::{Place, full, session};
+use super::*;
+use crate::modules::push;
+
+const BOB: &str = "bob@example.test";
+const SERVER: &str = "a.example.test";
+const BRIDGE: u128 = 99;
+
+fn enable(place: &mut Place, server: &str, node: &str) -> String {
+    let form = "<x xmlns='jabber:x:data' type='submit'><field var='secret'><value>s&amp;t</value></field></x>";
+    place.answer(
+        "bob",
+        "set",
+        BOB,
+        &format!("<enable xmlns='urn:xmpp:push:0' jid='{server}' node='{node}'>{form}</enable>"),
+    )
+}
+
+/// Bob has registered, and is in a room with Ann.
+fn registered() -> Place {
+    let mut place = Place::with_room(&["ann", "bob"]);
+    assert_eq!(enable(&mut place, SERVER, "n"), "service-unavailable");
+    place
+        .harness
+        .propose(1, &push::Command::Enable(true).into());
+    assert_eq!(enable(&mut place, SERVER, "n"), "");
+    place
+}
+
+fn write(place: &mut Place, content: &str) {
+    place.say(
+        "ann",
+        "message",
+        &format!("to='{}' type='chat'>{content}", full("bob")),
+    );
+}
+
+/// What the app server has got after ten more seconds, with as many ticks as a new leader may repeat.
+fn notified(place: &mut Place) -> Vec<String> {
+    for _ in 0..10 {
+        place.harness.router = restored(&snapshot(&place.harness.router)).expect("whole");
+        place.harness.propose(1, &Command::Tick);
+    }
+    let (all, end) = (
+        place.harness.queue(BRIDGE),
+        place.harness.session(BRIDGE).queue.end(),
+    );
+    place.harness.acknowledge(1, BRIDGE, place.bridge, end);
+    assert_eq!(place.harness.router.deadline(), None);
+    all
+}
+
+#[test]
+fn a_client_without_stream_or_session_is_woken_once_without_text_or_sender() {
+    for closed in [false, true] {
+        let mut place = registered();
+        place
+            .harness
+            .detach(2, session("bob"), place.streams[1], closed);
+        write(
+            &mut place,
+            &format!("<composing xmlns='{}'/>", ns::CHAT_STATES),
+        );
+        write(&mut place, "<body>tea</body>");
+        assert_eq!(place.harness.queue(BRIDGE).len(), 1);
+        let [request] = &notified(&mut place)[..] else {
+            panic!("not one")
+        };
+        assert!(
+            request.contains("<publish node='n'><item><notification xmlns='urn:xmpp:push:0'/>")
+                && request.contains("s&amp;t"),
+            "{request}"
+        );
+        assert!(
+            !["tea", "ann", "bob"].iter().any(|it| request.contains(it)),
+            "{request}"
+        );
+        place.chat("ann", "to all");
+        assert_eq!(notified(&mut place).len(), usize::from(!closed));
+    }
+}
+
+#[test]
+fn a_client_with_a_stream_is_woken_only_for_what_it_does_not_confirm() {
+    let mut place = registered();
+    write(&mut place, "<body>1</body>");
+    place.heard("bob");
+    assert_eq!(notified(&mut place).len(), 0);
+    write(&mut place, "<body>2</body>");
+    write(&mut place, "<body>3</body>");
+    assert_eq!(notified(&mut place).len(), 1);
+    write(&mut place, "<body>4</body>");
+    place.heard("bob");
+    write(&mut place, "<body>5</body>");
+    assert_eq!(notified(&mut place).len(), 1);
+}
+
+#[test]
+fn a_registration_ends_by_request_by_lasting_errors_or_by_newer_ones() {
+    let mut place = registered();
+    assert_eq!(
+        enable(&mut place, "push.elsewhere.test", "n"),
+        "remote-server-not-found"
+    );
+    for node in 0..9 {
+        enable(&mut place, SERVER, &node.to_string());
+    }
+    write(&mut place, "<body>b</body>");
+    assert_eq!(notified(&mut place).len(), 8);
+    for node in 2..9 {
+        place.answer(
+            "bob",
+            "set",
+            BOB,
+            &format!("<disable xmlns='urn:xmpp:push:0' jid='{SERVER}' node='{node}'/>"),
+        );
+    }
+    for kind in ["wait"; 9].into_iter().chain(["cancel"; 8]) {
+        write(&mut place, "<body>b</body>");
+        let [request] = &notified(&mut place)[..] else {
+            panic!("not one")
+        };
+        let id = request
+            .split(" id='")
+            .nth(1)
+            .and_then(|it| it.split('\'').next())
+            .expect("an id");
+        let error = format!(
+            "<iq from='{SERVER}' to='{DOMAIN}' type='error' id='{id}'><error type='{kind}'/></iq>"
+        );
+        place.harness.send(1, BRIDGE, place.bridge, &[&error]);
+    }
+    write(&mut place, "<body>b</body>");
+    assert_eq!(notified(&mut place).len(), 0);
+}

@@ -1,0 +1,310 @@
+//! HTTP File Upload (XEP-0363): the service, slots and quotas, with a store in memory.
+
+mod lifetime;
+
+use super::any_domain::Clients;
+use super::rooms::{Place, session};
+use super::*;
+use crate::modules::store::{Data, Model};
+use crate::modules::upload::{
+    self, Deletion, FileId, Keys, PART_BYTES, Settings, Uploads, uploads,
+};
+
+const NS: &str = "urn:xmpp:http:upload:0";
+const SERVICE: &str = "upload.example.test";
+const PART: u64 = PART_BYTES as u64;
+/// Each entry of a test takes a second.
+const DAY: u64 = 86_400;
+
+fn settings() -> Settings {
+    Settings {
+        url: "https://chat.test".to_owned(),
+        file_bytes: 3 * PART,
+        daily_bytes: 4 * PART,
+        total_bytes: 6 * PART,
+        days: 2,
+        has_bucket: false,
+        sealed: b"sealed".to_vec(),
+    }
+}
+
+fn request(name: &str, size: impl std::fmt::Display) -> String {
+    format!("<request xmlns='{NS}' filename='{name}' size='{size}' content-type='image/png'/>")
+}
+
+fn query(namespace: &str) -> String {
+    format!("<query xmlns='{namespace}'/>")
+}
+
+/// Switches upload on, and gives Ann a slot.
+pub(super) fn use_upload(place: &mut Place) {
+    place.harness.start_store();
+    place
+        .harness
+        .propose(1, &upload::Command::Set(settings(), Keys(5)).into());
+    place.ask("ann", "get", SERVICE, &request("a.png", 1));
+}
+
+struct Files {
+    place: Place,
+    model: Model,
+}
+
+impl Files {
+    fn new(settings: Settings) -> Self {
+        let mut files = Self {
+            place: Place::new(),
+            model: Model::default(),
+        };
+        files.place.harness.start_store();
+        files
+            .run(upload::Command::Set(settings, Keys(5)))
+            .expect("has a store");
+        files
+    }
+
+    fn state(&self) -> &Uploads {
+        uploads(&self.place.harness.router)
+    }
+
+    fn run(&mut self, command: upload::Command) -> Result<(), ConfigureError> {
+        self.place.harness.take_events();
+        self.place.harness.propose(1, &command.into());
+        let decided = self
+            .place
+            .harness
+            .take_events()
+            .into_iter()
+            .find_map(|event| match event {
+                ApplyEvent::Configured { result, .. } => Some(result),
+                _ => None,
+            });
+        decided.expect("a decision")
+    }
+
+    fn ask(&mut self, user: &str, name: &str, size: impl std::fmt::Display) -> String {
+        self.place
+            .answer(user, "get", SERVICE, &request(name, size))
+    }
+
+    /// The whole of the last stanza for a user.
+    fn last(&mut self, user: &str) -> String {
+        let queue = &self.place.harness.session(session(user)).queue;
+        queue.after(0).last().map(text).unwrap_or_default()
+    }
+
+    fn file_in(&self, answer: &str) -> FileId {
+        let segment = answer
+            .split("/upload/")
+            .nth(1)
+            .and_then(|it| it.split('/').next());
+        Keys(5).file(segment.expect(answer)).expect("an id")
+    }
+
+    fn slot(&mut self, user: &str, size: u64) -> FileId {
+        let answer = self.ask(user, "a.png", size);
+        self.file_in(&answer)
+    }
+
+    fn part(
+        &mut self,
+        file: FileId,
+        attempt: u8,
+        index: u16,
+        bytes: u64,
+    ) -> Result<(), ConfigureError> {
+        let data = Data(vec![attempt; bytes as usize].into());
+        self.run(upload::Command::Part(file, attempt, index, data))
+    }
+
+    fn upload(&mut self, user: &str, parts: u16) -> FileId {
+        let file = self.slot(user, u64::from(parts) * PART);
+        self.run(upload::Command::Begin(file, 1)).expect("a slot");
+        (0..parts).for_each(|index| self.part(file, 1, index, PART).expect("the next"));
+        file
+    }
+
+    /// A slot in the bucket, as the leader signs it.
+    fn signed(&mut self, user: &str) -> FileId {
+        self.place
+            .ask(user, "get", SERVICE, &request("a.png", PART));
+        let file = *self.state().slots().keys().next().expect("it waits");
+        self.run(upload::Command::Sign(
+            file,
+            "https://s3.test/?a&b".to_owned(),
+        ))
+        .expect("it waits");
+        file
+    }
+
+    fn rows(&mut self) -> usize {
+        self.place.harness.serve_store(&mut self.model);
+        self.model.rows.len()
+    }
+
+    fn head(&mut self, file: FileId) -> Option<upload::Head> {
+        self.rows();
+        file.head(self.model.query(&file.head_query()).ok()?.rows.first()?)
+    }
+
+    /// Lets time pass, and ticks if the leader would.
+    fn wait(&mut self, seconds: u64) {
+        let harness = &mut self.place.harness;
+        harness.index += seconds;
+        if harness
+            .router
+            .deadline()
+            .is_some_and(|it| it <= harness.index * 1000)
+        {
+            harness.propose(1, &Command::Tick);
+        }
+        assert!(
+            harness
+                .router
+                .deadline()
+                .is_none_or(|it| it >= harness.index * 1000),
+            "the leader would tick for ever"
+        );
+    }
+}
+
+#[test]
+fn xep_0363_3_the_service_is_found_only_while_it_is_on_and_its_name_is_free() {
+    let found = |place: &mut Place| {
+        let items = place.answer("ann", "get", DOMAIN, &query(ns::DISCO_ITEMS));
+        (
+            items.contains(SERVICE),
+            place.answer("ann", "get", SERVICE, &query(ns::DISCO_INFO)),
+        )
+    };
+    let absent = (false, "remote-server-not-found".to_owned());
+    assert_eq!(found(&mut Place::new()), absent);
+    let mut files = Files::new(settings());
+    let (is_listed, info) = found(&mut files.place);
+    for expected in [
+        "category='store' type='file'",
+        &format!("var='{NS}'"),
+        "<value>98304</value>",
+    ] {
+        assert!(is_listed && info.contains(expected), "{info}");
+    }
+    files.run(upload::Command::Stop).expect("always");
+    assert_eq!(found(&mut files.place), absent);
+    files
+        .run(upload::Command::Set(settings(), Keys(6)))
+        .expect("has a store");
+    assert_eq!(files.state().keys(), Some(Keys(5)), "old URLs stay valid");
+    files.place.harness.propose(
+        1,
+        &Command::PutBridge {
+            domain: SERVICE,
+            sealed: b"s",
+        },
+    );
+    assert_eq!(
+        found(&mut files.place),
+        (false, "remote-server-timeout".to_owned())
+    );
+}
+
+#[test]
+fn registered_users_of_each_domain_get_slots_and_nobody_else() {
+    let mut clients = Clients::new(&["other.test"]);
+    clients.harness.start_store();
+    clients
+        .harness
+        .propose(1, &upload::Command::Set(settings(), Keys(5)).into());
+    for (user, is_anonymous, expected) in [
+        ("bob@other.test", false, "q"),
+        ("guest@other.test", true, "q!forbidden"),
+    ] {
+        clients.connect(user, is_anonymous);
+        let name = user.split('@').next().expect("a name");
+        clients.say(
+            name,
+            "iq",
+            &format!(
+                "to='upload.other.test' id='q' type='get'>{}",
+                request("a", 1)
+            ),
+        );
+        let heard = clients.heard(name).concat();
+        assert_eq!(
+            heard.split_once('!').map(|it| it.1),
+            expected.split_once('!').map(|it| it.1),
+            "{heard}"
+        );
+    }
+    let stream = clients.harness.bind(1, 99, "a", true);
+    let iq = format!(
+        "<iq from='bob@a.example.test' to='{SERVICE}' id='q' type='get'>{}</iq>",
+        request("a", 1)
+    );
+    clients.harness.send(1, 99, stream, &[&iq]);
+    assert_eq!(clients.harness.waiting(99), ["q!forbidden"]);
+    assert_eq!(uploads(&clients.harness.router).slots().len(), 1);
+}
+
+#[test]
+fn xep_0363_5_errors_say_what_is_wrong_and_when_to_try_again() {
+    let mut files = Files::new(settings());
+    for (name, size) in [("", "1"), ("a", "0"), ("a", "-1"), ("a", "many"), ("a", "")] {
+        assert_eq!(files.ask("ann", name, size), "bad-request", "{name} {size}");
+    }
+    files.place.ask(
+        "ann",
+        "get",
+        SERVICE,
+        &request("a", u128::from(u64::MAX) + 2),
+    );
+    let limit = format!(
+        "<file-too-large xmlns='{NS}'><max-file-size>98304</max-file-size></file-too-large>"
+    );
+    assert!(files.last("ann").contains(&limit) && files.last("ann").contains("not-acceptable"));
+    files.upload("ann", 3);
+    files.slot("ann", PART);
+    files.place.ask("ann", "get", SERVICE, &request("a", 1));
+    assert!(files.last("ann").contains(&format!(
+        "<retry xmlns='{NS}' stamp='1970-01-02T00:00:00Z'/>"
+    )));
+    assert_eq!(
+        files.ask("bob", "a", 2 * PART + 1),
+        "resource-constraint",
+        "the quota of all"
+    );
+    files.slot("bob", 2 * PART);
+    files.wait(DAY);
+    files.slot("ann", 3 * PART);
+}
+
+#[test]
+fn urls_tell_nothing_and_any_name_becomes_one_segment() {
+    let mut files = Files::new(settings());
+    let long = format!("{}.png", "ä".repeat(200));
+    for (name, encoded) in [
+        ("../a b?#%.png", ".._a%20b%3F%23%25.png".to_owned()),
+        ("..", "_..".to_owned()),
+        ("a\u{202e}gnp.exe&#10;", "a_gnp.exe_".to_owned()),
+        (&long, format!("{}.png", "%C3%A4".repeat(125))),
+    ] {
+        let answer = files.ask("ann", name, 1);
+        assert!(
+            answer.ends_with(&format!("/{encoded}'/></slot>")),
+            "{answer}"
+        );
+    }
+    let [first, second] = [(); 2].map(|()| files.ask("ann", "a", 1));
+    let segment = |answer: &str| answer.split('/').nth(4).expect("a segment").to_owned();
+    let alike = segment(&first)
+        .bytes()
+        .zip(segment(&second).bytes())
+        .filter(|(a, b)| a == b)
+        .count();
+    assert!(alike < 6, "{first} {second}");
+    assert_eq!(Keys(6).file(&segment(&first)), None);
+    let key = first.split(['?', '\'']).nth(4).expect("a query");
+    assert!(
+        Keys(5).allows_put(files.file_in(&first), key)
+            && !Keys(5).allows_put(files.file_in(&second), key)
+    );
+}

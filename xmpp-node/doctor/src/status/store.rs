@@ -1,0 +1,118 @@
+//! Findings about a store that is slow, full, damaged or incomplete, and about the journal that waits for the stores.
+
+use xmpp_node_api::status::{NodeStatus, StoreBackend, StoreState, StoreStatus};
+
+use crate::code::Code;
+use crate::finding::{Finding, Severity};
+
+pub(super) fn findings(status: &NodeStatus) -> impl Iterator<Item = Finding> {
+    // The database of all members is named once.
+    let stores = status
+        .stores()
+        .filter(|(name, it)| it.backend == StoreBackend::Sqlite || *name == status.name);
+    stores.filter_map(store).chain(journal(status))
+}
+
+fn store((name, store): (&str, &StoreStatus)) -> Option<Finding> {
+    let (code, severity) = match store.state {
+        StoreState::Complete => return None,
+        StoreState::Filling => (Code::StoreFilling, Severity::Warning),
+        StoreState::Slow => (Code::StoreSlow, Severity::Warning),
+        StoreState::Full => (Code::StoreFull, Severity::Fault),
+        StoreState::Failed => (Code::StoreFailed, Severity::Fault),
+        StoreState::Gap => (Code::StoreGap, Severity::Fault),
+    };
+    let fix = match (store.state, store.backend) {
+        (StoreState::Filling, _) => {
+            "this ends by itself; remove no other member meanwhile".to_owned()
+        }
+        (StoreState::Gap, _) => {
+            "start the members that are away; if none has the records, restore a backup, or give them up: xmpp store accept-gap"
+                .to_owned()
+        }
+        (_, StoreBackend::Postgresql) => {
+            "repair the PostgreSQL server, or the network to it; the store then goes on by itself"
+                .to_owned()
+        }
+        (StoreState::Full, _) => format!(
+            "enlarge the disk of {name}, or name another one in store.dir; the store then goes on by itself"
+        ),
+        (StoreState::Failed, _) => format!(
+            "correct what the cause names; {name} tries again by itself, and replaces a damaged file while another member's store is complete"
+        ),
+        (StoreState::Slow | StoreState::Complete, _) => {
+            format!("give {name} a faster disk, or its store one of its own by store.dir")
+        }
+    };
+    let words = store.state.words();
+    let (object, what) = match store.backend {
+        StoreBackend::Sqlite => (
+            format!("node {name}"),
+            format!("the store of {name} {words}"),
+        ),
+        StoreBackend::Postgresql => (
+            "database PostgreSQL".to_owned(),
+            format!("the store in PostgreSQL {words}"),
+        ),
+    };
+    let finding = Finding::new(code, severity, object, what).all_seen(store.cause.clone());
+    Some(
+        finding
+            .seen(format!(
+                "{name} has record {} of {}",
+                store.cursor, store.last
+            ))
+            .mended_by(fix),
+    )
+}
+
+fn journal(status: &NodeStatus) -> Option<Finding> {
+    let journal = status.filling_journal()?;
+    let (severity, what) = match journal.used >= journal.most / 10 * 9 {
+        true => (
+            Severity::Fault,
+            "the journal is nearly or wholly full; beyond it, what would be stored is refused",
+        ),
+        false => (
+            Severity::Warning,
+            "the stores do not keep up, and half of the journal waits for them",
+        ),
+    };
+    let finding = Finding::new(Code::JournalFills, severity, "module store", what);
+    Some(finding.seen(format!("{} of {} bytes", journal.used, journal.most)).mended_by(
+        "repair the stores, which `xmpp store status` shows on each member; to gain time, if the nodes have the memory: xmpp cluster \
+         limits --budget store=SIZE",
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use xmpp_node_api::status::LimitUsage;
+    use xmpp_node_api::testing::{NOW, sample};
+
+    use super::*;
+
+    #[test]
+    fn a_store_and_the_journal_are_named_once_and_only_when_they_are_not_well() {
+        let codes = |state, used| {
+            let mut status = sample(2);
+            status.store = Some(StoreStatus {
+                state,
+                ..StoreStatus::default()
+            });
+            status.budgets = vec![LimitUsage {
+                name: "store".to_owned(),
+                used,
+                most: 100,
+            }];
+            let found = crate::status::findings(&status, NOW).into_iter();
+            found.map(|it| it.code).collect::<Vec<_>>()
+        };
+        assert_eq!(codes(StoreState::Complete, 25), [""; 0]);
+        assert_eq!(
+            codes(StoreState::Failed, 50),
+            ["store_failed", "journal_fills"]
+        );
+        assert_eq!(codes(StoreState::Slow, 95), ["journal_fills", "store_slow"]);
+    }
+}

@@ -1,0 +1,110 @@
+//! The part of the requests about chat that concerns files. The settings are sealed as a whole, and shown without the key of the bucket.
+
+use std::time::Duration;
+
+use tokio::time::timeout;
+use xmpp_core::modules::upload::{Command, Keys, Settings, uploads};
+use xmpp_core::router::Router;
+use xmpp_node_api::admin::{AdminError, ErrorCode, Secret, Upload, UploadBucket};
+use zeroize::Zeroizing;
+
+use super::bridges::not_initialized;
+use crate::node::Node;
+use crate::sealing;
+use crate::upload::bucket::{Bucket, SEALED_FOR, unseal};
+
+/// The time for all requests that try a bucket.
+const PROBE: Duration = Duration::from_secs(20);
+
+impl Node {
+    pub(super) fn upload(&self, router: &Router) -> Option<Upload> {
+        let mut upload = self.upload_with_secret(router)?;
+        if let Some(bucket) = &mut upload.bucket {
+            bucket.secret_access_key = Secret::new(String::new());
+        }
+        Some(upload)
+    }
+
+    fn upload_with_secret(&self, router: &Router) -> Option<Upload> {
+        unseal(&self.streams, &uploads(router).settings()?.sealed)
+    }
+
+    /// The command that makes these the settings, unless they are that already. A new bucket is tried first. An empty key stands for the one in force.
+    pub(super) async fn upload_command(
+        &self,
+        wanted: Option<&Upload>,
+    ) -> Result<Option<Command>, AdminError> {
+        let (old, is_on) = {
+            let router = self.streams.applied.router();
+            (
+                self.upload_with_secret(&router),
+                uploads(&router).settings().is_some(),
+            )
+        };
+        let Some(mut new) = wanted.cloned() else {
+            return Ok(is_on.then_some(Command::Stop));
+        };
+        let old_bucket = old.as_ref().and_then(|it| it.bucket.as_ref());
+        if let Some(bucket) = &mut new.bucket {
+            keep_secret(bucket, old_bucket)?;
+            if old_bucket != Some(bucket) {
+                probe(bucket).await?;
+            }
+        }
+        if old.as_ref() == Some(&new) {
+            return Ok(None);
+        }
+        let key = self
+            .streams
+            .sealing
+            .load_full()
+            .ok_or_else(not_initialized)?;
+        let text = Zeroizing::new(serde_json::to_vec(&new).map_err(internal)?);
+        let settings = Settings {
+            url: new.url.trim_end_matches('/').to_owned(),
+            file_bytes: new.file_limit(),
+            daily_bytes: new.daily_limit(),
+            total_bytes: new.total_limit().unwrap_or(u64::MAX),
+            days: new.days,
+            has_bucket: new.bucket.is_some(),
+            sealed: key.seal(SEALED_FOR, &text).map_err(internal)?,
+        };
+        Ok(Some(Command::Set(settings, Keys(random()?))))
+    }
+}
+
+fn keep_secret(new: &mut UploadBucket, old: Option<&UploadBucket>) -> Result<(), AdminError> {
+    if new.secret_access_key.expose().is_empty() {
+        let old = old
+            .filter(|it| it.access_key_id == new.access_key_id)
+            .ok_or_else(|| {
+                AdminError::new(
+                    ErrorCode::Invalid,
+                    "upload.bucket.secret_access_key: must not be empty",
+                )
+                .with_fix("give the key that belongs to this access_key_id")
+            })?;
+        new.secret_access_key = old.secret_access_key.clone();
+    }
+    Ok(())
+}
+
+async fn probe(settings: &UploadBucket) -> Result<(), AdminError> {
+    let key = format!("xmpp-upload/probe-{:032x}", random()?);
+    let tried = timeout(PROBE, async { Bucket::new(settings)?.probe(&key).await }).await;
+    let tried = tried.unwrap_or_else(|_| Err("it answers too slowly".to_owned()));
+    tried.map_err(|fault| {
+        let message = format!("upload.bucket: {} at {} cannot be used: {fault}", settings.name, settings.endpoint);
+        AdminError::new(ErrorCode::Invalid, message).with_fix(
+            "check endpoint, name, region and key; the bucket must be private, and the key must put, get, list and delete below xmpp-upload/",
+        )
+    })
+}
+
+fn random() -> Result<u128, AdminError> {
+    sealing::random().map(u128::from_le_bytes).map_err(internal)
+}
+
+fn internal(error: impl ToString) -> AdminError {
+    AdminError::new(ErrorCode::Internal, error.to_string())
+}

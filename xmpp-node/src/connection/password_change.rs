@@ -1,0 +1,106 @@
+//! Derives the keys for a user's new password, and proposes them. `xmpp_core::modules::password` has the other half.
+//!
+//! Bound: a stream has one derivation at a time, which runs on the workers.
+
+use std::sync::Arc;
+
+use secrecy::{ExposeSecret as _, SecretString};
+use tokio::task::JoinHandle;
+use xmpp_core::error::StanzaCondition;
+use xmpp_core::modules::password::{self, Command};
+use xmpp_core::scram::{Credentials, DEFAULT_ITERATIONS, Password};
+use xmpp_core::stanza::Stanza;
+use xmpp_node_api::admin::MAX_SECRET_BYTES;
+
+use super::StreamContext;
+use super::bound::Bound;
+use crate::workers::{Rank, Requester};
+use crate::{passwords, sealing};
+
+/// What stands for a password in the log.
+fn ticket() -> String {
+    sealing::random()
+        .map(u64::from_le_bytes)
+        .unwrap_or_default()
+        .to_string()
+}
+
+impl Bound {
+    /// Takes the password out of a request to change it, and returns whether it had one. The caller must then propose the request before
+    /// it awaits anything, so that it precedes the keys in the log.
+    pub(super) fn take_password(
+        &mut self,
+        context: &StreamContext,
+        stanza: &mut Stanza,
+        reject: &mut Option<StanzaCondition>,
+    ) -> bool {
+        let Some((ticket, password)) = self
+            .name
+            .local()
+            .and_then(|_| stanza.take_password(&self.name, ticket))
+        else {
+            return false;
+        };
+        if reject.is_none() {
+            match self.derive(context, ticket, &password) {
+                Ok(task) => self.deriving = Some(task),
+                Err(condition) => *reject = Some(condition),
+            }
+        }
+        true
+    }
+
+    fn derive(
+        &self,
+        context: &StreamContext,
+        ticket: String,
+        password: &Password,
+    ) -> Result<JoinHandle<()>, StanzaCondition> {
+        if self.temporary || !password::is_on(&context.applied.router()) {
+            return Err(StanzaCondition::ServiceUnavailable);
+        }
+        if self
+            .deriving
+            .as_ref()
+            .is_some_and(|task| !task.is_finished())
+        {
+            return Err(StanzaCondition::ResourceConstraint);
+        }
+        let prepared = passwords::prepared(password.expose())
+            .filter(|it| (1..=MAX_SECRET_BYTES).contains(&it.len()));
+        let prepared =
+            SecretString::from(prepared.ok_or(StanzaCondition::NotAcceptable)?.into_owned());
+        let (Some(key), Ok(first), Ok(second)) = (
+            context.sealing.load_full(),
+            sealing::random(),
+            sealing::random(),
+        ) else {
+            return Err(StanzaCondition::InternalServerError);
+        };
+        let (session, user, proposals) = (
+            self.session,
+            self.name.bare_str().to_owned(),
+            Arc::clone(&context.proposals),
+        );
+        Ok(tokio::spawn(async move {
+            let derive = move || {
+                Credentials::derive(
+                    prepared.expose_secret(),
+                    &[first, second],
+                    DEFAULT_ITERATIONS,
+                )
+            };
+            let credentials = Requester::new(Rank::Client, None).run(derive).await;
+            if let Ok(sealed) = key.seal(&user, &credentials.encode()) {
+                proposals.propose(
+                    &Command::Set {
+                        session,
+                        ticket,
+                        sealed,
+                    }
+                    .into(),
+                );
+            }
+        }))
+    }
+}

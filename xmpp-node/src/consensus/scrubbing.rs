@@ -1,0 +1,71 @@
+//! Removes erased text from the log and the snapshot, which a quiet cluster would otherwise keep for months.
+//!
+//! The state says at which entry the journal has dropped the last erasure of a whole collection. From then on no snapshot has its rows.
+//! Each node then begins a new segment, takes a snapshot that covers the older ones, and purges them.
+//!
+//! Bounds: at most once in [`PAUSE`].
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use openraft::async_runtime::WatchReceiver as _;
+use tokio::time::sleep;
+use tracing::debug;
+use xmpp_core::modules::store::journal;
+
+use super::Consensus;
+use crate::ticks;
+
+const PERIOD: Duration = Duration::from_secs(1);
+const PAUSE: Duration = Duration::from_secs(30);
+
+/// Runs until the Raft core ends.
+pub(super) async fn run(consensus: Arc<Consensus>) {
+    let mut done = consensus.log.purged().unwrap_or(0);
+    // The sender lives as long as this does.
+    drop(
+        consensus
+            .applied
+            .journal_end()
+            .wait_for(Option::is_some)
+            .await,
+    );
+    loop {
+        ticks::next(PERIOD).await;
+        let erased_at = journal(&consensus.applied.router()).erased_at();
+        if erased_at > done {
+            if scrub(&consensus).await.is_none() {
+                return;
+            }
+            done = erased_at;
+            sleep(PAUSE).await;
+        }
+    }
+}
+
+async fn scrub(consensus: &Consensus) -> Option<()> {
+    consensus.log.begin_segment().await.ok()?;
+    let mut through = u64::MAX;
+    loop {
+        // Entries that were not committed may have been truncated since.
+        through = through.min(consensus.log.last_log_id().map_or(0, |it| it.index));
+        let snapshot = consensus
+            .raft
+            .data_metrics()
+            .borrow_watched()
+            .snapshot
+            .map(|it| it.index);
+        if consensus.log.purged() >= Some(through) {
+            debug!(through, "the log has no erased text any more");
+            return Some(());
+        }
+        if consensus.comparison.may_compact() && !consensus.lagging.needs_log(snapshot) {
+            match snapshot >= Some(through) {
+                true => consensus.raft.trigger().purge_log(through).await.ok()?,
+                false => consensus.raft.trigger().snapshot().await.ok()?,
+            }
+        }
+        // Meanwhile members that are a little behind get these entries, and need no snapshot.
+        sleep(PERIOD).await;
+    }
+}

@@ -1,0 +1,99 @@
+//! The metrics of the store. A cluster without one has none of them, so that its alerts stay silent there.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use prometheus_client::collector::Collector;
+use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric as _};
+use prometheus_client::metrics::MetricType;
+use prometheus_client::metrics::counter::ConstCounter;
+use prometheus_client::metrics::gauge::ConstGauge;
+use xmpp_node_api::status::{NodeStatus, StoreState};
+
+use super::signed;
+
+/// See the module documentation.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct StoreMetrics(Arc<Mutex<Values>>);
+
+#[derive(Debug, Default)]
+struct Values {
+    gauges: Option<[u64; GAUGES.len()]>,
+    lookups: BTreeMap<&'static str, u64>,
+}
+
+const GAUGES: [(&str, &str); 6] = [
+    (
+        "store_healthy",
+        "1 if the store is complete, or is being filled.",
+    ),
+    (
+        "store_complete",
+        "1 if the store has each record that the journal has dropped, and takes new ones.",
+    ),
+    (
+        "store_lag_records",
+        "Records that the store has not synced.",
+    ),
+    ("store_bytes", "Bytes of the store's database."),
+    (
+        "store_journal_bytes",
+        "Bytes of the records that wait for the stores, and of lookups.",
+    ),
+    (
+        "store_journal_limit_bytes",
+        "Bytes at which the journal is full.",
+    ),
+];
+
+impl StoreMetrics {
+    /// Sets the gauges.
+    pub(super) fn observe(&self, status: &NodeStatus) {
+        let journal = status.budgets.iter().find(|it| it.name == "store");
+        self.lock().gauges = status.store.as_ref().map(|store| {
+            [
+                matches!(store.state, StoreState::Complete | StoreState::Filling).into(),
+                (store.state == StoreState::Complete).into(),
+                store.last.saturating_sub(store.cursor),
+                store.bytes,
+                journal.map_or(0, |it| it.used),
+                journal.map_or(0, |it| it.most),
+            ]
+        });
+    }
+
+    /// Counts a query of this node: `local`, `remote` or `unavailable`.
+    pub(crate) fn count_lookup(&self, outcome: &'static str) {
+        *self.lock().lookups.entry(outcome).or_default() += 1;
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Values> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Collector for StoreMetrics {
+    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
+        let values = self.lock();
+        let Some(gauges) = values.gauges else {
+            return Ok(());
+        };
+        for ((name, help), value) in GAUGES.into_iter().zip(gauges) {
+            ConstGauge::new(signed(value)).encode(encoder.encode_descriptor(
+                name,
+                help,
+                None,
+                MetricType::Gauge,
+            )?)?;
+        }
+        let help = "Queries of this node's clients, by the store that answered.";
+        let mut family =
+            encoder.encode_descriptor("store_lookups", help, None, MetricType::Counter)?;
+        for outcome in ["local", "remote", "unavailable"] {
+            let count = values.lookups.get(outcome).copied().unwrap_or(0);
+            ConstCounter::new(count).encode(family.encode_family(&[("outcome", outcome)])?)?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,111 @@
+//! The metrics of uploaded files. A cluster that never had upload has none of them.
+
+use std::fmt;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use prometheus_client::collector::Collector;
+use prometheus_client::encoding::{DescriptorEncoder, EncodeLabelSet, EncodeMetric};
+use prometheus_client::metrics::counter::Counter;
+use prometheus_client::metrics::family::Family;
+use prometheus_client::metrics::gauge::ConstGauge;
+use xmpp_core::modules::upload::Uploads;
+
+use super::signed;
+
+/// See the module documentation.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct UploadMetrics {
+    /// The values of [`GAUGES`].
+    gauges: Arc<Mutex<Option<[u64; GAUGES.len()]>>>,
+    requests: Family<Request, Counter>,
+    received: Counter,
+    sent: Counter,
+    failed_deletions: Counter,
+}
+
+#[derive(Clone, Debug, Hash, PartialEq, Eq, EncodeLabelSet)]
+struct Request {
+    method: &'static str,
+    code: u16,
+}
+
+const GAUGES: [(&str, &str); 4] = [
+    (
+        "upload_bytes",
+        "Bytes of the files and slots that count towards the quota of all files.",
+    ),
+    ("upload_quota_bytes", "The quota of all files; 0: none."),
+    ("upload_slots", "Slots that wait for their files."),
+    (
+        "upload_deletions",
+        "Groups of files that are still to be deleted in the bucket.",
+    ),
+];
+
+impl UploadMetrics {
+    /// Sets the gauges.
+    pub(crate) fn observe(&self, state: &Uploads) {
+        let settings = state.settings();
+        *self.gauges.lock().unwrap_or_else(PoisonError::into_inner) = state.keys().map(|_| {
+            [
+                state.bytes(settings.is_some_and(|it| it.has_bucket)),
+                settings
+                    .map(|it| it.total_bytes)
+                    .filter(|it| *it < u64::MAX)
+                    .unwrap_or(0),
+                state.slots().len() as u64,
+                state.deletions().len() as u64,
+            ]
+        });
+    }
+
+    pub(crate) fn answered(&self, method: &'static str, code: u16) {
+        self.requests.get_or_create(&Request { method, code }).inc();
+    }
+
+    pub(crate) fn received(&self, bytes: usize) {
+        self.received.inc_by(bytes as u64);
+    }
+
+    pub(crate) fn sent(&self, bytes: usize) {
+        self.sent.inc_by(bytes as u64);
+    }
+
+    pub(crate) fn deletion_failed(&self) {
+        self.failed_deletions.inc();
+    }
+}
+
+impl Collector for UploadMetrics {
+    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
+        let Some(values) = *self.gauges.lock().unwrap_or_else(PoisonError::into_inner) else {
+            return Ok(());
+        };
+        let mut add = |name, help, metric: &dyn EncodeMetric| {
+            metric.encode(encoder.encode_descriptor(name, help, None, metric.metric_type())?)
+        };
+        for ((name, help), value) in GAUGES.into_iter().zip(values) {
+            add(name, help, &ConstGauge::new(signed(value)))?;
+        }
+        add(
+            "upload_requests",
+            "Requests for files, by method and status.",
+            &self.requests,
+        )?;
+        add(
+            "upload_received_bytes",
+            "Bytes of files that this node has received.",
+            &self.received,
+        )?;
+        add(
+            "upload_sent_bytes",
+            "Bytes of files that this node has sent.",
+            &self.sent,
+        )?;
+        add(
+            "upload_deletion_failures",
+            "Deletions in the bucket that have failed.",
+            &self.failed_deletions,
+        )
+    }
+}

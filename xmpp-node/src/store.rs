@@ -1,0 +1,400 @@
+//! This node's store: it feeds a database ([`xmpp_store`]) from the journal, and answers queries.
+//!
+//! - [`writer`] takes the records of the journal in batches, and syncs them. [`filling`] fetches those that the journal has dropped.
+//! - [`lookups`] answers the lookups of this node's sessions, by [`Store::query`]. [`remote`] asks and answers other members.
+//! - [`trimming`] lets the leader drop what the members' stores have synced.
+//! - [`embedded`] is the directory of SQLite, and [`external`] a database of PostgreSQL, which [`feeding`] writes on the leader.
+//! - [`backend`] says which database has the rows, and [`moving`] takes them to another one. [`backup`] writes and reads all of them.
+//!
+//! Decisions are made on the serving thread, and each call of the database runs on a blocking thread. Nothing else waits for them, so a
+//! store that fails or hangs stops no stanza. A cluster without a store, or at rest, wakes none of these tasks.
+//!
+//! Bounds: one thread writes, and those of [`Lanes`] read.
+
+pub(crate) mod backend;
+pub(crate) mod backup;
+pub(crate) mod embedded;
+pub(crate) mod external;
+mod feeding;
+mod filling;
+mod lookups;
+mod moving;
+mod remote;
+mod trimming;
+mod writer;
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use arc_swap::{ArcSwap, ArcSwapOption};
+use futures::future::join4;
+use tokio::sync::{Notify, Semaphore, watch};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
+use xmpp_core::modules::store::{Answer, Failure, Query, budget, journal};
+use xmpp_node_api::status::{StoreBackend, StoreState, StoreStatus};
+use xmpp_store::{Database, Error, QUERY_TIME};
+
+use self::embedded::Embedded;
+use self::external::{External, Plan};
+pub(crate) use self::remote::KIND;
+use crate::applied_state::AppliedState;
+use crate::consensus::Consensus;
+use crate::leader_contact::LeaderContact;
+use crate::metrics::Metrics;
+use crate::peer::Peers;
+use crate::proposals::Proposals;
+use crate::sealing::SealingKey;
+
+/// How long a query looks for a store that answers.
+const PATIENCE: Duration = Duration::from_secs(10);
+/// How long a query waits for one store to reach its cursor.
+const CATCH_UP: Duration = Duration::from_secs(1);
+/// How long one store has for a query, with the wait for its cursor and for a thread.
+const ATTEMPT: Duration = CATCH_UP
+    .saturating_add(QUERY_TIME)
+    .saturating_add(Duration::from_secs(1));
+/// The pause after no store has answered.
+const RETRY: Duration = Duration::from_millis(100);
+/// A store is slow while one call of its writer has taken so long, or the writer has been behind for so long.
+const SLOW: Duration = Duration::from_secs(5);
+
+/// See the module documentation.
+pub struct Store {
+    applied: Arc<AppliedState>,
+    proposals: Arc<Proposals>,
+    consensus: Arc<Consensus>,
+    peers: Peers,
+    metrics: Arc<Metrics>,
+    embedded: Embedded,
+    contact: Arc<LeaderContact>,
+    sealing: Arc<ArcSwapOption<SealingKey>>,
+    plan: ArcSwap<Plan>,
+    shared: Mutex<Shared>,
+    /// The cursor that readers see. It may not be synced yet.
+    written: watch::Sender<u64>,
+    /// Ends the writer's wait for more records.
+    hurry: Notify,
+    lanes: Lanes,
+}
+
+/// What the writer tells the others.
+#[derive(Default)]
+struct Shared {
+    database: Option<Arc<dyn Database>>,
+    synced: u64,
+    bytes: u64,
+    /// Why the writer does not take the journal's records.
+    obstacle: Option<(StoreState, String)>,
+    /// What was found to be damaged. The store is used until a complete member can replace it.
+    damage: Option<String>,
+    /// When the writer's present call began.
+    busy_since: Option<Instant>,
+    /// Since when each batch has left records behind.
+    behind_since: Option<Instant>,
+    /// The next attempt to fill the store gives up the records up to this one, if no member has any.
+    waived: u64,
+}
+
+/// The threads that read, by the work that they may have. Each lane serves in order of arrival, so a page never waits for a search.
+struct Lanes {
+    pages: Arc<Semaphore>,
+    /// Counts, pages with one peer, and batches.
+    scans: Arc<Semaphore>,
+    searches: Arc<Semaphore>,
+}
+
+impl std::fmt::Debug for Store {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Store").finish_non_exhaustive()
+    }
+}
+
+impl Store {
+    /// Opens nothing before the cluster has a store.
+    pub(crate) fn new(
+        embedded: Embedded,
+        applied: Arc<AppliedState>,
+        proposals: Arc<Proposals>,
+        consensus: Arc<Consensus>,
+        peers: Peers,
+        metrics: Arc<Metrics>,
+        (contact, sealing): (Arc<LeaderContact>, Arc<ArcSwapOption<SealingKey>>),
+    ) -> Arc<Self> {
+        let lane = |threads| Arc::new(Semaphore::new(threads));
+        Arc::new(Self {
+            applied,
+            proposals,
+            consensus,
+            peers,
+            metrics,
+            embedded,
+            contact,
+            sealing,
+            plan: ArcSwap::default(),
+            shared: Mutex::default(),
+            written: watch::Sender::new(0),
+            hurry: Notify::new(),
+            lanes: Lanes {
+                pages: lane(2),
+                scans: lane(2),
+                searches: lane(1),
+            },
+        })
+    }
+
+    /// Does all work of the store, for ever.
+    pub(crate) async fn run(self: Arc<Self>) {
+        // The sender lives as long as this does.
+        drop(self.applied.journal_end().wait_for(Option::is_some).await);
+        join4(
+            moving::run(&self),
+            writer::run(&self),
+            lookups::run(&self),
+            trimming::run(&self),
+        )
+        .await;
+    }
+
+    /// Syncs and closes the database, after [`Self::run`] has ended.
+    pub(crate) async fn close(&self) {
+        let Some(database) = self.lock().database.take() else {
+            return;
+        };
+        // The other members have what is lost here.
+        let _ = timeout(SLOW, blocking(move || database.sync())).await;
+    }
+
+    /// Answers a query with all records up to `cursor`, by this node's store or else by that of another member.
+    ///
+    /// # Errors
+    /// As [`xmpp_core::modules::store::Model::query`], and [`Failure::Unavailable`] if no store has answered within 10 s.
+    pub async fn query(&self, cursor: u64, query: Query) -> Answer {
+        self.query_until(cursor, &query, Instant::now() + PATIENCE)
+            .await
+    }
+
+    async fn query_until(&self, cursor: u64, query: &Query, end: Instant) -> Answer {
+        let attempts = async {
+            loop {
+                if let Some(answer) = self.query_here(cursor, query).await {
+                    return ("local", answer);
+                }
+                if let Some(answer) = self.query_elsewhere(cursor, query).await {
+                    return ("remote", answer);
+                }
+                sleep(RETRY).await;
+            }
+        };
+        let (by, answer) = timeout_at(end, attempts)
+            .await
+            .unwrap_or(("", Err(Failure::Unavailable)));
+        self.metrics
+            .store
+            .count_lookup(if answer == Err(Failure::Unavailable) {
+                "unavailable"
+            } else {
+                by
+            });
+        answer
+    }
+
+    async fn query_here(&self, cursor: u64, query: &Query) -> Option<Answer> {
+        let lane = match query {
+            _ if !query.words.is_empty() => &self.lanes.searches,
+            _ if query.limit == 0 || query.peer.is_some() => &self.lanes.scans,
+            _ => &self.lanes.pages,
+        };
+        let attempt = async {
+            let external = self.plan().present.clone();
+            match &external {
+                Some(external) => drop(self.catch_up_external(external, cursor).await?),
+                None => self.catch_up(cursor).await?,
+            }
+            let query = query.clone();
+            self.read(external, lane, move |database| database.query(&query))
+                .await
+        };
+        timeout(ATTEMPT, attempt).await.ok()?
+    }
+
+    /// Waits briefly until the database has the records up to `cursor`; `None` if it will not have them soon.
+    async fn catch_up(&self, cursor: u64) -> Option<()> {
+        let is_behind = *self.written.borrow() < cursor;
+        {
+            let shared = self.lock();
+            if shared.is_slow() || (is_behind && shared.obstacle.is_some()) {
+                return None;
+            }
+        }
+        let (mut end, mut written) = (self.applied.journal_end(), self.written.subscribe());
+        let caught_up = async {
+            // The asking member may have applied more than this one.
+            end.wait_for(|end| *end >= Some(cursor)).await.ok()?;
+            self.hurry.notify_one();
+            written
+                .wait_for(|written| *written >= cursor)
+                .await
+                .ok()
+                .map(drop)
+        };
+        if is_behind {
+            timeout(CATCH_UP, caught_up).await.ok()?
+        } else {
+            Some(())
+        }
+    }
+
+    /// Calls this database, or else the embedded one, on a thread of this lane; `None` if that fails.
+    async fn read<T: Send + 'static>(
+        &self,
+        external: Option<Arc<External>>,
+        lane: &Arc<Semaphore>,
+        work: impl FnOnce(&dyn Database) -> Result<T, Error> + Send + 'static,
+    ) -> Option<T> {
+        let permit = Arc::clone(lane).acquire_owned().await.ok()?;
+        if let Some(external) = external {
+            return external
+                .read(move |database| (work(database), permit).0)
+                .await;
+        }
+        let database = self.lock().database.clone()?;
+        // The thread keeps the permit, also if nobody waits for it any more.
+        let result = blocking(move || (work(&*database), permit).0).await;
+        result.inspect_err(|error| self.note_read_error(error)).ok()
+    }
+
+    fn note_read_error(&self, error: &Error) {
+        tracing::debug!(%error, "the store cannot be read");
+        if let Error::Damaged(_) = error {
+            self.note_damage(error);
+            self.hurry.notify_one();
+        }
+    }
+
+    fn note_damage(&self, error: &Error) {
+        if self.lock().damage.replace(error.to_string()).is_none() {
+            tracing::error!(%error, "the store will be replaced as soon as another member has a complete one");
+        }
+    }
+
+    /// The state of the store; `None` if the cluster has none. It locks the router.
+    #[must_use]
+    pub fn status(&self) -> Option<StoreStatus> {
+        Some(self.with_external(self.embedded_status()?))
+    }
+
+    fn embedded_status(&self) -> Option<StoreStatus> {
+        let last = (*self.applied.journal_end().borrow())?;
+        let trimmed = journal(&self.applied.router()).trimmed();
+        let shared = self.lock();
+        let (state, cause) = match (&shared.obstacle, &shared.damage, shared.busy_since) {
+            (_, Some(damage), _) => (StoreState::Failed, Some(damage.clone())),
+            (_, _, Some(since)) if shared.is_slow() => {
+                let seconds = since.elapsed().as_secs();
+                (
+                    StoreState::Slow,
+                    Some(format!("a write has not ended for {seconds} s")),
+                )
+            }
+            (Some((state, cause)), ..) => (*state, Some(cause.clone())),
+            _ if shared.behind_since.is_some_and(|it| it.elapsed() >= SLOW) => (
+                StoreState::Slow,
+                Some("records come faster than it writes them".to_owned()),
+            ),
+            _ if *self.written.borrow() < trimmed => (StoreState::Filling, None),
+            _ => (StoreState::Complete, None),
+        };
+        Some(StoreStatus {
+            backend: StoreBackend::Sqlite,
+            state,
+            cause,
+            cursor: shared.synced,
+            last,
+            bytes: shared.bytes,
+            moving: None,
+        })
+    }
+
+    /// Whether records should leave the journal sooner than usual. Files may take only a quarter of it.
+    fn is_journal_filling(&self) -> bool {
+        let budget = budget(&self.applied.router());
+        budget.used > budget.limit / 16
+    }
+
+    /// How many of the records that the journal has dropped this store lacks.
+    pub(crate) fn lacks(&self) -> u64 {
+        let trimmed = journal(&self.applied.router()).trimmed();
+        match self.plan().present {
+            Some(_) => 0,
+            None => trimmed.saturating_sub(*self.written.borrow()),
+        }
+    }
+
+    /// Gives up the records that the journal has dropped, as far as no reachable member has them.
+    pub(crate) fn accept_gap(&self) {
+        let trimmed = journal(&self.applied.router()).trimmed();
+        self.lock().waived = trimmed;
+        self.hurry.notify_one();
+    }
+
+    /// The other members that are reachable, with what they said last about their stores. Complete ones come first, then those that
+    /// are further.
+    fn others(&self) -> Vec<Other> {
+        let members = self.consensus.members().into_iter();
+        let told = members.filter_map(|(id, member)| {
+            let store = self.consensus.health(id)?.store?;
+            Some(Other {
+                id,
+                name: member.name,
+                store,
+            })
+        });
+        let mut others: Vec<Other> = told.collect();
+        others.sort_by_key(|it| {
+            (
+                it.store.state != StoreState::Complete,
+                std::cmp::Reverse(it.store.cursor),
+            )
+        });
+        others
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Shared> {
+        self.shared.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Another member.
+struct Other {
+    id: u64,
+    name: String,
+    store: StoreStatus,
+}
+
+impl Other {
+    /// The last record that it can give.
+    fn cursor(&self) -> u64 {
+        moving::embedded_cursor(&self.store)
+            .unwrap_or(0)
+            .max(self.store.cursor)
+    }
+}
+
+impl Shared {
+    fn is_slow(&self) -> bool {
+        self.busy_since.is_some_and(|since| since.elapsed() >= SLOW)
+    }
+}
+
+/// Runs work that blocks on a thread.
+async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, Error> + Send + 'static,
+) -> Result<T, Error> {
+    #[cfg(test)]
+    if crate::simulation::is_running() {
+        sleep(crate::simulation::store::delay()).await;
+        return work();
+    }
+    let ended = tokio::task::spawn_blocking(work).await;
+    ended.unwrap_or_else(|error| Err(Error::Failed(error.to_string())))
+}

@@ -1,0 +1,251 @@
+//! Where the rows are, as the replicated state has it in [`Settings::backend`], and how requests change that. Pure.
+//!
+//! A move has three steps, each of them one command: a *target* is named and filled; it becomes the *present* database; the *former* one
+//! is emptied. A new leader goes on at any of them, since each database knows its own cursor.
+//!
+//! [`Settings::backend`]: xmpp_core::modules::store::Settings::backend
+
+use serde::{Deserialize, Serialize};
+use xmpp_core::modules::store::journal;
+use xmpp_core::router::Router;
+use xmpp_store::{Epoch, Owner};
+
+/// The most servers that wait to be emptied. A further one displaces the oldest.
+const FORMER: usize = 4;
+
+/// See the module documentation.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Backend {
+    pub(super) present: Place,
+    pub(super) target: Option<Place>,
+    pub(super) former: Vec<Server>,
+}
+
+/// A database.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) enum Place {
+    #[default]
+    Embedded,
+    Server(Server),
+}
+
+/// A database of PostgreSQL.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Server {
+    /// The URL and the CA.
+    pub(crate) sealed: Vec<u8>,
+    /// Its hosts and its name.
+    pub(crate) place: String,
+    pub(crate) epochs: Vec<Epoch>,
+}
+
+/// Why a server cannot be the store.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Refusal {
+    /// Another history is in it.
+    Foreign,
+    /// It is a copy of the present database that lacks records.
+    Behind,
+}
+
+impl Place {
+    pub(super) const fn server(&self) -> Option<&Server> {
+        match self {
+            Self::Embedded => None,
+            Self::Server(server) => Some(server),
+        }
+    }
+}
+
+impl Server {
+    fn has_epoch(&self, id: u64) -> bool {
+        self.epochs.iter().any(|it| it.id == id)
+    }
+}
+
+impl Backend {
+    /// The default has no bytes.
+    pub(crate) fn decode(bytes: &[u8]) -> Self {
+        postcard::from_bytes(bytes).unwrap_or_default()
+    }
+
+    pub(crate) fn encode(&self) -> Vec<u8> {
+        match *self == Self::default() {
+            true => Vec::new(),
+            false => postcard::to_stdvec(self).expect("a vector takes any length"),
+        }
+    }
+
+    /// The present server and the target.
+    pub(crate) fn servers(&self) -> impl Iterator<Item = &Server> {
+        std::iter::once(&self.present)
+            .chain(&self.target)
+            .filter_map(Place::server)
+    }
+
+    /// Whether the present database is the embedded one.
+    pub(crate) fn is_embedded(&self) -> bool {
+        self.present == Place::Embedded
+    }
+
+    /// Whether the nodes keep stores of their own.
+    pub(super) fn has_embedded(&self) -> bool {
+        self.present == Place::Embedded || self.target == Some(Place::Embedded)
+    }
+
+    /// Heads for SQLite.
+    pub(crate) fn towards_embedded(mut self) -> Self {
+        self.aim((self.present != Place::Embedded).then_some(Place::Embedded));
+        self
+    }
+
+    /// Heads for a server, whose one epoch is new. Its `owner` tells whether it is known under another URL. `trimmed` was read before.
+    pub(crate) fn towards(
+        mut self,
+        mut new: Server,
+        owner: &Owner,
+        trimmed: u64,
+    ) -> Result<Self, Refusal> {
+        let is_it = |known: &&Server| {
+            known.has_epoch(owner.epoch) || (owner.epoch == 0 && known.place == new.place)
+        };
+        if let Some(known) = self.present.server().filter(is_it) {
+            if owner.cursor < trimmed && known.place != new.place {
+                return Err(Refusal::Behind);
+            }
+            new.epochs = known.epochs.clone();
+            self.present = Place::Server(new);
+            self.aim(None);
+        } else if let Some(known) = self.target.as_ref().and_then(Place::server).filter(is_it) {
+            new.epochs = known.epochs.clone();
+            self.target = Some(Place::Server(new));
+        } else {
+            match self.former.iter().position(|it| it.has_epoch(owner.epoch)) {
+                // Its rows still count. The new epoch keeps a leader that is late from emptying it.
+                Some(at) => new.epochs = [self.former.remove(at).epochs, new.epochs].concat(),
+                None if owner.epoch != 0 => return Err(Refusal::Foreign),
+                None => {}
+            }
+            self.aim(Some(Place::Server(new)));
+        }
+        Ok(self)
+    }
+
+    /// Makes the target the present database.
+    pub(super) fn arrived(mut self) -> Self {
+        if let Some(target) = self.target.take() {
+            let former = std::mem::replace(&mut self.present, target);
+            self.leave(former);
+        }
+        self
+    }
+
+    fn aim(&mut self, target: Option<Place>) {
+        if let Some(given_up) = std::mem::replace(&mut self.target, target) {
+            self.leave(given_up);
+        }
+    }
+
+    fn leave(&mut self, place: Place) {
+        if let Place::Server(server) = place {
+            self.former.push(server);
+            self.former
+                .drain(..self.former.len().saturating_sub(FORMER));
+        }
+    }
+}
+
+/// Begins a new epoch on each server, for a cluster that goes on with one member. A server may have rows that this member has never
+/// seen, of owners that it could never erase. So the server keeps only what the journal has dropped, and gets the rest anew.
+pub(crate) fn begin_epoch(router: &mut Router, id: u64) {
+    let Some(settings) = journal(router).settings() else {
+        return;
+    };
+    let (mut backend, keeps) = (
+        Backend::decode(&settings.backend),
+        journal(router).trimmed(),
+    );
+    let places = std::iter::once(&mut backend.present).chain(&mut backend.target);
+    let servers = places.filter_map(|place| match place {
+        Place::Embedded => None,
+        Place::Server(server) => Some(server),
+    });
+    for server in servers.chain(&mut backend.former) {
+        server.epochs.push(Epoch { id: id | 1, keeps });
+    }
+    router.set_store_backend(backend.encode());
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn server(place: &str, epochs: &[u64]) -> Server {
+        let epochs = epochs
+            .iter()
+            .map(|&id| Epoch {
+                id,
+                keeps: u64::MAX,
+            })
+            .collect();
+        Server {
+            sealed: place.into(),
+            place: place.to_owned(),
+            epochs,
+        }
+    }
+
+    fn ask(
+        backend: &Backend,
+        place: &str,
+        new: u64,
+        (epoch, cursor): (u64, u64),
+    ) -> Result<Backend, Refusal> {
+        let owner = Owner {
+            cluster: "one".to_owned(),
+            epoch,
+            cursor,
+        };
+        backend.clone().towards(server(place, &[new]), &owner, 50)
+    }
+
+    #[test]
+    fn a_database_is_known_by_its_epoch_under_any_url() {
+        let moving = ask(&Backend::default(), "a", 1, (0, 0)).expect("free");
+        assert_eq!(moving.target, Some(Place::Server(server("a", &[1]))));
+        for owner in [(0, 0), (1, 9)] {
+            assert_eq!(ask(&moving, "a", 2, owner).as_ref(), Ok(&moving));
+        }
+        let there = moving.arrived();
+        assert!(!there.has_embedded() && there.former.is_empty());
+        let renamed = ask(&there, "b", 2, (1, 50)).expect("the same");
+        assert_eq!(
+            (renamed.present, renamed.target),
+            (Place::Server(server("b", &[1])), None)
+        );
+        assert_eq!(ask(&there, "b", 2, (1, 49)), Err(Refusal::Behind));
+        assert_eq!(ask(&there, "a", 2, (7, 99)), Err(Refusal::Foreign));
+        assert_eq!(
+            ask(&there.clone().towards_embedded(), "a", 2, (1, 50)),
+            Ok(there)
+        );
+    }
+
+    #[test]
+    fn a_database_that_is_left_waits_to_be_emptied_or_used_again() {
+        let moving = ask(&Backend::default(), "a", 1, (0, 0)).expect("free");
+        let cancelled = moving.clone().towards_embedded();
+        assert_eq!(
+            (&cancelled.target, &cancelled.former[..]),
+            (&None, &[server("a", &[1])][..])
+        );
+        assert_eq!(moving.arrived().towards_embedded().arrived(), cancelled);
+        let again = ask(&cancelled, "a", 2, (1, 9)).expect("its own");
+        assert_eq!(
+            (again.target, again.former),
+            (Some(Place::Server(server("a", &[1, 2]))), Vec::new())
+        );
+        assert_eq!(Backend::decode(&cancelled.encode()), cancelled);
+        assert!(Backend::default().encode().is_empty());
+    }
+}

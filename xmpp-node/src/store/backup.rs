@@ -1,0 +1,153 @@
+//! The store's part of a backup.
+//!
+//! ```text
+//! part  = frame*, 0 u32, index of the state's last entry u64; the state follows
+//! frame = length u32, then a batch in postcard
+//! ```
+//! The rows come first, and the state is taken after them. The store changes while it is read, but then each erasure that has removed a
+//! row is also in the state, and the state's journal has all records that the rows lack. The other way round, the state could name items
+//! and files whose rows were gone before they were read.
+//!
+//! A backup names no server, and is always restored into SQLite. So a restored cluster cannot touch the database of its original.
+//!
+//! Bounds: one batch in memory, of at most [`FRAME_BYTES`].
+
+use std::io::{self, Read, Write};
+use std::time::Duration;
+
+use tokio::runtime::Handle;
+use tokio::time::{sleep, timeout};
+use xmpp_core::modules::store::journal;
+use xmpp_core::router::Router;
+use xmpp_node_api::backup::StoreContents;
+use xmpp_store::{Batch, Database as _, Error};
+
+use super::Store;
+use super::embedded::Embedded;
+use super::writer::RETRY;
+
+/// A batch ends soon after [`xmpp_store::BATCH_BYTES`], but its last row can be as large as a stanza.
+const FRAME_BYTES: u32 = 64 << 20;
+/// How long a backup waits for a store or a leader that fails on the way. Its reader waits for 75 s.
+const PATIENCE: Duration = Duration::from_secs(45);
+
+impl Store {
+    /// What a backup would contain; `None` if the cluster has no store.
+    ///
+    /// # Errors
+    /// What is wrong with the store, if no member has all that the journal has dropped.
+    pub(crate) async fn contents(&self) -> Result<Option<StoreContents>, String> {
+        let Some(status) = self.status() else {
+            return Ok(None);
+        };
+        let trimmed = journal(&self.applied.router()).trimmed();
+        if trimmed > 0 && self.fetch(trimmed - 1, trimmed).await.is_none() {
+            let fault = self.status().and_then(|it| it.fault());
+            return Err(fault.unwrap_or_else(|| "does not answer".to_owned()));
+        }
+        Ok(Some(StoreContents {
+            backend: status.backend,
+            bytes: status.bytes,
+        }))
+    }
+
+    /// Writes the part, and returns the state that must follow it. Blocks.
+    pub(crate) fn write_backup(&self, runtime: &Handle, out: &mut dyn Write) -> io::Result<Router> {
+        let mut cursor = 0;
+        loop {
+            let next = runtime.block_on(async { timeout(PATIENCE, self.next_part(cursor)).await });
+            match next.map_err(|_| {
+                io::Error::other(format!(
+                    "no member gives the records after number {cursor}, or none leads"
+                ))
+            })? {
+                Part::Rows(batch) => {
+                    let bytes = postcard::to_stdvec(&batch).map_err(io::Error::other)?;
+                    out.write_all(
+                        &u32::try_from(bytes.len())
+                            .map_err(io::Error::other)?
+                            .to_le_bytes(),
+                    )?;
+                    out.write_all(&bytes)?;
+                    cursor = batch.through;
+                }
+                Part::State(mut router, applied) => {
+                    router.set_store_backend(Vec::new());
+                    out.write_all(&0u32.to_le_bytes())?;
+                    out.write_all(&applied.to_le_bytes())?;
+                    return Ok(*router);
+                }
+            }
+        }
+    }
+
+    async fn next_part(&self, cursor: u64) -> Part {
+        let mut is_current = false;
+        loop {
+            let last = {
+                let router = self.applied.router();
+                match journal(&router).trimmed() <= cursor {
+                    true if is_current => {
+                        return Part::State(
+                            Box::new(router.clone()),
+                            *self.applied.index().borrow(),
+                        );
+                    }
+                    true => None,
+                    false => Some(journal(&router).last()),
+                }
+            };
+            match last {
+                // The store that was read may be further than this node.
+                None => {
+                    self.contact.caught_up().await;
+                    is_current = true;
+                }
+                Some(last) => match self.fetch(cursor, last).await {
+                    Some(batch) => return Part::Rows(batch),
+                    None => sleep(RETRY).await,
+                },
+            }
+        }
+    }
+}
+
+enum Part {
+    Rows(Batch),
+    State(Box<Router>, u64),
+}
+
+/// Reads the part into a store that [`Embedded::adopt_restored`] can put in place. Returns its cursor and the index of the state. Blocks.
+pub(crate) fn read(
+    input: &mut dyn Read,
+    embedded: &Embedded,
+    cluster: &str,
+) -> io::Result<(u64, u64)> {
+    let invalid = || io::Error::new(io::ErrorKind::InvalidData, "its store is damaged");
+    let failed = |error| match error {
+        Error::Gap(_) => invalid(),
+        error => io::Error::other(error),
+    };
+    let database = embedded.open_restored(cluster).map_err(failed)?;
+    loop {
+        let mut length = [0; 4];
+        input.read_exact(&mut length)?;
+        let mut bytes = match u32::from_le_bytes(length) {
+            0 => break,
+            length @ ..=FRAME_BYTES => vec![0; length as usize],
+            _ => return Err(invalid()),
+        };
+        input.read_exact(&mut bytes)?;
+        let batch: Batch = postcard::from_bytes(&bytes).map_err(|_| invalid())?;
+        embedded
+            .require_space(0)
+            .and_then(|()| database.write(&batch))
+            .map_err(failed)?;
+    }
+    let mut applied = [0; 8];
+    input.read_exact(&mut applied)?;
+    Ok((
+        database.sync().map_err(failed)?,
+        u64::from_le_bytes(applied),
+    ))
+}

@@ -1,0 +1,271 @@
+//! The directory of the embedded store: `store` in the node's directory. All calls block.
+//!
+//! With `store.dir`, that name is a link to `store-<id of the node>` in the other directory. So whatever deletes the node's data or sets
+//! it aside ([`crate::identity`]) finds the store without the configuration, and a new member never meets the store of a former one.
+
+use std::fs::{self, DirBuilder, File};
+use std::io;
+use std::os::unix::fs::{DirBuilderExt as _, symlink};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use tracing::{info, warn};
+use xmpp_node_api::status::NodeId;
+use xmpp_store::{Batch, Database, Error, Sqlite};
+
+use crate::identity::{STORE, STORE_PREFIX, sync_parent};
+use crate::settings::Settings;
+
+/// Holds a damaged store until its successor is complete.
+const ASIDE: &str = "damaged";
+/// Holds the store of a backup until the cluster begins with it.
+const RESTORED: &str = "restored";
+/// The files of SQLite, by their endings. Without the first there is no database, so it is the first to go.
+const ENDINGS: [&str; 3] = ["", "-wal", "-shm"];
+
+/// See the module documentation.
+#[derive(Debug, Clone)]
+pub(crate) struct Embedded {
+    dir: PathBuf,
+    /// Where `dir` shall lead.
+    elsewhere: Option<PathBuf>,
+    reserve: u64,
+}
+
+impl Embedded {
+    /// The store of the node with this id.
+    pub(crate) fn new(settings: &Settings, node: u64) -> Self {
+        let elsewhere = settings.store.dir.as_ref();
+        Self {
+            dir: settings.dir.join(STORE),
+            elsewhere: elsewhere.map(|it| it.join(format!("{STORE_PREFIX}{}", NodeId(node)))),
+            reserve: settings.store.reserve_bytes,
+        }
+    }
+
+    /// Opens the store of a cluster, and creates it if there is none.
+    pub(crate) fn open(&self, cluster: &str) -> Result<Arc<dyn Database>, Error> {
+        self.prepare()?;
+        #[cfg(test)]
+        if crate::simulation::is_running() {
+            return crate::simulation::store::open(&self.dir);
+        }
+        Ok(Arc::new(Sqlite::open(&self.dir, cluster)?))
+    }
+
+    /// Begins an empty store for the rows of a backup.
+    pub(super) fn open_restored(&self, cluster: &str) -> Result<Sqlite, Error> {
+        self.prepare()?;
+        create(&self.dir.join(RESTORED))?;
+        Sqlite::open(&self.dir.join(RESTORED), cluster)
+    }
+
+    /// Makes the closed store of a backup that of the node.
+    pub(crate) fn adopt_restored(&self) -> Result<(), Error> {
+        self.delete()?;
+        for name in names() {
+            absent_is_fine(fs::rename(
+                self.dir.join(RESTORED).join(&name),
+                self.dir.join(&name),
+            ))?;
+        }
+        File::open(self.dir.join(Sqlite::FILE))?.sync_all()?;
+        self.forget_restored()?;
+        Ok(File::open(&self.dir)?.sync_all()?)
+    }
+
+    /// Deletes what a restoration that failed has left.
+    pub(crate) fn forget_restored(&self) -> io::Result<()> {
+        absent_is_fine(fs::remove_dir_all(self.dir.join(RESTORED)))
+    }
+
+    /// Deletes the files of a closed database.
+    pub(super) fn delete(&self) -> Result<(), Error> {
+        for name in names() {
+            absent_is_fine(fs::remove_file(self.dir.join(name)))?;
+        }
+        self.forget_aside()
+    }
+
+    /// Makes the directory.
+    fn prepare(&self) -> Result<(), Error> {
+        let failed =
+            |key, path: &Path, error| Error::Failed(format!("{key}: {}: {error}", path.display()));
+        match &self.elsewhere {
+            Some(target) => self
+                .link(target)
+                .map_err(|error| failed("store.dir", target, error))?,
+            None => create(&self.dir).map_err(|error| failed("node.dir", &self.dir, error))?,
+        }
+
+        Ok(self.forget_restored()?)
+    }
+
+    /// Gives up the records up to `through` that the store lacks, since the members that had them are lost. No node may run.
+    pub(crate) fn accept_gap(&self, cluster: &str, through: u64) -> Result<(), Error> {
+        let database = self.open(cluster)?;
+        let after = database.cursor()?;
+        if after < through {
+            warn!(
+                first = after + 1,
+                last = through,
+                "the store goes on without these records"
+            );
+            database.write(&Batch {
+                after,
+                through,
+                records: Vec::new(),
+            })?;
+        }
+        database.sync().map(drop)
+    }
+
+    /// Makes the store's name lead to `target`, and moves the store there. After a crash at any step, the next call completes it.
+    fn link(&self, target: &Path) -> io::Result<()> {
+        let target = &std::path::absolute(target)?;
+        let old = fs::canonicalize(&self.dir).ok();
+        if old.is_some() && old == fs::canonicalize(target).ok() {
+            return Ok(());
+        }
+        if let Some(old) = old.as_ref().filter(|_| !target.exists()) {
+            info!(from = %old.display(), to = %target.display(), "the store moves");
+            let part = target.with_extension("part");
+            create(&part)?;
+            for name in names().iter().filter(|name| old.join(name).exists()) {
+                fs::copy(old.join(name), part.join(name))?;
+                File::open(part.join(name))?.sync_all()?;
+            }
+            File::open(&part)?.sync_all()?;
+            fs::rename(&part, target)?;
+            sync_parent(target)?;
+        }
+        create(target)?;
+        old.map_or(Ok(()), fs::remove_dir_all)?;
+        absent_is_fine(fs::remove_file(&self.dir))?;
+        symlink(target, &self.dir)?;
+        let neighbours = fs::read_dir(target.parent().unwrap_or(target))?.flatten();
+        for other in neighbours.filter(|it| {
+            it.file_name().to_string_lossy().starts_with(STORE_PREFIX) && it.path() != *target
+        }) {
+            warn!(path = %other.path().display(), "store.dir has the store of another or a former member; delete it if that member is gone");
+        }
+        sync_parent(&self.dir)
+    }
+
+    /// Refuses a write that would take space which the log and the next snapshots, of so many bytes each, need.
+    pub(super) fn require_space(&self, snapshot: u64) -> Result<(), Error> {
+        let disk = rustix::fs::statvfs(&self.dir).map_err(io::Error::from)?;
+        let free = disk.f_bavail.saturating_mul(disk.f_frsize);
+        let reserve = self.reserve
+            + if self.elsewhere.is_none() {
+                2 * snapshot
+            } else {
+                0
+            };
+        if free >= reserve {
+            return Ok(());
+        }
+        let (dir, free, reserve) = (self.dir.display(), free >> 20, reserve >> 20);
+        Err(Error::Full(format!(
+            "the disk of {dir} has {free} MiB free, and {reserve} MiB are reserved; enlarge it"
+        )))
+    }
+
+    /// Moves the files of a closed database out of the way. SQLite deletes a WAL that has no database.
+    pub(super) fn set_aside(&self) -> Result<(), Error> {
+        self.forget_aside()?;
+        create(&self.dir.join(ASIDE))?;
+        for name in names() {
+            absent_is_fine(fs::rename(
+                self.dir.join(&name),
+                self.dir.join(ASIDE).join(&name),
+            ))?;
+        }
+        Ok(File::open(&self.dir)?.sync_all()?)
+    }
+
+    /// Deletes what was set aside, since later erasures would not reach it.
+    pub(super) fn forget_aside(&self) -> Result<(), Error> {
+        Ok(absent_is_fine(fs::remove_dir_all(self.dir.join(ASIDE)))?)
+    }
+}
+
+fn names() -> [String; 3] {
+    ENDINGS.map(|ending| format!("{}{ending}", Sqlite::FILE))
+}
+
+/// Creates a directory unless it exists. Its parent must exist: it may be a volume that is not mounted.
+fn create(dir: &Path) -> io::Result<()> {
+    if dir.is_dir() {
+        return Ok(());
+    }
+    DirBuilder::new().mode(0o700).create(dir)?;
+    sync_parent(dir)
+}
+
+fn absent_is_fine(result: io::Result<()>) -> io::Result<()> {
+    result.or_else(|error| {
+        if error.kind() == io::ErrorKind::NotFound {
+            Ok(())
+        } else {
+            Err(error)
+        }
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::identity::Identity;
+
+    fn store(node: &Path, volume: Option<&Path>, id: u64) -> Embedded {
+        let elsewhere = volume.map(|it| it.join(format!("{STORE_PREFIX}{id}")));
+        Embedded {
+            dir: node.join(STORE),
+            elsewhere,
+            reserve: 0,
+        }
+    }
+
+    fn cursor(store: &Embedded) -> Result<u64, Error> {
+        store.open("c")?.cursor()
+    }
+
+    fn entries(dir: &Path) -> usize {
+        fs::read_dir(dir).expect("listed").count()
+    }
+
+    #[test]
+    fn a_store_moves_to_another_volume_and_shares_the_fate_of_its_node() -> anyhow::Result<()> {
+        let [node, volume] = [tempfile::tempdir()?, tempfile::tempdir()?];
+        let (node, volume) = (node.path(), volume.path());
+        store(node, None, 1).accept_gap("c", 7)?;
+        let unmounted = cursor(&store(node, Some(&volume.join("absent")), 1));
+        assert!(matches!(unmounted, Err(Error::Failed(why)) if why.starts_with("store.dir: ")));
+        assert_eq!(cursor(&store(node, Some(volume), 1)), Ok(7));
+        assert!(node.join(STORE).is_symlink());
+        assert_eq!(cursor(&store(node, None, 1)), Ok(7));
+
+        Identity::set_aside(node)?;
+        assert_eq!(
+            (cursor(&store(node, Some(volume), 2)), entries(volume)),
+            (Ok(0), 2)
+        );
+        Identity::take_back(node)?;
+        assert_eq!(
+            (cursor(&store(node, Some(volume), 1)), entries(volume)),
+            (Ok(7), 1)
+        );
+
+        Identity::set_aside(node)?;
+        assert_eq!(cursor(&store(node, Some(volume), 3)), Ok(0));
+        Identity::wipe(node)?;
+        assert_eq!(entries(volume), 0);
+
+        let identity = Identity::open(node)?;
+        assert_eq!(cursor(&store(node, Some(volume), 4)), Ok(0));
+        identity.bury()?;
+        assert_eq!(entries(volume), 0);
+        Ok(())
+    }
+}

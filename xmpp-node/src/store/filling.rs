@@ -1,0 +1,80 @@
+//! Fills the store of a new or long-absent member from another one, page by page, up to where its own journal begins.
+//!
+//! Every store is a prefix of the same records. So any member that is further will do, also one that is not complete, and the source
+//! may change between two pages. If none is further, the records are lost unless a member returns. Only an administrator gives them up.
+
+use std::time::Duration;
+
+use tokio::time::Instant;
+use tracing::warn;
+use xmpp_node_api::status::StoreState;
+use xmpp_store::{Batch, Error};
+
+use super::writer::{RETRY, Writer};
+
+/// How long no member must have had the missing records before that is called a gap. Members tell their cursors once a second.
+const GAP_AFTER: Duration = RETRY.saturating_mul(5);
+
+impl Writer<'_> {
+    /// Fetches and writes one page of the records up to `trimmed`. Returns whether the cursor has advanced.
+    pub(super) async fn fill(&mut self, trimmed: u64) -> Result<bool, Error> {
+        let (store, after) = (self.store, self.written);
+        if store.plan().present.is_some()
+            && let Some(batch) = store.read_here(after, trimmed).await
+        {
+            self.stuck_since = None;
+            store.set_obstacle(Some((
+                StoreState::Filling,
+                "it copies from PostgreSQL".to_owned(),
+            )));
+            return self.write(batch).await;
+        }
+        store.lock().behind_since = None;
+        if self.is_still_full().await {
+            return Ok(false);
+        }
+        let waived = std::mem::take(&mut store.lock().waived);
+        let mut sources = store.others();
+        sources.retain(|it| it.cursor() > after);
+        for source in &sources {
+            if let Some(batch) = store.read_elsewhere(source.id, after, trimmed).await {
+                self.stuck_since = None;
+                let is_written = self.write(batch).await?;
+                if is_written {
+                    store.set_obstacle(Some((
+                        StoreState::Filling,
+                        format!("it copies from {}", source.name),
+                    )));
+                }
+                return Ok(is_written);
+            }
+        }
+        let through = waived.min(trimmed);
+        if through > after {
+            warn!(
+                first = after + 1,
+                last = through,
+                "the store goes on without these records"
+            );
+            return self
+                .write(Batch {
+                    after,
+                    through,
+                    records: Vec::new(),
+                })
+                .await;
+        }
+        let is_gap = self.stuck_since.get_or_insert_with(Instant::now).elapsed() >= GAP_AFTER;
+        let state = if is_gap {
+            StoreState::Gap
+        } else {
+            StoreState::Filling
+        };
+        let cause = format!(
+            "no reachable member gives it the records {} to {trimmed}",
+            after + 1
+        );
+        store.set_obstacle(Some((state, cause)));
+        Ok(false)
+    }
+}

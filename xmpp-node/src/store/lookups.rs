@@ -1,0 +1,152 @@
+//! Answers the lookups of the sessions that are attached to this node.
+//!
+//! Each session has one query under way, so one that asks much delays another by one query at most. Lookups are part of the state, so
+//! the node at which a session is resumed finds those that are left.
+//!
+//! Bounds: answers pass through the log, where stanzas queue behind them. So at most [`WINDOW`] of them wait to be applied, and a node
+//! proposes at most [`BYTES_PER_SECOND`]. [`SESSIONS`] bounds the pages that wait for that.
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::StreamExt as _;
+use futures::stream::FuturesUnordered;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep_until};
+use xmpp_core::modules::store::{Command, Failure, Query, journal};
+use xmpp_core::router::{self, Router, SessionId};
+
+use super::{PATIENCE, Store};
+use crate::ticks;
+
+const WINDOW: u32 = 256 << 10;
+const BYTES_PER_SECOND: f64 = 8e6;
+/// What may be proposed at once after a pause, as time at that rate.
+const BURST: Duration = Duration::from_millis(100);
+/// The sessions that have a query under way, or a page that is not proposed yet.
+const SESSIONS: usize = 32;
+/// How often a node looks whether it has got a session whose lookups wait.
+const LOOK: Duration = Duration::from_millis(250);
+
+/// What all sessions share.
+struct Share {
+    /// For the quick queries, and for those that may take long.
+    places: [Semaphore; 2],
+    window: Arc<Semaphore>,
+    /// When all answers so far are paid for.
+    paid_at: Mutex<Instant>,
+}
+
+/// Answers for ever.
+pub(super) async fn run(store: &Store) {
+    let share = Share {
+        places: [SESSIONS; 2].map(Semaphore::new),
+        window: Arc::new(Semaphore::new(WINDOW as usize)),
+        paid_at: Mutex::new(Instant::now()),
+    };
+    let mut asked = store.applied.lookups_begun();
+    let (mut served, mut rounds) = (BTreeSet::new(), FuturesUnordered::new());
+    loop {
+        asked.mark_unchanged();
+        let mut is_any_elsewhere = false;
+        {
+            let router = store.applied.router();
+            for session in journal(&router).asking() {
+                if !is_here(store, &router, session) {
+                    is_any_elsewhere = true;
+                } else if served.insert(session) {
+                    rounds.push(round(store, &share, session));
+                }
+            }
+        }
+        loop {
+            tokio::select! {
+                Some(session) = rounds.next() => {
+                    served.remove(&session);
+                    if journal(&store.applied.router()).next_lookup(session, 0).is_some() {
+                        break;
+                    }
+                }
+                // The sender lives as long as the store.
+                _ = asked.changed() => break,
+                () = ticks::next(LOOK), if is_any_elsewhere => break,
+            }
+        }
+    }
+}
+
+fn is_here(store: &Store, router: &Router, session: SessionId) -> bool {
+    router
+        .session(session)
+        .is_some_and(|it| it.attached == Some(store.applied.run()))
+}
+
+/// Answers the lookups of a session in order, and ends when those answers are applied.
+async fn round(store: &Store, share: &Share, session: SessionId) -> SessionId {
+    let next = |after: u64| -> Option<(u64, u64, Query)> {
+        let router = store.applied.router();
+        let (number, lookup) = journal(&router).next_lookup(session, after)?;
+        is_here(store, &router, session).then(|| (number, lookup.cursor, lookup.query.clone()))
+    };
+    let (mut last, mut applying) = (0, JoinSet::new());
+    // If no store answers, the lookups that have waited meanwhile fail together, and not one every 10 s.
+    let begun = || {
+        (
+            Instant::now() + PATIENCE,
+            *store.applied.lookups_begun().borrow(),
+        )
+    };
+    let (mut end, mut known) = begun();
+    while let Some((number, cursor, query)) = next(last) {
+        if number > known {
+            (end, known) = begun();
+        }
+        let place = share.places[usize::from(!query.words.is_empty() || query.limit == 0)]
+            .acquire()
+            .await;
+        let answer = store.query_until(cursor, &query, end).await;
+        let is_answered = answer != Err(Failure::Unavailable);
+        let command = router::Command::from(Command::Answer(session, number, answer)).encode();
+        let permit = share.take(command.len()).await;
+        let (request, applied) = (
+            store.proposals.push(command, Bytes::new()),
+            Arc::clone(&store.applied),
+        );
+        drop(place);
+        applying.spawn(async move {
+            applied.wait_for(request).await;
+            drop(permit);
+        });
+        while applying.try_join_next().is_some() {}
+        last = number;
+        if is_answered {
+            (end, known) = begun();
+        }
+    }
+    applying.join_all().await;
+    session
+}
+
+impl Share {
+    /// Waits until an answer of so many bytes may be proposed.
+    async fn take(&self, bytes: usize) -> Option<OwnedSemaphorePermit> {
+        let now = Instant::now();
+        let at = {
+            let mut paid_at = self.paid_at.lock().unwrap_or_else(PoisonError::into_inner);
+            let at = now.max(*paid_at);
+            *paid_at = at + Duration::from_secs_f64(bytes as f64 / BYTES_PER_SECOND);
+            at
+        };
+        if at > now + BURST {
+            sleep_until(at - BURST).await;
+        }
+        let bytes = u32::try_from(bytes).map_or(WINDOW, |it| it.min(WINDOW));
+        Arc::clone(&self.window)
+            .acquire_many_owned(bytes)
+            .await
+            .ok()
+    }
+}

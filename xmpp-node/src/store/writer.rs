@@ -1,0 +1,342 @@
+//! Feeds the database from the journal.
+//!
+//! A record wakes the writer only after a time of rest. Under traffic it looks every [`PERIOD`], when the node is awake anyway. It writes
+//! if a query waits, if [`WORTH`] records have gathered, and before each sync. It syncs every [`SYNC`], or at each look while the journal
+//! fills. It deletes erased rows between its writes.
+//!
+//! After an error it opens the database again and goes on at its cursor, so no record is written twice or left out.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::time::{Instant, sleep, sleep_until};
+use tracing::{info, warn};
+use xmpp_core::modules::store::{Change, journal};
+use xmpp_node_api::status::StoreState;
+use xmpp_store::{Batch, Database, Error};
+
+use super::{Store, blocking};
+use crate::ticks;
+
+/// How long records gather at least.
+pub(super) const PERIOD: Duration = Duration::from_millis(250);
+/// Each transaction writes a page of the index for each collection that it touches, so few records are not worth one.
+const WORTH: u64 = 512;
+/// A little less than four periods, so that a late tick does not make them five.
+const SYNC: Duration = Duration::from_millis(900);
+/// The bytes of one transaction, unless one record has more.
+const BATCH_BYTES: u64 = 4 << 20;
+/// The least time between the end of one purge and the next. Each ends with a checkpoint, and every new avatar erases a row.
+const PURGE_PERIOD: Duration = Duration::from_secs(5);
+/// The pause after an error, and between two looks for another member.
+pub(super) const RETRY: Duration = Duration::from_secs(1);
+
+/// See the module documentation.
+pub(super) struct Writer<'a> {
+    pub(super) store: &'a Store,
+    database: Arc<dyn Database>,
+    pub(super) written: u64,
+    synced: (u64, Instant),
+    /// When to delete rows next; `None` if there are none to delete.
+    purge_at: Option<Instant>,
+    purged_at: Instant,
+    /// Whether a damaged file may wait to be deleted.
+    has_aside: bool,
+    /// Since when no member has had what this store lacks.
+    pub(super) stuck_since: Option<Instant>,
+}
+
+/// Writes for ever.
+pub(super) async fn run(store: &Store) {
+    loop {
+        store.await_embedded().await;
+        let served = async { Writer::open(store).await?.serve().await };
+        let Err(error) = served.await else { continue };
+        let state = if matches!(error, Error::Full(_)) {
+            StoreState::Full
+        } else {
+            StoreState::Failed
+        };
+        store.lock().behind_since = None;
+        store.set_obstacle(Some((state, error.to_string())));
+        if let Error::Damaged(_) | Error::Foreign(_) = error {
+            store.note_damage(&error);
+        }
+        // Closing may wait for the disk.
+        let database = store.lock().database.take();
+        let _ = store
+            .work(move || {
+                drop(database);
+                Ok(())
+            })
+            .await;
+        if store.is_replaceable() {
+            let embedded = store.embedded.clone();
+            match store.work(move || embedded.set_aside()).await {
+                Ok(()) => {
+                    warn!("the damaged store is set aside, and a new one is filled");
+                    store.written.send_replace(0);
+                    let mut shared = store.lock();
+                    (shared.damage, shared.synced) = (None, 0);
+                    continue;
+                }
+                Err(error) => warn!(%error, "the damaged store cannot be set aside"),
+            }
+        }
+        sleep(RETRY).await;
+    }
+}
+
+impl<'a> Writer<'a> {
+    async fn open(store: &'a Store) -> Result<Self, Error> {
+        let (embedded, cluster) = (
+            store.embedded.clone(),
+            store.applied.router().cluster().to_owned(),
+        );
+        let opened = store.work(move || {
+            let database = embedded.open(&cluster)?;
+            // The last process may have written more than it has synced.
+            Ok((database.sync()?, database.bytes()?, database))
+        });
+        let (written, bytes, database) = opened.await?;
+        let mut shared = store.lock();
+        (shared.database, shared.synced, shared.bytes) =
+            (Some(Arc::clone(&database)), written, bytes);
+        store.written.send_replace(written);
+        let now = Instant::now();
+        Ok(Self {
+            store,
+            database,
+            written,
+            synced: (written, now),
+            purge_at: Some(now),
+            purged_at: now,
+            has_aside: true,
+            stuck_since: None,
+        })
+    }
+
+    /// Ends when the rows have moved to another database.
+    async fn serve(&mut self) -> Result<(), Error> {
+        while self.store.plan().backend.has_embedded() {
+            self.turn().await?;
+        }
+        Ok(())
+    }
+
+    async fn turn(&mut self) -> Result<(), Error> {
+        if self.store.is_replaceable() {
+            return Err(Error::Damaged(
+                self.store.lock().damage.clone().unwrap_or_default(),
+            ));
+        }
+        let began = Instant::now();
+        let has_more = match self.store.next_batch(self.written) {
+            Ok((batch, has_more)) => {
+                let is_written = self.write(batch).await?;
+                if is_written {
+                    self.note_complete().await?;
+                }
+                let mut shared = self.store.lock();
+                shared.behind_since =
+                    (is_written && has_more).then(|| shared.behind_since.unwrap_or(began));
+                is_written && has_more
+            }
+            Err(trimmed) => self.fill(trimmed).await?,
+        };
+        if self.synced.0 < self.written && self.is_sync_due(began) {
+            self.sync().await?;
+        }
+        if self.purge_at.is_some_and(|at| at <= Instant::now()) {
+            self.purge().await?;
+        }
+        if !has_more {
+            self.wait().await;
+        }
+        Ok(())
+    }
+
+    fn is_sync_due(&self, now: Instant) -> bool {
+        now >= self.synced.1
+            + if self.store.is_journal_filling() {
+                PERIOD / 2
+            } else {
+                SYNC
+            }
+    }
+
+    /// Whether the last write has found the disk full, and it still is.
+    pub(super) async fn is_still_full(&self) -> bool {
+        let was_full = matches!(self.store.lock().obstacle, Some((StoreState::Full, _)));
+        let (embedded, snapshot) = (
+            self.store.embedded.clone(),
+            self.store.consensus.snapshot_bytes(),
+        );
+        was_full
+            && matches!(
+                self.store
+                    .work(move || embedded.require_space(snapshot))
+                    .await,
+                Err(Error::Full(_))
+            )
+    }
+
+    /// Returns false if the disk has too little space. The store stays open then, to be read and purged.
+    pub(super) async fn write(&mut self, batch: Batch) -> Result<bool, Error> {
+        if batch.through <= self.written {
+            return Ok(true);
+        }
+        let erases = batch
+            .records
+            .iter()
+            .any(|it| !matches!(it.change, Change::Put(..)));
+        let (database, embedded) = (Arc::clone(&self.database), self.store.embedded.clone());
+        let snapshot = self.store.consensus.snapshot_bytes();
+        let written = self.store.work(move || {
+            embedded.require_space(snapshot)?;
+            database.write(&batch)
+        });
+        match written.await {
+            Ok(written) => self.written = written,
+            Err(error @ Error::Full(_)) => {
+                self.store
+                    .set_obstacle(Some((StoreState::Full, error.to_string())));
+                return Ok(false);
+            }
+            Err(error) => return Err(error),
+        }
+        self.store.written.send_replace(self.written);
+        if erases {
+            self.purge_at.get_or_insert(self.purged_at + PURGE_PERIOD);
+        }
+        Ok(true)
+    }
+
+    async fn note_complete(&mut self) -> Result<(), Error> {
+        self.stuck_since = None;
+        if self.store.lock().obstacle.is_some() {
+            // A member may be removed as soon as this one says that it is complete.
+            self.sync().await?;
+            self.store.set_obstacle(None);
+        }
+        if std::mem::take(&mut self.has_aside) {
+            let embedded = self.store.embedded.clone();
+            self.store.work(move || embedded.forget_aside()).await?;
+        }
+        Ok(())
+    }
+
+    async fn sync(&mut self) -> Result<(), Error> {
+        let (database, began) = (Arc::clone(&self.database), Instant::now());
+        let (synced, bytes) = self
+            .store
+            .work(move || Ok((database.sync()?, database.bytes()?)))
+            .await?;
+        self.synced = (synced, began);
+        let mut shared = self.store.lock();
+        (shared.synced, shared.bytes) = (synced, bytes);
+        Ok(())
+    }
+
+    async fn purge(&mut self) -> Result<(), Error> {
+        let (database, began) = (Arc::clone(&self.database), Instant::now());
+        let (has_more, bytes) = self
+            .store
+            .work(move || Ok((database.purge()?, database.bytes()?)))
+            .await?;
+        self.store.lock().bytes = bytes;
+        self.purged_at = Instant::now();
+        // The log needs the same disk, so a purge takes at most half of the time.
+        self.purge_at = has_more
+            .then(|| self.purged_at + (self.purged_at - began).max(Duration::from_millis(1)));
+        Ok(())
+    }
+
+    async fn wait(&self) {
+        let (is_hindered, is_damaged) = {
+            let shared = self.store.lock();
+            (shared.obstacle.is_some(), shared.damage.is_some())
+        };
+        let records = async {
+            if self.synced.0 == self.written && !is_hindered && !is_damaged {
+                // The sender lives as long as the store.
+                drop(
+                    self.store
+                        .applied
+                        .journal_end()
+                        .wait_for(|end| *end > Some(self.written))
+                        .await,
+                );
+            }
+            let end = self.store.applied.journal_end();
+            let is_worth = || *end.borrow() >= Some(self.written + WORTH);
+            ticks::next(if is_hindered { RETRY } else { PERIOD }).await;
+            while !is_hindered && !is_worth() && !self.is_sync_due(Instant::now()) {
+                ticks::next(PERIOD).await;
+            }
+        };
+        tokio::select! {
+            () = records => {}
+            () = self.store.hurry.notified() => {}
+            () = sleep_until(self.purge_at.unwrap_or(self.purged_at)), if self.purge_at.is_some() => {}
+        }
+    }
+}
+
+impl Store {
+    /// The records after a cursor and whether more follow; or else the last record that the journal has dropped, if that is above it.
+    pub(super) fn next_batch(&self, after: u64) -> Result<(Batch, bool), u64> {
+        let router = self.applied.router();
+        let journal = journal(&router);
+        if after < journal.trimmed() {
+            return Err(journal.trimmed());
+        }
+        let mut batch = Batch {
+            after,
+            through: journal.last(),
+            records: Vec::new(),
+        };
+        let mut bytes = 0;
+        for record in journal.after(after) {
+            if bytes >= BATCH_BYTES {
+                batch.through = record.number - 1;
+                return Ok((batch, true));
+            }
+            bytes += record.size();
+            batch.records.push(record.clone());
+        }
+        Ok((batch, false))
+    }
+
+    /// Does work of the writer on a thread, and notes how long it takes.
+    async fn work<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> Result<T, Error> + Send + 'static,
+    ) -> Result<T, Error> {
+        self.lock().busy_since = Some(Instant::now());
+        let result = blocking(work).await;
+        self.lock().busy_since = None;
+        result
+    }
+
+    /// Whether the store is damaged, and another member can fill a new one.
+    fn is_replaceable(&self) -> bool {
+        let is_damaged = self.lock().damage.is_some();
+        is_damaged
+            && self
+                .others()
+                .iter()
+                .any(|it| it.store.state == StoreState::Complete)
+    }
+
+    /// Logs each change of the state once.
+    pub(super) fn set_obstacle(&self, obstacle: Option<(StoreState, String)>) {
+        let before = std::mem::replace(&mut self.lock().obstacle, obstacle.clone());
+        match obstacle {
+            _ if before.map(|it| it.0) == obstacle.as_ref().map(|it| it.0) => {}
+            None => info!("the store is complete"),
+            Some((StoreState::Filling, cause)) => info!(cause, "the store is being filled"),
+            Some((state, cause)) => warn!(?state, cause, "the store takes no records"),
+        }
+    }
+}

@@ -1,0 +1,131 @@
+//! What the leader does for the bucket: it signs the URLs of slots, and deletes objects. Both wait in the replicated state until a command
+//! ends them, so the next leader goes on with them, and a former one does no harm.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+use tokio::time::sleep;
+use tracing::warn;
+use xmpp_core::modules::upload::{Command, Deletion, Keys, uploads};
+use xmpp_node_api::status::NodeRole;
+
+use super::Files;
+use super::bucket::Bucket;
+
+/// The least time between two looks at the state, while this node leads a cluster with a bucket.
+const SIGNING_PERIOD: Duration = Duration::from_millis(20);
+/// The same otherwise, and for deletions.
+const PERIOD: Duration = Duration::from_secs(1);
+/// The longest wait after deletions that have failed. It begins at [`PERIOD`] and doubles.
+const LONGEST_PAUSE: Duration = Duration::from_secs(300);
+/// The most signatures of one look.
+const SIGNATURES: usize = 32;
+/// The most requests for deletions that are under way.
+const DELETIONS: usize = 4;
+
+impl Files {
+    /// Does the leader's work whenever this node leads, and keeps the metrics up to date. It rests while the log does not grow.
+    pub(crate) async fn run(self: Arc<Self>) {
+        tokio::join!(self.sign_slots(), self.delete_objects());
+    }
+
+    async fn sign_slots(&self) {
+        let (mut applied, mut leadership) =
+            (self.context.applied.index(), self.consensus.leadership());
+        // The senders live as long as this does.
+        while applied.changed().await.is_ok() {
+            self.context
+                .metrics
+                .upload
+                .observe(uploads(&self.context.applied.router()));
+            let Some((bucket, keys)) = self.led_bucket() else {
+                // Slots may wait already when this node becomes the leader.
+                tokio::select! {
+                    () = sleep(PERIOD) => {}
+                    Ok(()) = leadership.changed() => applied.mark_changed(),
+                }
+                continue;
+            };
+            let unsigned: Vec<_> = {
+                let router = self.context.applied.router();
+                let slots = uploads(&router)
+                    .slots()
+                    .iter()
+                    .filter(|(_, it)| it.head.in_bucket);
+                slots
+                    .take(SIGNATURES)
+                    .map(|(file, it)| (*file, it.head.clone()))
+                    .collect()
+            };
+            let mut last = 0;
+            for (file, head) in unsigned {
+                let url = bucket.put_url(&keys.object(file), &head);
+                last = self
+                    .context
+                    .proposals
+                    .propose(&Command::Sign(file, url.into()).into());
+            }
+            self.context.applied.wait_for(last).await;
+            sleep(SIGNING_PERIOD).await;
+        }
+    }
+
+    async fn delete_objects(&self) {
+        let (mut applied, mut pause) = (self.context.applied.index(), PERIOD);
+        while applied.changed().await.is_ok() {
+            sleep(pause).await;
+            let next = || {
+                uploads(&self.context.applied.router())
+                    .deletions()
+                    .first()
+                    .copied()
+            };
+            while let Some((deletion, (bucket, keys))) =
+                next().and_then(|it| Some((it, self.led_bucket()?)))
+            {
+                if let Err(fault) = delete(&bucket, keys, deletion).await {
+                    self.context.metrics.upload.deletion_failed();
+                    pause = LONGEST_PAUSE.min(pause * 2);
+                    warn!(
+                        fault,
+                        "cannot delete files in the bucket: the leader tries again"
+                    );
+                    applied.mark_changed();
+                    break;
+                }
+                pause = PERIOD;
+                let request = self
+                    .context
+                    .proposals
+                    .propose(&Command::Deleted(deletion).into());
+                self.context.applied.wait_for(request).await;
+            }
+        }
+    }
+
+    /// The bucket, if there is one and this node leads.
+    fn led_bucket(&self) -> Option<(Arc<Bucket>, Keys)> {
+        let keys = uploads(&self.context.applied.router()).keys()?;
+        (self.consensus.leadership().borrow().role == NodeRole::Leader).then_some(())?;
+        Some((self.bucket.get(&self.context)?, keys))
+    }
+}
+
+/// Lists and deletes until no object of a deletion is left.
+async fn delete(bucket: &Bucket, keys: Keys, deletion: Deletion) -> Result<(), String> {
+    let ((prefix, end), mut deleted) = (keys.objects(deletion), Vec::new());
+    loop {
+        let mut listed = bucket.list(&prefix).await?;
+        listed.retain(|key| *key < end);
+        if listed.is_empty() {
+            return Ok(());
+        }
+        if listed == deleted {
+            return Err("it still lists objects that were deleted".to_owned());
+        }
+        let each = stream::iter(listed.clone()).map(|key| async move { bucket.delete(&key).await });
+        each.buffer_unordered(DELETIONS).try_collect::<()>().await?;
+        deleted = listed;
+    }
+}

@@ -1,0 +1,134 @@
+//! The GET and the HEAD of a file.
+//!
+//! Bounds: [`AT_ONCE`] downloads with [`PAGE_PARTS`] parts in memory each, and two more on their way to the socket. A client that takes
+//! no part for [`STALL`] loses its download.
+
+use std::io;
+use std::ops::Range;
+use std::sync::Arc;
+
+use axum::body::Body;
+use bytes::Bytes;
+use futures::stream;
+use hyper::header::{self, HeaderValue};
+use hyper::http::request::Parts;
+use hyper::{Method, Response, StatusCode};
+use tokio::sync::mpsc;
+use xmpp_core::modules::upload::{FileId, Head, Keys, PART_BYTES};
+
+use super::headers::{self, Wanted};
+use super::{Client, Files, NOT_FOUND, Refusal, STALL, UNAVAILABLE, empty};
+
+pub(super) const AT_ONCE: usize = 256;
+const PAGE_PARTS: u64 = 4;
+const PART: u64 = PART_BYTES as u64;
+
+/// What is left to send of a file.
+struct Download {
+    file: FileId,
+    head: Head,
+    cursor: u64,
+    left: Range<u64>,
+}
+
+impl Files {
+    pub(super) async fn send(
+        self: &Arc<Self>,
+        request: &Parts,
+        client: Client,
+    ) -> Result<Response<Body>, Refusal> {
+        let (keys, file) = self.named(request.uri.path()).await?;
+        let turn = self.downloads.take(client.source).await?;
+        let (head, cursor) = match self.head(file).await {
+            // Another node may have answered the PUT a moment ago.
+            Err(NOT_FOUND) => {
+                self.catch_up().await?;
+                self.head(file).await?
+            }
+            found => found?,
+        };
+        let is_get = request.method == Method::GET;
+        if head.in_bucket && is_get {
+            return self.redirect(keys, file, &head);
+        }
+        let wanted = Wanted::of(&request.headers, head.size, is_get);
+        let mut response = empty(wanted.status());
+        headers::describe(response.headers_mut(), &head, &wanted);
+        let Some(left) = wanted.bytes(head.size).filter(|_| is_get) else {
+            return Ok(response);
+        };
+        let mut download = Download {
+            file,
+            head,
+            cursor,
+            left,
+        };
+        // An error in the first page can still be told by the status.
+        let mut page = self.page(&mut download).await?;
+        let (files, (sender, mut receiver)) = (Arc::clone(self), mpsc::channel(1));
+        client.admitted.notify_one();
+        // A task of its own gives up turn and memory also if the connection is never polled again.
+        tokio::spawn(async move {
+            let _turn = turn;
+            loop {
+                for part in page {
+                    let bytes = part.len();
+                    sender
+                        .send_timeout(Ok::<_, io::Error>(part), STALL)
+                        .await
+                        .ok()?;
+                    files.context.metrics.upload.sent(bytes);
+                    client.admitted.notify_one();
+                }
+                if download.left.is_empty() {
+                    return Some(());
+                }
+                // The client sees by the length that the file is not whole.
+                page = files.page(&mut download).await.ok()?;
+            }
+        });
+        *response.body_mut() = Body::from_stream(stream::poll_fn(move |cx| receiver.poll_recv(cx)));
+        Ok(response)
+    }
+
+    /// The next bytes of a download.
+    async fn page(&self, download: &mut Download) -> Result<Vec<Bytes>, Refusal> {
+        let Download {
+            file,
+            head,
+            cursor,
+            left,
+        } = download;
+        let first = left.start / PART;
+        let indexes = first as u16..left.end.div_ceil(PART).min(first + PAGE_PARTS) as u16;
+        let rows = self
+            .rows(*cursor, file.parts_query(head.attempt, indexes.clone()))
+            .await?
+            .rows;
+        if !rows
+            .iter()
+            .map(|it| it.data.0.len())
+            .eq(indexes.map(|it| head.part_bytes(it)))
+        {
+            return Err(UNAVAILABLE);
+        }
+        let cut = |part: Bytes| {
+            let start = left.start % PART;
+            let length = (part.len() as u64 - start).min(left.end - left.start);
+            left.start += length;
+            part.slice(start as usize..(start + length) as usize)
+        };
+        Ok(rows.into_iter().map(|it| it.data.0).map(cut).collect())
+    }
+
+    fn redirect(&self, keys: Keys, file: FileId, head: &Head) -> Result<Response<Body>, Refusal> {
+        let bucket = self.bucket.get(&self.context).ok_or(UNAVAILABLE)?;
+        let url = HeaderValue::from_str(bucket.get_url(&keys.object(file), head).as_str());
+        let mut response = empty(StatusCode::FOUND);
+        response.headers_mut().extend([
+            (header::LOCATION, url.map_err(|_| UNAVAILABLE)?),
+            (header::CACHE_CONTROL, HeaderValue::from_static("no-store")),
+        ]);
+        Ok(response)
+    }
+}

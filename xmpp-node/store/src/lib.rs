@@ -1,0 +1,102 @@
+//! The databases that take the records of the journal, and answer queries. [`xmpp_core::modules::store::Model`] defines what both mean.
+//!
+//! All calls block, so a node makes them on threads. A database keeps each erasure for ever, as a few numbers without text: so
+//! [`Database::read`] can bring a copy of any age up to date.
+
+#[cfg(feature = "postgresql")]
+mod postgresql;
+mod shared;
+mod sqlite;
+#[cfg(test)]
+mod suite;
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use xmpp_core::modules::store::{Answer, Failure, Page, Query, Record};
+
+pub use self::shared::{Epoch, Owner, Shared, postgresql};
+pub use self::sqlite::Sqlite;
+
+/// [`Database::read`] takes no further record once it has so many bytes, counted by [`Record::size`].
+pub const BATCH_BYTES: u64 = 384 << 10;
+/// How long a database works on one query.
+pub const QUERY_TIME: Duration = Duration::from_secs(2);
+
+/// A database of one cluster. Several threads may read while one writes.
+///
+/// # Errors
+/// Each call fails with an [`Error`] if the database does. A write that fails has no effect, or its whole effect.
+pub trait Database: Send + Sync {
+    /// The number of the last record that was written; 0 if there was none.
+    fn cursor(&self) -> Result<u64, Error>;
+
+    /// Writes the records above the cursor, and raises the cursor to [`Batch::through`], in one transaction. Returns the cursor. What
+    /// the records erase is hidden at once. Fails with [`Error::Gap`] if the cursor is below [`Batch::after`].
+    fn write(&self, batch: &Batch) -> Result<u64, Error>;
+
+    /// Makes all that was written survive a power cut, and returns the cursor that does.
+    fn sync(&self) -> Result<u64, Error>;
+
+    /// Answers a query. After [`QUERY_TIME`], it answers with [`cut_short`].
+    fn query(&self, query: &Query) -> Result<Answer, Error>;
+
+    /// Reads the erasures and the rows that are not erased, with numbers above `after` and up to `through` and the cursor. It may stop
+    /// earlier, but advances if it can: the next call continues after [`Batch::through`].
+    fn read(&self, after: u64, through: u64) -> Result<Batch, Error>;
+
+    /// Removes a few of the erased rows for good. Returns whether it should be called again; if not, their text is gone.
+    fn purge(&self) -> Result<bool, Error>;
+
+    /// The bytes that the database takes on its disk.
+    fn bytes(&self) -> Result<u64, Error>;
+}
+
+/// All that a database needs of a range of numbers.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Batch {
+    /// The number before the range.
+    pub after: u64,
+    /// The last number of the range.
+    pub through: u64,
+    /// Its records in ascending order. Those of rows that were erased since may be missing.
+    pub records: Vec<Record>,
+}
+
+/// Why a database has not done its work.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum Error {
+    /// The batch begins above this cursor.
+    #[error("the store lacks the records after number {0}")]
+    Gap(u64),
+    /// The database belongs to the cluster with this id.
+    #[error("the store belongs to another cluster, {0}")]
+    Foreign(String),
+    /// The schema has this version, which a later release has written.
+    #[error("the store has version {0} of the schema, which only a later release can read")]
+    TooNew(u32),
+    /// The content is not what was written.
+    #[error("the store is damaged: {0}")]
+    Damaged(String),
+    /// The disk has no space.
+    #[error("the store has no space: {0}")]
+    Full(String),
+    /// Any other cause, which may pass.
+    #[error("{0}")]
+    Failed(String),
+}
+
+/// The answer of a query that has run out of time with this page. The client can continue after its rows, if it has any.
+///
+/// # Errors
+/// [`Failure::Unavailable`] if rows were wanted, and none was found.
+pub fn cut_short(query: &Query, page: Page) -> Answer {
+    if query.limit > 0 && page.rows.is_empty() {
+        return Err(Failure::Unavailable);
+    }
+    Ok(Page {
+        rows: page.rows,
+        is_complete: false,
+        count: None,
+    })
+}

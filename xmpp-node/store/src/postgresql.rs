@@ -1,0 +1,251 @@
+//! The store in PostgreSQL: one database for all nodes.
+//!
+//! Each transaction first reads the one row of `xmpp_store`, and one that writes locks it. That row has the cursor and the [`Epoch`] of
+//! the cluster that uses the database. So a former leader can only write what is still missing, and another cluster, also one with the
+//! same id, can neither read nor write. Nothing is kept in a session between transactions, so a pooler may stand in front of the server.
+//!
+//! Bounds: a call waits [`CALL`] for an answer, and the server ends a transaction whose client is silent for 5 s.
+
+mod connection;
+mod reading;
+mod schema;
+#[cfg(test)]
+mod tests;
+mod url;
+mod writing;
+
+use std::time::Duration;
+
+use tokio_postgres::Client;
+use tokio_postgres::error::SqlState;
+use tokio_postgres::types::Type;
+use xmpp_core::modules::store::{Answer, Query};
+
+use self::connection::{Fault, Pool};
+use self::schema::{signed, unsigned};
+use self::url::Server;
+use crate::shared::{Epoch, Owner, Shared};
+use crate::{Batch, Database, Error, QUERY_TIME};
+
+/// How long a transaction may take, and one for a client that waits.
+const CALL: Duration = Duration::from_secs(15);
+const LOOKUP: Duration = Duration::from_secs(5);
+
+/// Statistics lag behind a table that grows fast, so the planner is held to the indexes.
+const SETTINGS: &str = "SET LOCAL idle_in_transaction_session_timeout = '5s'; SET LOCAL jit = off; SET LOCAL enable_seqscan = off;
+    SET LOCAL enable_bitmapscan = off; SET LOCAL enable_sort = off; SET LOCAL enable_hashjoin = off; SET LOCAL enable_mergejoin = off";
+/// The journal drops what was committed, so a commit must wait for the disk, whatever the server's default is.
+const DURABLE: &str = "SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off'";
+/// The server has no time limit for a client that falls silent within a message. After [`CALL`], nobody waits for its transaction.
+const END_ABANDONED: &str = "ROLLBACK; SELECT pg_terminate_backend(pid) FROM pg_stat_activity
+    WHERE usename = current_user AND datname = current_database() AND wait_event_type = 'Client' AND xact_start < now() - interval '15s'
+    AND pid IN (SELECT pid FROM pg_locks WHERE relation = 'xmpp_store'::regclass AND mode = 'RowShareLock')";
+
+/// A database in PostgreSQL.
+pub(crate) struct Postgresql {
+    pool: Pool,
+    cluster: String,
+    epochs: Vec<Epoch>,
+}
+
+impl Postgresql {
+    pub(crate) fn new(
+        url: &str,
+        ca: Option<&str>,
+        cluster: &str,
+        epochs: &[Epoch],
+    ) -> Result<Self, Error> {
+        Ok(Self {
+            pool: Pool::new(Server::new(url, ca).map_err(Error::Failed)?),
+            cluster: cluster.to_owned(),
+            epochs: epochs.to_vec(),
+        })
+    }
+
+    /// The cursor that the database has for this cluster.
+    fn cursor_of(&self, owner: &Owner) -> Result<u64, Error> {
+        if owner.epoch == 0 {
+            return Ok(0);
+        }
+        let at = self.epochs.iter().position(|it| it.id == owner.epoch);
+        let at = at.ok_or_else(|| match owner.cluster == self.cluster {
+            true => Error::Foreign(format!(
+                "{}, which has the same id but another history",
+                owner.cluster
+            )),
+            false => Error::Foreign(owner.cluster.clone()),
+        })?;
+        Ok(self.epochs[at + 1..]
+            .iter()
+            .map(|it| it.keeps)
+            .fold(owner.cursor, u64::min))
+    }
+
+    /// Gives the cursor to work that reads one snapshot, in which each statement has this time.
+    fn reading<T>(
+        &self,
+        (call, statement): (Duration, Duration),
+        work: impl AsyncFn(&Client, u64) -> Result<T, Fault>,
+    ) -> Result<T, Error> {
+        let begin = format!(
+            "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET LOCAL statement_timeout = {}; {SETTINGS}",
+            statement.as_millis()
+        );
+        self.pool.call(call, async |client| {
+            client.batch_execute(&begin).await?;
+            let owner = owner(client, "").await?;
+            // An empty page would tell a client that it has no history.
+            if owner.epoch == 0 {
+                return Err(Error::Failed("the database has no store".to_owned()).into());
+            }
+            let done = work(client, self.cursor_of(&owner)?).await?;
+            client.batch_execute("ROLLBACK").await?;
+            Ok(done)
+        })
+    }
+
+    /// Commits work that changes the database, while no other work does.
+    fn writing<T>(
+        &self,
+        work: impl AsyncFn(&Client, Owner) -> Result<T, Fault>,
+    ) -> Result<T, Error> {
+        let begin = format!(
+            "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL statement_timeout = {}; SET LOCAL lock_timeout = '6s'; {SETTINGS}; {DURABLE}",
+            CALL.as_millis()
+        );
+        self.pool.call(CALL, async |client| {
+            client.batch_execute(&begin).await?;
+            let owner = owner(client, "FOR UPDATE").await;
+            if matches!(&owner, Err(Fault::Driver(it)) if it.code() == Some(&SqlState::LOCK_NOT_AVAILABLE)) {
+                client.batch_execute(END_ABANDONED).await?;
+            }
+            let done = work(client, owner?).await?;
+            client.batch_execute("COMMIT").await?;
+            Ok(done)
+        })
+    }
+}
+
+async fn owner(client: &Client, lock: &str) -> Result<Owner, Fault> {
+    let row = client
+        .query_typed_opt(&format!("SELECT * FROM xmpp_store {lock}"), &[])
+        .await?;
+    let row = row
+        .ok_or_else(|| Error::Damaged("the table xmpp_store in PostgreSQL is empty".to_owned()))?;
+    let version: i32 = row.try_get("version")?;
+    if version > schema::VERSION {
+        return Err(Error::TooNew(version.cast_unsigned()).into());
+    }
+    Ok(Owner {
+        cluster: row.try_get("cluster")?,
+        epoch: unsigned(&row, "epoch")?,
+        cursor: unsigned(&row, "cursor")?,
+    })
+}
+
+async fn set_owner(client: &Client, cluster: &str, epoch: u64, cursor: u64) -> Result<(), Fault> {
+    let (epoch, cursor) = (epoch.cast_signed(), signed(cursor));
+    client
+        .execute_typed(
+            "UPDATE xmpp_store SET cluster = $1, epoch = $2, cursor = $3",
+            &[
+                (&cluster, Type::TEXT),
+                (&epoch, Type::INT8),
+                (&cursor, Type::INT8),
+            ],
+        )
+        .await?;
+    Ok(())
+}
+
+impl Database for Postgresql {
+    fn cursor(&self) -> Result<u64, Error> {
+        self.pool.call(LOOKUP, async |client| {
+            Ok(self.cursor_of(&owner(client, "").await?)?)
+        })
+    }
+
+    fn write(&self, batch: &Batch) -> Result<u64, Error> {
+        let epoch = self.epochs.last().map_or(0, |it| it.id);
+        let step = async |client: &Client, owner: Owner| -> Result<Option<u64>, Fault> {
+            let cursor = self.cursor_of(&owner)?;
+            if cursor < batch.after {
+                return Err(Error::Gap(cursor).into());
+            }
+            if cursor < owner.cursor && writing::drop_after(client, cursor).await? {
+                return Ok(None);
+            }
+            writing::insert(client, batch.records.iter().filter(|it| it.number > cursor)).await?;
+            let cursor = cursor.max(batch.through);
+            set_owner(client, &self.cluster, epoch, cursor).await?;
+            Ok(Some(cursor))
+        };
+        loop {
+            if let Some(cursor) = self.writing(step)? {
+                return Ok(cursor);
+            }
+        }
+    }
+
+    fn sync(&self) -> Result<u64, Error> {
+        self.cursor()
+    }
+
+    fn query(&self, query: &Query) -> Result<Answer, Error> {
+        self.reading((LOOKUP, QUERY_TIME), async |client, cursor| {
+            reading::query(client, query, cursor).await
+        })
+    }
+
+    fn read(&self, after: u64, through: u64) -> Result<Batch, Error> {
+        self.reading((CALL, CALL), async |client, cursor| {
+            reading::read(client, after, through.min(cursor).max(after)).await
+        })
+    }
+
+    fn purge(&self) -> Result<bool, Error> {
+        let is_pending = self.pool.call(LOOKUP, async |client| {
+            let pending =
+                client.query_typed_opt("SELECT FROM xmpp_erasures WHERE pending LIMIT 1", &[]);
+            Ok(pending.await?.is_some())
+        })?;
+        Ok(is_pending
+            && self.writing(async |client, owner| {
+                // An erasure that a recovery has lost must not be carried out.
+                Ok(self.cursor_of(&owner)? < owner.cursor || writing::purge(client).await?)
+            })?)
+    }
+
+    fn bytes(&self) -> Result<u64, Error> {
+        self.pool.call(LOOKUP, async |client| {
+            let size = "SELECT pg_total_relation_size('xmpp_rows') + pg_total_relation_size('xmpp_erasures') AS bytes";
+            unsigned(&client.query_typed_one(size, &[]).await?, "bytes")
+        })
+    }
+}
+
+impl Shared for Postgresql {
+    fn place(&self) -> String {
+        self.pool.server.place()
+    }
+
+    fn owner(&self) -> Result<Owner, Error> {
+        self.writing(async |client, owner| {
+            let rights = "DELETE FROM xmpp_rows WHERE false; UPDATE xmpp_erasures SET pending = false WHERE false";
+            client.batch_execute(rights).await?;
+            Ok(owner)
+        })
+    }
+
+    fn release(&self) -> Result<(), Error> {
+        self.writing(async |client, owner| {
+            if self.epochs.iter().any(|it| it.id == owner.epoch) {
+                client
+                    .batch_execute("TRUNCATE xmpp_rows, xmpp_erasures")
+                    .await?;
+                set_owner(client, "", 0, 0).await?;
+            }
+            Ok(())
+        })
+    }
+}

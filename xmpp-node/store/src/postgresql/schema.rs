@@ -1,0 +1,119 @@
+//! The tables, and how values are kept in their columns. Later releases may only add to them.
+
+use tokio_postgres::Client;
+use xmpp_core::modules::store::{Change, Collection, Content, Data, Record, Row, RowId};
+
+use super::connection::Fault;
+use crate::Error;
+
+/// The version of the tables.
+pub(super) const VERSION: i32 = 1;
+
+/// `xmpp_store` has one row; its epoch is 0 while no cluster uses the database. An erasure is *pending* while rows that it hides may
+/// exist. The low scale factor lets autovacuum reach erased rows early.
+const TABLES: &str = "
+    BEGIN;
+    SET LOCAL idle_in_transaction_session_timeout = '5s';
+    SELECT pg_advisory_xact_lock(2020438128);
+    CREATE TABLE IF NOT EXISTS xmpp_store (
+        one boolean PRIMARY KEY DEFAULT true CHECK (one),
+        version integer NOT NULL, cluster text NOT NULL, epoch bigint NOT NULL, cursor bigint NOT NULL);
+    CREATE TABLE IF NOT EXISTS xmpp_rows (
+        number bigint PRIMARY KEY, collection bigint NOT NULL, time bigint NOT NULL, tag bigint NOT NULL,
+        content smallint NOT NULL, peer bytea NOT NULL, data bytea NOT NULL)
+        WITH (autovacuum_vacuum_scale_factor = 0.01);
+    CREATE INDEX IF NOT EXISTS xmpp_rows_of_collection ON xmpp_rows (collection, time, number);
+    CREATE INDEX IF NOT EXISTS xmpp_rows_by_age ON xmpp_rows (content, time);
+    CREATE TABLE IF NOT EXISTS xmpp_erasures (
+        number bigint PRIMARY KEY, collection bigint NOT NULL, time bigint NOT NULL, tag bigint NOT NULL,
+        last_tag bigint NOT NULL, content smallint NOT NULL, kind smallint NOT NULL, pending boolean NOT NULL);
+    CREATE INDEX IF NOT EXISTS xmpp_erasures_pending ON xmpp_erasures (kind, collection) WHERE pending;
+    INSERT INTO xmpp_store VALUES (true, 1, '', 0, 0) ON CONFLICT DO NOTHING;
+    COMMIT";
+
+/// The kinds of erasures.
+pub(super) const ERASE: i16 = 0;
+pub(super) const ERASE_ALL: i16 = 1;
+pub(super) const EXPIRE: i16 = 2;
+
+/// The condition that no pending erasure hides the row `r`. Unlike `NOT EXISTS`, it cannot become a join that loses the order.
+pub(super) const VISIBLE: &str = "
+    r.number > (SELECT coalesce(max(e.number + 0), 0) FROM xmpp_erasures e
+        WHERE pending AND kind = 1 AND e.collection = r.collection AND e.content = r.content)
+    AND r.number > (SELECT coalesce(max(e.number + 0), 0) FROM xmpp_erasures e
+        WHERE pending AND kind = 2 AND e.content = r.content AND e.time > r.time)";
+
+/// Makes the tables, unless they exist.
+pub(super) async fn create(client: &Client) -> Result<(), Fault> {
+    let exists = client.query_typed_one("SELECT to_regclass('xmpp_store') IS NOT NULL", &[]);
+    if !exists.await?.try_get::<_, bool>(0)? {
+        client.batch_execute(TABLES).await?;
+    }
+    Ok(())
+}
+
+/// A number or a time as a column has it. Only the open end of a range is larger.
+pub(super) fn signed(number: u64) -> i64 {
+    i64::try_from(number).unwrap_or(i64::MAX)
+}
+
+/// A tag as a column has it, in the same order.
+pub(super) const fn tag(tag: u64) -> i64 {
+    (tag ^ 1 << 63).cast_signed()
+}
+
+pub(super) fn unsigned(row: &tokio_postgres::Row, column: &str) -> Result<u64, Fault> {
+    Ok(row.try_get::<_, i64>(column)?.cast_unsigned())
+}
+
+pub(super) fn row_id(row: &tokio_postgres::Row) -> Result<RowId, Fault> {
+    Ok(RowId {
+        time: unsigned(row, "time")?,
+        tag: unsigned(row, "tag")? ^ 1 << 63,
+    })
+}
+
+fn collection(row: &tokio_postgres::Row) -> Result<Collection, Fault> {
+    let content: i16 = row.try_get("content")?;
+    let all = [Content::Messages, Content::Items, Content::Files];
+    let content = all.into_iter().find(|it| *it as i16 == content);
+    Ok(Collection {
+        content: content.ok_or_else(|| damaged("content"))?,
+        number: unsigned(row, "collection")?,
+    })
+}
+
+/// A row of `xmpp_rows`.
+pub(super) fn row(row: &tokio_postgres::Row) -> Result<Row, Fault> {
+    Ok(Row {
+        id: row_id(row)?,
+        peer: String::from_utf8(row.try_get("peer")?).map_err(|_| damaged("peer"))?,
+        data: Data::copied(row.try_get("data")?),
+    })
+}
+
+/// The record that has made a row of `xmpp_rows`.
+pub(super) fn put(found: &tokio_postgres::Row) -> Result<Record, Fault> {
+    Ok(Record {
+        number: unsigned(found, "number")?,
+        change: Change::Put(collection(found)?, row(found)?),
+    })
+}
+
+/// The record that has made a row of `xmpp_erasures`.
+pub(super) fn erasure(row: &tokio_postgres::Row) -> Result<Record, Fault> {
+    let (of, id) = (collection(row)?, row_id(row)?);
+    Ok(Record {
+        number: unsigned(row, "number")?,
+        change: match row.try_get("kind")? {
+            ERASE => Change::Erase(of, id, unsigned(row, "last_tag")? ^ 1 << 63),
+            ERASE_ALL => Change::EraseAll(of),
+            EXPIRE => Change::Expire(of.content, id.time),
+            _ => return Err(damaged("kind").into()),
+        },
+    })
+}
+
+fn damaged(column: &str) -> Error {
+    Error::Damaged(format!("a row in PostgreSQL has an impossible {column}"))
+}

@@ -1,0 +1,190 @@
+//! The suite on Debian's PostgreSQL, and what only a shared database has. `tests/interop` tests TCP, TLS and passwords.
+
+use std::fs;
+use std::os::unix::fs::{MetadataExt as _, chown};
+use std::os::unix::process::CommandExt as _;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use tempfile::{TempDir, tempdir};
+
+use super::*;
+use crate::suite::{self, append, batch, count, put};
+
+/// The server refuses to run as root.
+const NOBODY: u32 = 65534;
+
+/// A server with a socket in a directory of its own.
+struct Running {
+    directory: TempDir,
+    schemas: u32,
+}
+
+impl Running {
+    fn start() -> Self {
+        let directory = tempdir().expect("a directory");
+        if directory.path().metadata().expect("exists").uid() == 0 {
+            chown(&directory, Some(NOBODY), Some(NOBODY)).expect("given away");
+        }
+        let server = Self {
+            directory,
+            schemas: 0,
+        };
+        server.run(
+            "initdb",
+            &[
+                "--no-sync",
+                "--no-locale",
+                "--auth=trust",
+                "--username=xmpp",
+            ],
+        );
+        server.control("start");
+        server
+    }
+
+    fn run(&self, name: &str, arguments: &[&str]) {
+        let versions = fs::read_dir("/usr/lib/postgresql")
+            .into_iter()
+            .flatten()
+            .flatten();
+        let program = versions
+            .map(|it| it.path().join("bin").join(name))
+            .filter(|it| it.exists())
+            .max();
+        let mut command = Command::new(program.unwrap_or_else(|| PathBuf::from(name)));
+        let directory = self.directory.path();
+        command
+            .args(arguments)
+            .current_dir(directory)
+            .env("PGDATA", directory.join("data"));
+        if directory.metadata().expect("exists").uid() == NOBODY {
+            command.uid(NOBODY).gid(NOBODY);
+        }
+        let done = command
+            .output()
+            .expect("PostgreSQL is installed: apt-get install postgresql");
+        assert!(
+            done.status.success() || std::thread::panicking(),
+            "{done:?}"
+        );
+    }
+
+    fn control(&self, verb: &str) {
+        let options = format!("-F -h '' -k {}", self.directory.path().display());
+        self.run(
+            "pg_ctl",
+            &[verb, "--log=log", "--mode=fast", "--options", &options],
+        );
+    }
+
+    /// The URL of an empty schema.
+    fn url(&mut self) -> String {
+        self.schemas += 1;
+        let (socket, schema): (&Path, _) = (self.directory.path(), format!("s{}", self.schemas));
+        let url = format!("postgresql://xmpp@/postgres?host={}", socket.display());
+        self.run(
+            "psql",
+            &[&url, "--command", &format!("CREATE SCHEMA {schema}")],
+        );
+        format!("{url}&options=-csearch_path%3D{schema}")
+    }
+}
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        self.control("stop");
+    }
+}
+
+fn open(url: &str, cluster: &str, epochs: &[(u64, u64)]) -> Postgresql {
+    let epochs: Vec<Epoch> = epochs
+        .iter()
+        .map(|&(id, keeps)| Epoch { id, keeps })
+        .collect();
+    Postgresql::new(url, None, cluster, &epochs).expect("a URL")
+}
+
+#[test]
+fn passes_the_suite() {
+    let mut server = Running::start();
+    suite::run(&mut || Box::new(open(&server.url(), "one", &[(7, 0)])));
+}
+
+#[test]
+fn serves_one_history_of_one_cluster() {
+    let mut server = Running::start();
+    let url = server.url();
+    let rows = |after: u64, through| batch(after, (after..through).map(|it| put(1, 5, it, "text")));
+    let first = open(&url, "one", &[(7, 0)]);
+
+    // Two leaders write each record once.
+    std::thread::scope(|threads| {
+        for _ in 0..2 {
+            threads.spawn(|| {
+                (0..20)
+                    .for_each(|it| assert!(first.write(&rows(it, it + 1)).expect("written") > it))
+            });
+        }
+    });
+    assert_eq!(count(&first, 1), Some(20));
+
+    for other in [open(&url, "two", &[(8, 0)]), open(&url, "one", &[(9, 0)])] {
+        let refusals = [
+            other.cursor().err(),
+            other.write(&rows(0, 30)).err(),
+            other.read(0, 9).err(),
+        ];
+        assert!(
+            refusals
+                .iter()
+                .all(|it| matches!(it, Some(Error::Foreign(id)) if id.starts_with("one"))),
+            "{refusals:?}"
+        );
+        other.release().expect("nothing to do");
+    }
+
+    // Its idle connections have ended meanwhile.
+    server.control("restart");
+    assert_eq!(first.cursor(), Ok(20));
+
+    // A recovered cluster knows only 15 records, and fences the former one off.
+    let recovered = open(&url, "one", &[(7, 0), (10, 15)]);
+    assert_eq!(
+        (recovered.cursor(), count(&recovered, 1)),
+        (Ok(15), Some(15))
+    );
+    append(&recovered, [put(2, 6, 1, "other")]);
+    assert_eq!(
+        (
+            recovered.cursor(),
+            count(&recovered, 1),
+            count(&recovered, 2)
+        ),
+        (Ok(16), Some(15), Some(1))
+    );
+    assert!(matches!(first.write(&rows(16, 21)), Err(Error::Foreign(_))));
+
+    recovered.release().expect("released");
+    assert_eq!(recovered.write(&rows(16, 17)), Err(Error::Gap(0)));
+    let next = open(&url, "two", &[(8, 0)]);
+    append(&next, [put(2, 1, 1, "new")]);
+    assert_eq!((count(&next, 1), count(&next, 2)), (Some(0), Some(1)));
+}
+
+#[test]
+fn a_silent_server_ends_a_call() {
+    let silent = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
+    let url = format!(
+        "postgresql://xmpp:hunter2@{}/chat",
+        silent.local_addr().expect("bound")
+    );
+    let said = open(&url, "one", &[(7, 0)])
+        .cursor()
+        .expect_err("no answer")
+        .to_string();
+    assert!(
+        said.contains("/chat: no answer within 5 s") && !said.contains("hunter2"),
+        "{said}"
+    );
+}

@@ -1,0 +1,159 @@
+//! The statements that change rows. Their caller has locked the row of `xmpp_store`.
+
+use tokio_postgres::Client;
+use tokio_postgres::types::Type;
+use xmpp_core::modules::store::{Change, Collection, Record, RowId};
+
+use super::connection::Fault;
+use super::schema::{self, ERASE, ERASE_ALL, EXPIRE, signed, tag};
+
+/// The most rows that one purge deletes, and the most erasures that it looks at.
+const PURGED_ROWS: i64 = 1000;
+const PURGED_ERASURES: i64 = 32;
+
+/// The columns that rows and erasures share.
+#[derive(Default)]
+struct Columns {
+    numbers: Vec<i64>,
+    collections: Vec<i64>,
+    times: Vec<i64>,
+    tags: Vec<i64>,
+    contents: Vec<i16>,
+}
+
+impl Columns {
+    fn push(&mut self, number: u64, collection: Collection, id: RowId) {
+        self.numbers.push(signed(number));
+        self.collections.push(signed(collection.number));
+        self.times.push(signed(id.time));
+        self.tags.push(tag(id.tag));
+        self.contents.push(collection.content as i16);
+    }
+}
+
+/// Adds rows and erasures. Single rows are erased at once; the other erasures stay pending.
+pub(super) async fn insert(
+    client: &Client,
+    records: impl Iterator<Item = &Record>,
+) -> Result<(), Fault> {
+    let (mut rows, mut peers, mut data) = (Columns::default(), Vec::new(), Vec::new());
+    let (mut erasures, mut last_tags, mut kinds) = (Columns::default(), Vec::new(), Vec::new());
+    for Record { number, change } in records {
+        let (kind, of, id, last) = match *change {
+            Change::Put(of, ref row) => {
+                rows.push(*number, of, row.id);
+                peers.push(row.peer.as_bytes());
+                data.push(&row.data.0[..]);
+                continue;
+            }
+            Change::Erase(of, id, last) => (ERASE, of, id, last),
+            Change::EraseAll(of) => (ERASE_ALL, of, RowId::default(), 0),
+            Change::Expire(content, time) => (
+                EXPIRE,
+                Collection { content, number: 0 },
+                RowId { time, tag: 0 },
+                0,
+            ),
+        };
+        erasures.push(*number, of, id);
+        last_tags.push(tag(last));
+        kinds.push(kind);
+    }
+    if !rows.numbers.is_empty() {
+        client
+            .execute_typed(
+                "INSERT INTO xmpp_rows (number, collection, time, tag, content, peer, data)
+                 SELECT * FROM unnest($1, $2, $3, $4, $5, $6, $7)",
+                &[
+                    (&rows.numbers, Type::INT8_ARRAY),
+                    (&rows.collections, Type::INT8_ARRAY),
+                    (&rows.times, Type::INT8_ARRAY),
+                    (&rows.tags, Type::INT8_ARRAY),
+                    (&rows.contents, Type::INT2_ARRAY),
+                    (&peers, Type::BYTEA_ARRAY),
+                    (&data, Type::BYTEA_ARRAY),
+                ],
+            )
+            .await?;
+    }
+    if !kinds.is_empty() {
+        client
+            .execute_typed(
+                "WITH e AS (
+                    INSERT INTO xmpp_erasures (number, collection, time, tag, content, last_tag, kind, pending)
+                    SELECT *, kind <> 0 FROM unnest($1, $2, $3, $4, $5, $6, $7) AS given (n, c, t, g, o, l, kind) RETURNING *)
+                 DELETE FROM xmpp_rows r USING e
+                 WHERE e.kind = 0 AND r.collection = e.collection AND r.time = e.time AND r.content + 0 = e.content
+                    AND r.tag BETWEEN e.tag AND e.last_tag AND r.number + 0 < e.number",
+                &[
+                    (&erasures.numbers, Type::INT8_ARRAY),
+                    (&erasures.collections, Type::INT8_ARRAY),
+                    (&erasures.times, Type::INT8_ARRAY),
+                    (&erasures.tags, Type::INT8_ARRAY),
+                    (&erasures.contents, Type::INT2_ARRAY),
+                    (&last_tags, Type::INT8_ARRAY),
+                    (&kinds, Type::INT2_ARRAY),
+                ],
+            )
+            .await?;
+    }
+    Ok(())
+}
+
+/// Deletes some of the records above a number. Returns whether there may be more.
+pub(super) async fn drop_after(client: &Client, number: u64) -> Result<bool, Fault> {
+    let mut deleted = 0;
+    for table in ["xmpp_rows", "xmpp_erasures"] {
+        let delete = format!(
+            "DELETE FROM {table} WHERE number = ANY (ARRAY (SELECT number FROM {table} WHERE number > $1 LIMIT {PURGED_ROWS}))"
+        );
+        deleted += client
+            .execute_typed(&delete, &[(&signed(number), Type::INT8)])
+            .await?;
+    }
+    Ok(deleted > 0)
+}
+
+/// Deletes some of the rows that pending erasures hide. Returns whether there may be more.
+pub(super) async fn purge(client: &Client) -> Result<bool, Fault> {
+    let pending = "SELECT * FROM xmpp_erasures WHERE pending ORDER BY kind, collection LIMIT $1";
+    let pending = client
+        .query_typed(pending, &[(&PURGED_ERASURES, Type::INT8)])
+        .await?;
+    let mut left = PURGED_ROWS;
+    for erasure in &pending {
+        let Record { number, change } = schema::erasure(erasure)?;
+        // `+ 0` keeps the planner from the wrong index.
+        let (hidden, content, value) = match change {
+            Change::EraseAll(of) => (
+                "content + 0 = $1 AND collection = $2",
+                of.content,
+                of.number,
+            ),
+            Change::Expire(content, time) => ("content = $1 AND time < $2", content, time),
+            Change::Put(..) | Change::Erase(..) => continue,
+        };
+        let delete = format!(
+            "DELETE FROM xmpp_rows WHERE number = ANY (ARRAY (SELECT number FROM xmpp_rows WHERE {hidden} AND number + 0 < $3 LIMIT $4))"
+        );
+        let (content, value, number) = (content as i16, signed(value), signed(number));
+        let deleted = client
+            .execute_typed(
+                &delete,
+                &[
+                    (&content, Type::INT2),
+                    (&value, Type::INT8),
+                    (&number, Type::INT8),
+                    (&left, Type::INT8),
+                ],
+            )
+            .await?;
+        left -= signed(deleted);
+        if left == 0 {
+            return Ok(true);
+        }
+        let done = "UPDATE xmpp_erasures SET pending = false WHERE number = $1";
+        client.execute_typed(done, &[(&number, Type::INT8)]).await?;
+    }
+    Ok(pending.len() as i64 == PURGED_ERASURES)
+}

@@ -1,0 +1,69 @@
+//! What a database needs beside [`Database`] if it is outside the nodes, so that other clusters can reach it too.
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use crate::{Database, Error};
+
+/// A time in which a cluster uses a database. A new one begins when the cluster moves there, and when it is recovered.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Epoch {
+    /// A random number other than 0.
+    pub id: u64,
+    /// The last record of earlier epochs that stays. A recovered cluster may not know the later ones.
+    pub keeps: u64,
+}
+
+/// Who uses a database.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Owner {
+    /// The id of the cluster.
+    pub cluster: String,
+    /// The id of its epoch; 0 if the database is free.
+    pub epoch: u64,
+    /// The cursor.
+    pub cursor: u64,
+}
+
+/// A database that all nodes of a cluster share. The first write takes it for the cluster.
+pub trait Shared: Database {
+    /// Where it is, without a secret.
+    fn place(&self) -> String;
+
+    /// Says who uses the database, whoever that is.
+    ///
+    /// # Errors
+    /// It cannot be reached, or may not be written.
+    fn owner(&self) -> Result<Owner, Error>;
+
+    /// Removes all rows and frees the database, unless it has another owner by now.
+    ///
+    /// # Errors
+    /// It cannot be reached, or may not be written.
+    fn release(&self) -> Result<(), Error>;
+}
+
+/// The database of PostgreSQL with this connection URL and CA. It does not connect yet. The last of the cluster's `epochs` is the present one.
+///
+/// # Errors
+/// [`Error::Failed`] with what is wrong in the URL or the CA.
+pub fn postgresql(
+    url: &str,
+    ca: Option<&str>,
+    cluster: &str,
+    epochs: &[Epoch],
+) -> Result<Arc<dyn Shared>, Error> {
+    #[cfg(feature = "postgresql")]
+    return Ok(Arc::new(crate::postgresql::Postgresql::new(
+        url, ca, cluster, epochs,
+    )?));
+    #[cfg(not(feature = "postgresql"))]
+    {
+        let _ = (url, ca, cluster, epochs);
+        Err(Error::Failed(
+            "the build of `make demo` has no driver for PostgreSQL; that of `cargo build` has"
+                .to_owned(),
+        ))
+    }
+}

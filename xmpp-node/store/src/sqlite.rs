@@ -1,0 +1,293 @@
+//! The embedded store: one file of SQLite in WAL mode, with one connection that writes and a few that read.
+//!
+//! - Rows have one index, since each further one would double what is written. A page, an id and a time are all found through it.
+//! - An erasure of many rows is noted as *pending*. Queries leave those rows out, and [`Database::purge`] deletes them.
+//! - SQLite does not notice changed bytes within a value, so each row has a checksum. Damage thus reaches no client and no other member.
+//! - Opening reads the schema and one row, whatever the size of the file.
+
+mod reading;
+#[cfg(test)]
+mod tests;
+mod writing;
+
+use std::fs::{self, File};
+use std::io::{self, ErrorKind};
+use std::os::unix::fs::OpenOptionsExt as _;
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use rusqlite::{Connection, ErrorCode, OpenFlags};
+use xmpp_core::modules::store::{Answer, Collection, Content, Query, RowId};
+
+use crate::{Batch, Database, Error, QUERY_TIME};
+
+/// The version of the schema. A later one may only add to it, since the previous release must open the file during an update.
+const VERSION: u32 = 1;
+const SCHEMA: &str = "
+    CREATE TABLE store (cluster TEXT NOT NULL, cursor INTEGER NOT NULL) STRICT;
+    CREATE TABLE rows (number INTEGER PRIMARY KEY, collection INTEGER NOT NULL, time INTEGER NOT NULL, tag INTEGER NOT NULL,
+        checksum INTEGER NOT NULL, peer TEXT NOT NULL, data BLOB NOT NULL) STRICT;
+    CREATE INDEX places ON rows (collection, time, number, tag);
+    CREATE TABLE erasures (number INTEGER PRIMARY KEY, kind INTEGER NOT NULL, collection INTEGER NOT NULL, time INTEGER NOT NULL,
+        first INTEGER NOT NULL, last INTEGER NOT NULL) STRICT;
+    CREATE TABLE pending_collections (collection INTEGER PRIMARY KEY, number INTEGER NOT NULL) STRICT;
+    CREATE TABLE pending_times (number INTEGER PRIMARY KEY, content INTEGER NOT NULL, time INTEGER NOT NULL,
+        position INTEGER NOT NULL) STRICT;";
+/// The bits of a key that hold the number of a collection. Its content is above them, so that an expiry visits only that content.
+const NUMBER_BITS: u32 = 60;
+/// How long the writer waits for readers, unless the WAL is too large.
+const BUSY: Duration = Duration::from_millis(100);
+/// Readers that overlap keep SQLite from beginning its WAL anew. From this size on, the writer waits for them.
+const WAL_BYTES: u64 = 64 << 20;
+/// Connections for reading that stay open.
+const READERS: usize = 4;
+
+/// See the module documentation.
+#[derive(Debug)]
+pub struct Sqlite {
+    path: PathBuf,
+    // Readers are closed first, since the last connection removes the WAL, and only the writer may.
+    readers: Mutex<Vec<Connection>>,
+    writer: Mutex<Writer>,
+    query_time: Duration,
+}
+
+#[derive(Debug)]
+struct Writer {
+    connection: Connection,
+    /// Whether the WAL or the file may still have the text of a deleted row.
+    has_remains: bool,
+}
+
+impl Sqlite {
+    /// The name of the file in its directory. Two more files have this name, followed by `-wal` and `-shm`.
+    pub const FILE: &str = "store.sqlite";
+
+    /// Opens the store of a cluster in a directory that exists, and creates it if there is none.
+    ///
+    /// # Errors
+    /// The file cannot be used, or it belongs to another cluster or a later release.
+    pub fn open(directory: &Path, cluster: &str) -> Result<Self, Error> {
+        let path = directory.join(Self::FILE);
+        // SQLite would let everybody read a new file. It gives the WAL the mode of the file.
+        match File::options()
+            .write(true)
+            .create_new(true)
+            .mode(0o600)
+            .open(&path)
+        {
+            Ok(_) => File::open(directory)?.sync_all()?,
+            Err(error) if error.kind() == ErrorKind::AlreadyExists => {}
+            Err(error) => return Err(error.into()),
+        }
+        let mut connection = connect(&path, OpenFlags::SQLITE_OPEN_READ_WRITE)?;
+        let version: u32 = connection.pragma_query_value(None, "user_version", |it| it.get(0))?;
+        if version > VERSION {
+            return Err(Error::TooNew(version));
+        }
+        if version == 0 {
+            connection.pragma_update(None, "auto_vacuum", "INCREMENTAL")?;
+        }
+        connection.execute_batch(
+            "PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; PRAGMA secure_delete = ON; PRAGMA cache_size = -8192;
+             PRAGMA journal_size_limit = 16777216;",
+        )?;
+        if version == 0 {
+            let transaction = connection.transaction()?;
+            transaction.execute_batch(SCHEMA)?;
+            transaction.execute("INSERT INTO store VALUES (?, 0)", [cluster])?;
+            transaction.pragma_update(None, "user_version", VERSION)?;
+            transaction.commit()?;
+        }
+        let owner: String =
+            connection.query_row("SELECT cluster FROM store", [], |it| it.get(0))?;
+        if owner != cluster {
+            return Err(Error::Foreign(owner));
+        }
+        Ok(Self {
+            path,
+            readers: Mutex::default(),
+            writer: Mutex::new(Writer {
+                connection,
+                has_remains: true,
+            }),
+            query_time: QUERY_TIME,
+        })
+    }
+
+    fn wal(&self) -> PathBuf {
+        self.path.with_extension("sqlite-wal")
+    }
+
+    /// Reads in one transaction.
+    fn reading<T>(
+        &self,
+        work: impl FnOnce(&mut Connection) -> Result<T, Error>,
+    ) -> Result<T, Error> {
+        let idle = lock(&self.readers).pop();
+        let mut connection = match idle {
+            Some(connection) => connection,
+            None => connect(&self.path, OpenFlags::SQLITE_OPEN_READ_ONLY)?,
+        };
+        connection.prepare_cached("BEGIN")?.execute([])?;
+        let result = work(&mut connection)?;
+        // An interrupted statement may have ended the transaction.
+        if !connection.is_autocommit() {
+            connection.prepare_cached("COMMIT")?.execute([])?;
+        }
+        let mut readers = lock(&self.readers);
+        if readers.len() < READERS {
+            readers.push(connection);
+        }
+        Ok(result)
+    }
+}
+
+impl Database for Sqlite {
+    fn cursor(&self) -> Result<u64, Error> {
+        self.reading(|connection| cursor(connection))
+    }
+
+    fn write(&self, batch: &Batch) -> Result<u64, Error> {
+        lock(&self.writer).write(batch)
+    }
+
+    fn sync(&self) -> Result<u64, Error> {
+        let writer = lock(&self.writer);
+        // SQLite syncs only around a checkpoint, which writes everything a second time. It has no locks on the WAL, which closing
+        // this descriptor would release.
+        let wal = File::open(self.wal())?;
+        wal.sync_data()?;
+        if wal.metadata()?.len() > WAL_BYTES {
+            writer.truncate(2 * QUERY_TIME)?;
+        }
+        cursor(&writer.connection)
+    }
+
+    fn query(&self, query: &Query) -> Result<Answer, Error> {
+        self.reading(|connection| reading::query(connection, query, self.query_time))
+    }
+
+    fn read(&self, after: u64, through: u64) -> Result<Batch, Error> {
+        self.reading(|connection| reading::batch(connection, after, through))
+    }
+
+    fn purge(&self) -> Result<bool, Error> {
+        lock(&self.writer).purge()
+    }
+
+    fn bytes(&self) -> Result<u64, Error> {
+        let wal = fs::metadata(self.wal()).map_or(0, |it| it.len());
+        Ok(fs::metadata(&self.path)?.len() + wal)
+    }
+}
+
+fn connect(path: &Path, access: OpenFlags) -> Result<Connection, Error> {
+    let connection = Connection::open_with_flags(path, access | OpenFlags::SQLITE_OPEN_NO_MUTEX)?;
+    connection.busy_timeout(BUSY)?;
+    connection.set_prepared_statement_cache_capacity(32);
+    // A temporary file would have texts outside of the directory.
+    connection.pragma_update(None, "temp_store", "MEMORY")?;
+    Ok(connection)
+}
+
+fn cursor(connection: &Connection) -> Result<u64, Error> {
+    let mut statement = connection.prepare_cached("SELECT cursor FROM store")?;
+    Ok(statement
+        .query_row([], |it| it.get::<_, i64>(0))?
+        .cast_unsigned())
+}
+
+/// A number or a time, as SQLite compares them. Real ones are far below the bound.
+fn signed(number: u64) -> i64 {
+    i64::try_from(number).unwrap_or(i64::MAX)
+}
+
+/// A tag as a signed number, in the same order.
+const fn tag_key(tag: u64) -> i64 {
+    tag.cast_signed() ^ i64::MIN
+}
+
+const fn tag_of(key: i64) -> u64 {
+    (key ^ i64::MIN).cast_unsigned()
+}
+
+/// The lowest key of the collections of a content.
+const fn content_key(content: Content) -> i64 {
+    let code: i64 = match content {
+        Content::Messages => 0,
+        Content::Items => 1,
+        Content::Files => 2,
+    };
+    code << NUMBER_BITS
+}
+
+const fn key(collection: Collection) -> i64 {
+    content_key(collection.content) | (collection.number.cast_signed() & ((1 << NUMBER_BITS) - 1))
+}
+
+fn collection_of(key: i64) -> Result<Collection, Error> {
+    let number = key & ((1 << NUMBER_BITS) - 1);
+    let content = [Content::Messages, Content::Items, Content::Files]
+        .into_iter()
+        .find(|it| content_key(*it) == key - number)
+        .ok_or_else(|| Error::Damaged(format!("{key} is no collection")))?;
+    Ok(Collection {
+        content,
+        number: number.cast_unsigned(),
+    })
+}
+
+fn checksum(key: i64, id: RowId, peer: &str, data: &[u8]) -> u32 {
+    let mut hasher = crc32fast::Hasher::new();
+    for part in [
+        &key.to_le_bytes(),
+        &id.time.to_le_bytes(),
+        &id.tag.to_le_bytes(),
+        peer.as_bytes(),
+        data,
+    ] {
+        hasher.update(part);
+    }
+    hasher.finalize()
+}
+
+/// Locks, also after a panic: a transaction that was dropped is rolled back.
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl From<rusqlite::Error> for Error {
+    fn from(error: rusqlite::Error) -> Self {
+        use rusqlite::Error::{
+            FromSqlConversionFailure, IntegralValueOutOfRange, InvalidColumnType,
+            QueryReturnedNoRows, Utf8Error,
+        };
+        let is_unexpected = matches!(
+            error,
+            FromSqlConversionFailure(..)
+                | IntegralValueOutOfRange(..)
+                | InvalidColumnType(..)
+                | QueryReturnedNoRows
+                | Utf8Error(..)
+        );
+        match error.sqlite_error_code() {
+            Some(ErrorCode::DatabaseCorrupt | ErrorCode::NotADatabase) => {
+                Self::Damaged(error.to_string())
+            }
+            Some(ErrorCode::DiskFull) => Self::Full(error.to_string()),
+            None if is_unexpected => Self::Damaged(error.to_string()),
+            _ => Self::Failed(error.to_string()),
+        }
+    }
+}
+
+impl From<io::Error> for Error {
+    fn from(error: io::Error) -> Self {
+        match error.kind() {
+            ErrorKind::StorageFull | ErrorKind::QuotaExceeded => Self::Full(error.to_string()),
+            _ => Self::Failed(error.to_string()),
+        }
+    }
+}

@@ -1,0 +1,205 @@
+//! The suite, and what only a file of SQLite has.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use tempfile::{TempDir, tempdir};
+use xmpp_core::modules::store::{Change, Failure};
+
+use super::*;
+use crate::suite::{self, append, collection, count, purge, put};
+
+fn new() -> (TempDir, Sqlite) {
+    let directory = tempdir().expect("a directory");
+    let database = Sqlite::open(directory.path(), "one").expect("opened");
+    (directory, database)
+}
+
+fn all_bytes(directory: &TempDir) -> String {
+    let files = fs::read_dir(directory).expect("listed");
+    let bytes = files.map(|it| fs::read(it.expect("listed").path()).expect("read"));
+    bytes
+        .map(|it| String::from_utf8_lossy(&it).into_owned())
+        .collect()
+}
+
+#[test]
+fn passes_the_suite() {
+    let mut directories = Vec::new();
+    suite::run(&mut || {
+        let (directory, database) = new();
+        directories.push(directory);
+        Box::new(database)
+    });
+}
+
+#[test]
+fn a_file_keeps_its_cluster_its_rows_and_its_pending_erasures() {
+    let (directory, database) = new();
+    append(
+        &database,
+        [
+            put(0, 1, 1, "a"),
+            put(3, 1, 1, "b"),
+            Change::EraseAll(collection(3)),
+        ],
+    );
+    drop(database);
+    let open = |cluster| Sqlite::open(directory.path(), cluster);
+    assert_eq!(open("two").err(), Some(Error::Foreign("one".to_owned())));
+    let database = open("one").expect("opened");
+    assert_eq!(
+        (database.sync(), count(&database, 0), count(&database, 3)),
+        (Ok(3), Some(1), Some(0))
+    );
+    lock(&database.writer)
+        .connection
+        .pragma_update(None, "user_version", 2)
+        .expect("set");
+    drop(database);
+    assert_eq!(open("one").err(), Some(Error::TooNew(2)));
+}
+
+#[test]
+fn damage_is_noticed() {
+    let (directory, database) = new();
+    append(&database, [put(0, 1, 1, "needle")]);
+    drop(database);
+    let path = directory.path().join(Sqlite::FILE);
+    let mut bytes = fs::read(&path).expect("read");
+    let at = bytes
+        .windows(6)
+        .position(|it| it == b"needle")
+        .expect("the text");
+    bytes[at] ^= 1;
+    fs::write(&path, &bytes).expect("written");
+    let database = Sqlite::open(directory.path(), "one").expect("opened");
+    assert!(matches!(
+        database.query(&Query::of(collection(0))),
+        Err(Error::Damaged(_))
+    ));
+    assert!(matches!(database.read(0, 1), Err(Error::Damaged(_))));
+    drop(database);
+    fs::write(&path, [7; 8192]).expect("written");
+    assert!(matches!(
+        Sqlite::open(directory.path(), "one"),
+        Err(Error::Damaged(_))
+    ));
+}
+
+/// SQLite moves rows between pages when their neighbours go, so the collections are erased one after the other. Version 3.40 left
+/// copies of moved rows behind.
+#[test]
+fn purged_text_is_in_no_file_and_its_space_is_given_back() {
+    let (directory, database) = new();
+    let mut random = fastrand::Rng::with_seed(1);
+    let rows = (0..6000).map(|it| {
+        let of = random.u64(..20);
+        let length = if it % 100 == 0 {
+            5000
+        } else {
+            random.usize(20..120)
+        };
+        put(of, it, it, &format!("word{of}!").repeat(length))
+    });
+    append(&database, rows);
+    let full = database.bytes().expect("a size");
+    for of in 0..19 {
+        append(&database, [Change::EraseAll(collection(of))]);
+        purge(&database);
+        let text = all_bytes(&directory);
+        assert_eq!(text.matches(&format!("word{of}!")).count(), 0, "{of}");
+        assert!(text.contains("word19!"));
+    }
+    assert!(database.bytes().expect("a size") < full / 2);
+}
+
+#[test]
+fn a_search_or_count_that_takes_too_long_ends_with_what_it_has() {
+    let (_directory, mut database) = new();
+    append(
+        &database,
+        (0..3000).map(|it| put(0, it, it, if it == 1 { "needle" } else { "hay" })),
+    );
+    database.query_time = Duration::ZERO;
+    let search = |backwards| {
+        let query = Query {
+            words: vec!["needle".to_owned()],
+            backwards,
+            ..Query::of(collection(0))
+        };
+        database
+            .query(&query)
+            .expect("read")
+            .map(|page| (page.rows.len(), page.is_complete))
+    };
+    assert_eq!(
+        [search(false), search(true)],
+        [Ok((1, false)), Err(Failure::Unavailable)]
+    );
+    assert_eq!(count(&database, 0), None);
+}
+
+/// Counts the steps of SQLite's virtual machine, which do not depend on the load of this machine.
+#[test]
+fn pages_and_expiry_cost_the_same_with_many_rows() {
+    let costs = [1000, 30_000].map(|rows| {
+        let (_directory, database) = new();
+        append(
+            &database,
+            (0..rows).map(|it| put(it % 2 * 3, it, it, "text")),
+        );
+        let middle = vec![RowId {
+            time: rows / 2,
+            tag: rows / 2,
+        }];
+        let all = Query {
+            limit: 50,
+            ..Query::of(collection(0))
+        };
+        let queries = [
+            Query {
+                backwards: true,
+                ..all.clone()
+            },
+            Query {
+                after: middle.clone(),
+                ..all.clone()
+            },
+            Query {
+                before: middle.clone(),
+                backwards: true,
+                ..all.clone()
+            },
+            Query {
+                times: rows / 2..=rows,
+                ..all.clone()
+            },
+            Query {
+                ids: middle,
+                ..all.clone()
+            },
+            all,
+        ];
+        append(&database, [Change::Expire(Content::Messages, 20)]);
+        let steps = Arc::new(AtomicU64::new(0));
+        let counter = Arc::clone(&steps);
+        let count = move || counter.fetch_add(1, Ordering::Relaxed) == u64::MAX;
+        lock(&database.writer)
+            .connection
+            .progress_handler(1, Some(count))
+            .expect("set");
+        purge(&database);
+        let mut costs = vec![steps.swap(0, Ordering::Relaxed)];
+        for query in queries {
+            let mut page = xmpp_core::modules::store::Page::default();
+            assert!(reading::select(&lock(&database.writer).connection, &query, &mut page).is_ok());
+            assert!(!page.rows.is_empty());
+            costs.push(steps.swap(0, Ordering::Relaxed));
+        }
+        costs
+    });
+    for (few, many) in costs[0].iter().zip(&costs[1]) {
+        assert!(*few > 0 && *many <= few + few / 10, "{costs:?}");
+    }
+}

@@ -1,0 +1,215 @@
+//! Writes records, and deletes the rows that pending erasures hide.
+
+use std::time::Duration;
+
+use rusqlite::{Connection, OptionalExtension as _, TransactionBehavior, params};
+use xmpp_core::modules::store::{Change, Record};
+
+use super::{BUSY, NUMBER_BITS, Writer, checksum, content_key, cursor, key, signed, tag_key};
+use crate::{Batch, Error};
+
+/// The kinds of erasures.
+pub(super) const ROWS: i64 = 0;
+pub(super) const COLLECTION: i64 = 1;
+pub(super) const TIME: i64 = 2;
+
+/// The rows that one step deletes, and the collections that it visits. The part of a file has 32 KiB, all of which are overwritten.
+const STEP: usize = 256;
+/// The free pages that one step gives back to the file system.
+const STEP_PAGES: u32 = 1024;
+
+impl Writer {
+    pub(super) fn write(&mut self, batch: &Batch) -> Result<u64, Error> {
+        let transaction = self
+            .connection
+            .transaction_with_behavior(TransactionBehavior::Immediate)?;
+        let old = cursor(&transaction)?;
+        if batch.after > old {
+            return Err(Error::Gap(old));
+        }
+        if batch.through <= old {
+            return Ok(old);
+        }
+        let mut insert =
+            transaction.prepare_cached("INSERT INTO rows VALUES (?, ?, ?, ?, ?, ?, ?)")?;
+        for record in batch
+            .records
+            .iter()
+            .filter(|it| (old + 1..=batch.through).contains(&it.number))
+        {
+            if let Change::Put(collection, row) = &record.change {
+                let (key, id, data) = (key(*collection), row.id, &row.data.0[..]);
+                let checksum = checksum(key, id, &row.peer, data);
+                insert.execute(params![
+                    signed(record.number),
+                    key,
+                    signed(id.time),
+                    tag_key(id.tag),
+                    checksum,
+                    row.peer,
+                    data
+                ])?;
+            } else {
+                self.has_remains = true;
+                erase(&transaction, record)?;
+            }
+        }
+        drop(insert);
+        transaction
+            .prepare_cached("UPDATE store SET cursor = ?")?
+            .execute([signed(batch.through)])?;
+        transaction.commit()?;
+        Ok(batch.through)
+    }
+
+    pub(super) fn purge(&mut self) -> Result<bool, Error> {
+        let transaction = self
+            .connection
+            .transaction_with_behavior(TransactionBehavior::Immediate)?;
+        if purge_collections(&transaction)? || purge_times(&transaction)? || shrink(&transaction)? {
+            self.has_remains = true;
+            transaction.commit()?;
+            return Ok(true);
+        }
+        drop(transaction);
+        self.has_remains = self.has_remains && !self.truncate(BUSY)?;
+        Ok(self.has_remains)
+    }
+
+    /// Copies the WAL into the file and empties it. Returns false if a reader still needs it after this time.
+    pub(super) fn truncate(&self, patience: Duration) -> Result<bool, Error> {
+        self.connection.busy_timeout(patience)?;
+        let is_busy = self
+            .connection
+            .query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |it| {
+                it.get::<_, bool>(0)
+            });
+        self.connection.busy_timeout(BUSY)?;
+        Ok(!is_busy?)
+    }
+}
+
+fn erase(connection: &Connection, record: &Record) -> Result<(), Error> {
+    let run = |sql: &str, values: &[i64]| {
+        connection
+            .prepare_cached(sql)?
+            .execute(rusqlite::params_from_iter(values))
+    };
+    let number = signed(record.number);
+    let note = match record.change {
+        Change::Put(..) => return Ok(()),
+        Change::Erase(collection, id, last) => {
+            let (key, time, first, last) = (
+                key(collection),
+                signed(id.time),
+                tag_key(id.tag),
+                tag_key(last),
+            );
+            run(
+                "DELETE FROM rows WHERE collection = ? AND time = ? AND tag BETWEEN ? AND ?",
+                &[key, time, first, last],
+            )?;
+            [number, ROWS, key, time, first, last]
+        }
+        Change::EraseAll(collection) => {
+            run(
+                "INSERT OR REPLACE INTO pending_collections VALUES (?, ?)",
+                &[key(collection), number],
+            )?;
+            [number, COLLECTION, key(collection), 0, 0, 0]
+        }
+        Change::Expire(content, time) => {
+            let (content, time) = (content_key(content), signed(time));
+            // It hides all that these hide. One that has begun goes on, or a long purge would never reach the last collections.
+            run(
+                "DELETE FROM pending_times WHERE content = ?1 AND time <= ?2 AND position = ?1",
+                &[content, time],
+            )?;
+            run(
+                "INSERT INTO pending_times VALUES (?1, ?2, ?3, ?2)",
+                &[number, content, time],
+            )?;
+            [number, TIME, content, time, 0, 0]
+        }
+    };
+    run("INSERT INTO erasures VALUES (?, ?, ?, ?, ?, ?)", &note)?;
+    Ok(())
+}
+
+/// Deletes at most `most` rows of a collection that are below a time and a number, and returns how many.
+fn delete(
+    connection: &Connection,
+    key: i64,
+    time: i64,
+    number: i64,
+    most: usize,
+) -> Result<usize, Error> {
+    let sql = "DELETE FROM rows WHERE number IN
+        (SELECT number FROM rows INDEXED BY places WHERE collection = ? AND time < ? AND number < ? LIMIT ?)";
+    Ok(connection
+        .prepare_cached(sql)?
+        .execute([key, time, number, signed(most as u64)])?)
+}
+
+fn purge_collections(connection: &Connection) -> Result<bool, Error> {
+    let mut next =
+        connection.prepare_cached("SELECT collection, number FROM pending_collections LIMIT 1")?;
+    let mut left = STEP;
+    while left > 0
+        && let Some((key, number)) = next
+            .query_row([], |it| Ok((it.get(0)?, it.get(1)?)))
+            .optional()?
+    {
+        left -= delete(connection, key, i64::MAX, number, left)?;
+        if left > 0 {
+            connection
+                .prepare_cached("DELETE FROM pending_collections WHERE collection = ?")?
+                .execute([key])?;
+            left -= 1;
+        }
+    }
+    Ok(left < STEP)
+}
+
+/// Leaps through the index from one collection to the next, so its work depends on the collections and on the expired rows alone.
+fn purge_times(connection: &Connection) -> Result<bool, Error> {
+    let mut first = connection.prepare_cached(
+        "SELECT number, content, time, position FROM pending_times ORDER BY number LIMIT 1",
+    )?;
+    let pending = first
+        .query_row([], |it| <(i64, i64, i64, i64)>::try_from(it))
+        .optional()?;
+    let Some((number, content, time, mut position)) = pending else {
+        return Ok(false);
+    };
+    let mut next = connection
+        .prepare_cached("SELECT collection FROM rows INDEXED BY places WHERE collection >= ? AND collection < ? ORDER BY collection LIMIT 1")?;
+    let mut left = STEP;
+    while left > 0 {
+        let end = content.saturating_add(1 << NUMBER_BITS);
+        let Some(key) = next.query_row([position, end], |it| it.get(0)).optional()? else {
+            connection
+                .prepare_cached("DELETE FROM pending_times WHERE number = ?")?
+                .execute([number])?;
+            return Ok(true);
+        };
+        left -= delete(connection, key, time, number, left)?;
+        position = key + i64::from(left > 0);
+        left = left.saturating_sub(1);
+    }
+    connection
+        .prepare_cached("UPDATE pending_times SET position = ? WHERE number = ?")?
+        .execute([position, number])?;
+    Ok(true)
+}
+
+/// Gives free pages back, since the log may need the space. It keeps one step's worth for new rows.
+fn shrink(connection: &Connection) -> Result<bool, Error> {
+    let free = || connection.pragma_query_value(None, "freelist_count", |it| it.get::<_, u32>(0));
+    let before = free()?;
+    if before < STEP_PAGES {
+        return Ok(false);
+    }
+    connection.pragma(None, "incremental_vacuum", STEP_PAGES, |_| Ok(()))?;
+    Ok(free()? < before)
+}
