@@ -4,6 +4,8 @@
 //! machine affects all servers alike. Each part has a [`Record`] of its own, which is kept as soon
 //! as the part has ended.
 
+mod chat;
+mod history;
 mod turns;
 
 use std::path::{Path, PathBuf};
@@ -14,6 +16,7 @@ use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 use xmpp_demo::files::find_binary;
 
+pub use self::history::FEWEST;
 use self::turns::Turns;
 use crate::failover;
 use crate::load::Mode;
@@ -34,6 +37,12 @@ pub struct Plan {
     pub builds: Vec<PathBuf>,
     /// Modes of load.
     pub modes: Vec<Mode>,
+    /// Modes of load in [`Part::Archive`].
+    pub archive_modes: Vec<Mode>,
+    /// The messages in the stores of [`Part::History`].
+    pub messages: Vec<u64>,
+    /// Whether [`Part::Builds`] also has this build with the services for chat.
+    pub chat: bool,
     /// How bridges connect.
     pub transports: Vec<Transport>,
     /// Duration of each measurement.
@@ -72,6 +81,12 @@ pub enum Part {
     Killed,
     /// Messages in chat rooms.
     Rooms,
+    /// Messages between clients, all of which are archived.
+    Archive,
+    /// The same, with and without uploads beside them.
+    Uploads,
+    /// Pages of small and large archives, and the memory and start of their nodes.
+    History,
     /// Messages between bridges, beside the builds of `--build`.
     Builds,
     /// Many kills of our leader.
@@ -81,14 +96,15 @@ pub enum Part {
 }
 
 impl Part {
-    /// The parts that measure peers.
-    pub const WITH_PEERS: [Self; 6] = [
+    /// The parts that measure peers. All but the last share their servers.
+    pub const WITH_PEERS: [Self; 7] = [
         Self::Rest,
         Self::Login,
         Self::Bridges,
         Self::Clients,
         Self::Killed,
         Self::Rooms,
+        Self::Archive,
     ];
 
     fn suits(self, server: &Server) -> bool {
@@ -120,7 +136,7 @@ pub async fn run(plan: &Plan, say: &dyn Fn(&str)) -> Result<Records> {
         .iter()
         .filter(|part| plan.parts.contains(part))
     {
-        if !Part::WITH_PEERS.contains(&part) {
+        if part == Part::Archive || !Part::WITH_PEERS.contains(&part) {
             servers.clear();
         } else if servers.is_empty() {
             servers.push(Server::ours(&binary, 3, plan.pairs).await?);
@@ -130,11 +146,26 @@ pub async fn run(plan: &Plan, say: &dyn Fn(&str)) -> Result<Records> {
                     continue;
                 }
                 say(&format!("starting {}", peer.name()));
-                servers.push(Server::peer(peer, plan.pairs).await?);
+                servers.push(Server::peer(peer, plan.pairs, false).await?);
+            }
+        }
+        if matches!(part, Part::Archive | Part::Uploads) {
+            servers.push(Server::chatting(&binary, 0).await?);
+        }
+        if part == Part::Archive {
+            let archiving = [Peer::Ejabberd, Peer::Prosody].into_iter();
+            for peer in archiving.filter(|peer| plan.peers.contains(peer)) {
+                say(&format!("starting {} with an archive", peer.name()));
+                servers.push(Server::peer(peer, 1, true).await?);
             }
         }
         if part == Part::Builds {
             servers.push(Server::ours(&binary, 3, plan.pairs).await?);
+            if plan.chat {
+                let mut server = Server::chatting(&binary, plan.pairs).await?;
+                "with chat".clone_into(&mut server.name);
+                servers.push(server);
+            }
             for (build, number) in builds.iter().zip(1..) {
                 let mut server = Server::ours(build, 3, plan.pairs).await?;
                 let folder = build.parent().and_then(Path::file_name).unwrap_or_default();
@@ -152,6 +183,16 @@ pub async fn run(plan: &Plan, say: &dyn Fn(&str)) -> Result<Records> {
             Part::Clients => turns.clients().await,
             Part::Killed => turns.killed().await,
             Part::Rooms => turns.rooms().await,
+            Part::Archive => {
+                let named = |&mode| (case(mode, Transport::Tls), (mode, 0));
+                let cases: Vec<_> = plan.archive_modes.iter().map(named).collect();
+                turns.chat(&cases).await;
+            }
+            Part::Uploads => {
+                let named = |uploads| (format!("{uploads} uploads"), (Mode::Rate(500), uploads));
+                turns.chat(&[0, 6].map(named)).await;
+            }
+            Part::History => history::run(&binary, plan, &mut turns.record, say).await?,
             Part::Failover => kill_leaders(plan.kills, &mut turns.record, say).await?,
             Part::Scale => {
                 for series in &plan.scale {

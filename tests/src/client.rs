@@ -2,6 +2,7 @@
 //!
 //! It keeps one message at a time in memory. Tests with real clients are in `tests/interop`.
 
+mod chat;
 mod scram;
 
 use std::collections::HashMap;

@@ -80,6 +80,9 @@ pub struct Measured {
     pub p999_us: u64,
     /// The longest time without a delivery in one direction.
     pub gap_us: u64,
+    /// Messages of the whole run that arrived.
+    #[serde(skip)]
+    pub delivered: u64,
     /// Messages of the whole run that arrived out of order or twice.
     pub disorder: u64,
     /// Messages of the whole run that did not arrive.
@@ -96,6 +99,17 @@ pub async fn run<T>(
     warm_up: Duration,
     during: impl Future<Output = T>,
 ) -> Result<(Measured, T)> {
+    run_and(ends, load, warm_up, during, async |result| result).await
+}
+
+/// Like [`run`], and calls `then` after the last message, while the ends are still connected.
+pub(crate) async fn run_and<T, U>(
+    ends: Ends,
+    load: Load,
+    warm_up: Duration,
+    during: impl Future<Output = T>,
+    then: impl AsyncFnOnce(T) -> U,
+) -> Result<(Measured, U)> {
     let patience = if ends.are_managed() {
         PATIENCE
     } else {
@@ -151,9 +165,11 @@ pub async fn run<T>(
         p99_us: latency.value_at_quantile(0.99),
         p999_us: latency.value_at_quantile(0.999),
         gap_us: gap.context("a load has ends")?.as_micros().try_into()?,
+        delivered: arrivals().map(|one| one.count).sum(),
         disorder: arrivals().map(|one| one.disorder).sum(),
         lost: directions.iter().map(|one| one.lost()).sum(),
     };
+    let result = then(result).await;
     futures::future::join_all(ends.into_iter().map(end::End::close)).await;
     Ok((measured, result))
 }

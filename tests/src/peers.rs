@@ -1,11 +1,12 @@
 //! Other servers for `xmpp-bench --beside`, on loopback: Prosody and ejabberd as Debian packages
 //! them, and two lower bounds, the relay of bytes and the bare log.
 //!
-//! Only the bare log replicates or waits for a disk. The servers load only the modules that the measurements need, have no
-//! shapers, and show the same kind of certificate as our nodes.
+//! Only the bare log replicates, and only it and the archives wait for a disk. The servers load only the modules that the measurements
+//! need, have no shapers, and show the same kind of certificate as our nodes.
 
 mod bare_log;
 mod ejabberd;
+mod postgresql;
 mod prosody;
 pub mod relay;
 
@@ -23,6 +24,7 @@ use tokio::time::sleep;
 use xmpp_demo::pki::Pki;
 use xmpp_demo::site::DOMAIN;
 
+use self::postgresql::Postgresql;
 use crate::server::Ports;
 
 /// A server to compare with.
@@ -61,14 +63,19 @@ impl Peer {
         }
     }
 
-    pub(crate) async fn start(self, bridges: &[String]) -> Result<Running> {
+    /// With `archives`, ejabberd keeps every message in PostgreSQL, and Prosody in SQLite.
+    pub(crate) async fn start(self, bridges: &[String], archives: bool) -> Result<Running> {
         let dir = tempfile::tempdir()?;
         let pki = Pki::create(&dir.path().join("pki"))?;
         pki.issue_component(&[DOMAIN.to_owned()], &[])?;
         let clustered = self == Self::EjabberdCluster;
         let mut nodes = Vec::new();
         // All nodes have the same ports, each on its own address.
-        let [tls, plain, client, distribution] = free_ports()?;
+        let [tls, plain, client, distribution, sql] = free_ports()?;
+        let database = match archives && self == Self::Ejabberd {
+            true => Some(Postgresql::start(sql, ejabberd::SCHEMA).await?),
+            false => None,
+        };
         let count = match self {
             Self::EjabberdCluster => 3,
             Self::BareLog => 2,
@@ -87,6 +94,8 @@ impl Peer {
                 key: &pki.path("component.key"),
                 ca: &pki.public_ca(),
                 bridges,
+                archives,
+                database: database.as_ref(),
             };
             fs::create_dir(site.dir)?;
             let (command, ready) = match self {
@@ -109,6 +118,7 @@ impl Peer {
         let running = Running {
             ca: pki.public_ca(),
             nodes,
+            database,
             _dir: dir,
         };
         for node in 0..running.nodes.len() {
@@ -126,12 +136,15 @@ struct Site<'a> {
     key: &'a Path,
     ca: &'a Path,
     bridges: &'a [String],
+    archives: bool,
+    database: Option<&'a Postgresql>,
 }
 
 /// A running peer. Dropping it ends its processes and removes its files.
 pub(crate) struct Running {
     pub(crate) ca: PathBuf,
     nodes: Vec<RefCell<Node>>,
+    database: Option<Postgresql>,
     _dir: TempDir,
 }
 
@@ -140,6 +153,7 @@ impl Running {
         self.nodes
             .iter()
             .filter_map(|node| node.borrow().process.as_ref().map(Child::id))
+            .chain(self.database.iter().flat_map(Postgresql::pids))
             .collect()
     }
 

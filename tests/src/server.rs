@@ -14,7 +14,7 @@ use clap::ValueEnum;
 use tokio::sync::OnceCell;
 use tokio::time::sleep;
 use xmpp_demo::site::DOMAIN;
-use xmpp_node_api::admin::Request;
+use xmpp_node_api::admin::{Chat, Request, Upload};
 
 use crate::client::{Client, Clients};
 use crate::crowd::{self, PASSWORD, crowd, put_user};
@@ -68,14 +68,38 @@ impl Server {
     /// # Errors
     /// If it does not start.
     pub async fn ours(binary: &Path, nodes: u8, pairs: u8) -> Result<Self> {
+        Self::start(binary, nodes, pairs, false).await
+    }
+
+    /// Starts three nodes with all services for chat. They have a port for browsers in place of that for bridges without TLS.
+    ///
+    /// # Errors
+    /// If they do not start.
+    pub async fn chatting(binary: &Path, pairs: u8) -> Result<Self> {
+        let server = Self::start(binary, 3, pairs, true).await?;
+        let lab = server.lab().context("the cluster is ours")?;
+        let upload = Upload {
+            url: format!("https://{DOMAIN}"),
+            daily_bytes: Some(4 << 30),
+            ..Upload::default()
+        };
+        let chat = Request::SetChat(Box::new(Chat {
+            upload: Some(upload),
+            ..Chat::default()
+        }));
+        lab.cluster.call(0, &chat).await?;
+        Ok(server)
+    }
+
+    async fn start(binary: &Path, nodes: u8, pairs: u8, has_browsers: bool) -> Result<Self> {
         let pairs = usize::from(pairs);
-        let lab = Lab::of_build(binary, nodes, bridges(pairs), |config| {
+        let lab = Lab::of_build(binary, nodes, bridges(pairs), move |config| {
             crowd::room(config, MOST as usize);
             if let Some(clients) = &mut config.clients {
                 clients.users = MOST;
                 // The first release refuses the keys for browsers. That frees their port.
                 clients.anonymous = false;
-                config.component.plain_listen = clients.websocket_listen.take();
+                config.component.plain_listen = clients.websocket_listen.take_if(|_| !has_browsers);
             }
         })
         .await?;
@@ -95,13 +119,13 @@ impl Server {
         })
     }
 
-    /// Starts a peer for so many pairs of bridges.
+    /// Starts a peer for so many pairs of bridges, with or without an archive of messages.
     ///
     /// # Errors
     /// If it is not installed, or does not start.
-    pub async fn peer(peer: Peer, pairs: u8) -> Result<Self> {
+    pub async fn peer(peer: Peer, pairs: u8, archives: bool) -> Result<Self> {
         let pairs = usize::from(pairs);
-        let running = peer.start(&bridges(pairs)).await?;
+        let running = peer.start(&bridges(pairs), archives).await?;
         let version = |package| {
             printed(Command::new("dpkg-query").args(["-Wf", "${Package} ${Version}", package]))
         };
@@ -125,7 +149,7 @@ impl Server {
         }
     }
 
-    /// The process id of each node.
+    /// The process id of each node, and those of its database server.
     #[must_use]
     pub fn pids(&self) -> Vec<u32> {
         match &self.kind {
@@ -231,6 +255,24 @@ impl Server {
         let all = self.clients().await?;
         let to = self.nodes[node % self.nodes.len()].client;
         all.session(to, all.next_number()).await
+    }
+
+    /// The same for the user with this number, which is below [`USERS`].
+    pub(crate) async fn client_of(&self, user: usize, node: usize) -> Result<(String, Client)> {
+        let all = self.clients().await?;
+        let to = self.nodes[node % self.nodes.len()].client;
+        all.session(to, all.next_number() * USERS + user).await
+    }
+
+    /// Whether each store has synced all records. The peers store a message before they deliver it.
+    pub(crate) async fn has_stored_all(&self) -> Result<bool> {
+        let Some(lab) = self.lab() else {
+            return Ok(true);
+        };
+        let stores: Option<Vec<_>> = lab.all().await?.into_iter().map(|it| it.store).collect();
+        let stores = stores.context("a node has no store")?;
+        let last = stores.iter().map(|store| store.last).max();
+        Ok(stores.iter().all(|store| Some(store.cursor) >= last))
     }
 
     /// The file of the CA that its certificates come from.

@@ -99,6 +99,28 @@ fn parts_are_measured_by_turns_and_kept_and_make_one_page() -> Result<()> {
     Ok(())
 }
 
+/// The benchmark itself fails if an archive lacks a message, a page is wrong, or an upload is refused.
+#[test]
+fn archives_uploads_and_a_filled_store_are_measured() -> Result<()> {
+    let cases = [
+        ("archive", &["cpu_us"][..]),
+        ("uploads", &["uploaded_mb"]),
+        ("history", &["page_ms", "cold_page_ms", "start_ms"]),
+    ];
+    let measure = |(part, figures): (&str, &[&str])| {
+        let words = "--mode window:1 --messages 12800 --for 500ms --rounds 1 -o json --part";
+        let arguments: Vec<&str> = words.split(' ').chain([part]).collect();
+        let report = report(env!("CARGO_BIN_EXE_xmpp-bench"), &arguments)?;
+        let runs = list(&report["parts"][0], "runs")?;
+        for figure in figures {
+            let has_it = |run: &Value| run[figure].as_f64() > Some(0.0);
+            ensure!(runs.iter().any(has_it), "{figure}: {report}");
+        }
+        Ok(())
+    };
+    cases.into_iter().try_for_each(measure)
+}
+
 #[test]
 fn clients_for_which_the_leader_has_no_files_go_to_other_nodes() -> Result<()> {
     let limited = "ulimit -n 600; exec \"$0\" --scale clients:150 --for 2s --rounds 1 -o json";

@@ -5,10 +5,10 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, ensure};
 use tokio::time::{sleep, timeout};
 
-use super::{Part, Plan, case};
+use super::{Part, Plan, case, chat};
 use crate::crowd;
 use crate::failover::STOOD;
-use crate::load::{self, Ends, Load, Mode};
+use crate::load::{self, Ends, Load, Measured, Mode};
 use crate::record::{Figure, Figures, Record};
 use crate::report::mebibytes;
 use crate::rooms::Audience;
@@ -69,7 +69,10 @@ impl<'a> Turns<'a> {
                     let measured =
                         timeout(self.plan.measure + OVERDUE, measure(server, *case)).await;
                     let mut measured = measured.context("it does not end").flatten();
-                    if let Ok(figures) = &mut measured {
+                    // The processes of PostgreSQL share memory, so their sum would be wrong.
+                    if let Ok(figures) = &mut measured
+                        && self.record.part != Part::Archive
+                    {
                         figures.insert(Figure::MemoryMib, mebibytes(server.memory().sum()));
                     }
                     self.record.note(name, &server.name, measured);
@@ -152,6 +155,20 @@ impl<'a> Turns<'a> {
         .await;
     }
 
+    /// Measures each mode beside so many uploads at once.
+    pub(super) async fn chat(&mut self, cases: &[(String, (Mode, usize))]) {
+        let plan = self.plan;
+        self.record.pairs = (chat::USERS / 2) as u8;
+        for server in &self.servers {
+            // A fault shows again in the turns, which note it.
+            let _ = chat::measure(server, (Mode::Window(1), 0), plan, WARM_UP).await;
+        }
+        self.take(cases, async |server, case| {
+            chat::measure(server, case, plan, plan.measure).await
+        })
+        .await;
+    }
+
     pub(super) async fn killed(&mut self) {
         let load = Load {
             mode: Mode::Rate(1000),
@@ -224,10 +241,7 @@ async fn warm_up(server: &Server) -> Result<()> {
         bytes: 300,
     };
     let ends = server.bridge_pairs(Transport::Tls).await?;
-    server
-        .carry(ends, load, Duration::from_millis(500))
-        .await
-        .map(drop)
+    server.carry(ends, load, WARM_UP).await.map(drop)
 }
 
 async fn exchange(server: &Server, ends: Ends, mode: Mode, plan: &Plan) -> Result<Figures> {
@@ -238,20 +252,26 @@ async fn exchange(server: &Server, ends: Ends, mode: Mode, plan: &Plan) -> Resul
     let (measured, spent) = server.carry(ends, load, plan.measure).await?;
     ensure!(measured.received > 0, "no message arrived in time");
     let each = spent.each(measured.received);
-    let mut figures = Figures::from([
-        (Figure::CpuUs, each.cpu_us),
+    let mut figures = deliveries(&measured);
+    figures.insert(Figure::CpuUs, each.cpu_us);
+    figures.extend(each.steal_percent.map(|part| (Figure::StealPercent, part)));
+    figures.extend(each.instructions.map(|each| (Figure::Instructions, each)));
+    Ok(figures)
+}
+
+/// What the ends of a load have seen.
+pub(super) fn deliveries(measured: &Measured) -> Figures {
+    Figures::from([
         (Figure::PerSecond, measured.per_second),
         (Figure::P50Ms, measured.p50_us as f64 / 1000.0),
         (Figure::P99Ms, measured.p99_us as f64 / 1000.0),
         (Figure::P999Ms, measured.p999_us as f64 / 1000.0),
         (Figure::Lost, measured.lost as f64),
         (Figure::Disorder, measured.disorder as f64),
-    ]);
-    figures.extend(each.steal_percent.map(|part| (Figure::StealPercent, part)));
-    figures.extend(each.instructions.map(|each| (Figure::Instructions, each)));
-    Ok(figures)
+    ])
 }
 
+const WARM_UP: Duration = Duration::from_millis(500);
 /// ejabberd still works for a while after it has opened its ports.
 const STARTED: Duration = Duration::from_secs(3);
 /// A turn that takes so much longer than planned has failed.

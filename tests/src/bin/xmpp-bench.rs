@@ -31,7 +31,8 @@ struct Arguments {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=7), default_values = ["1", "3"])]
     nodes: Vec<u8>,
     /// `window:N` keeps N messages on their way in each direction of each pair. `rate:N` sends N messages per second in
-    /// total [default: window:64, rate:1000 and rate:5000; beside other servers also rate:100 and rate:20000].
+    /// total [default: window:64, rate:1000 and rate:5000; beside other servers also rate:100 and rate:20000; in
+    /// the part `archive` rate:100, rate:500 and window:4].
     #[arg(long, value_name = "MODE", value_delimiter = ',')]
     mode: Vec<Mode>,
     /// Duration of the measurement of each mode.
@@ -63,11 +64,17 @@ struct Arguments {
         required_if_eq("part", "builds")
     )]
     build: Vec<PathBuf>,
+    /// Compare with this build too when its services for chat are on.
+    #[arg(long, requires = "build")]
+    chat: bool,
+    /// Messages in the stores of the part `history`; each number gets a cluster. Ten million take 14 GB of disk.
+    #[arg(long, value_name = "N", value_delimiter = ',', default_value = "100000,10000000", value_parser = clap::value_parser!(u64).range(beside::FEWEST..=1_000_000_000))]
+    messages: Vec<u64>,
     /// Measure the cost against the number of nodes, bytes, bridges, clients, rooms or users; without a name, against
     /// all. Sizes may follow, as in `users:1000,10000`.
     #[arg(long, value_name = "WHAT", num_args = 0.., default_missing_values = CAUSES, group = "comparison", required_if_eq("part", "scale"))]
     scale: Vec<Series>,
-    /// The parts of a comparison [default: with `--beside`, those from rest to rooms].
+    /// The parts of a comparison [default: with `--beside`, those from rest to archive].
     #[arg(long, value_delimiter = ',', group = "comparison")]
     part: Vec<Part>,
     /// How bridges connect in the part `bridges`.
@@ -160,6 +167,7 @@ async fn main() -> ExitCode {
         Some(_) => &[Rate(100), Rate(1000), Rate(5000), Rate(20_000), Window(64)],
         None => &[Window(64), Rate(1000), Rate(5000)],
     };
+    let archive_modes = given_or(arguments.mode.clone(), &[Rate(100), Rate(500), Window(4)]);
     let modes = given_or(arguments.mode, usual);
     if arguments.trace {
         let traces = async {
@@ -184,6 +192,9 @@ async fn main() -> ExitCode {
             peers,
             builds: arguments.build,
             modes,
+            archive_modes,
+            messages: arguments.messages,
+            chat: arguments.chat,
             transports: arguments.transport,
             measure: arguments.measure,
             rounds: arguments.rounds,

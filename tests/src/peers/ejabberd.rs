@@ -10,7 +10,7 @@ use anyhow::{Context as _, Result};
 use serde_json::{Map, Value, json};
 use xmpp_demo::site::DOMAIN;
 
-use super::Site;
+use super::{Site, postgresql};
 use crate::crowd::PASSWORD;
 use crate::server::{USERS, user};
 
@@ -79,7 +79,7 @@ fn configuration(site: &Site<'_>) -> Result<Value> {
         "module": "ejabberd_c2s", "ip": ports.client.ip(), "port": ports.client.port(), "tls": true,
         "backlog": 128, "max_fsm_queue": PLENTY,
     });
-    Ok(json!({
+    let mut all = json!({
         "hosts": [DOMAIN],
         "loglevel": "error",
         "certfiles": [pem],
@@ -97,7 +97,16 @@ fn configuration(site: &Site<'_>) -> Result<Value> {
             "mod_stream_mgmt": { "max_ack_queue": PLENTY },
             "mod_muc": { "max_users": PLENTY, "default_room_options": { "max_users": PLENTY } },
         },
-    }))
+    });
+    if let Some(database) = site.database {
+        all["sql_type"] = "pgsql".into();
+        all["sql_server"] = "127.0.0.1".into();
+        all["sql_port"] = database.port.into();
+        all["sql_database"] = postgresql::NAME.into();
+        all["sql_username"] = postgresql::NAME.into();
+        all["modules"]["mod_mam"] = json!({ "db_type": "sql", "default": "always" });
+    }
+    Ok(all)
 }
 
 /// The folder with the package's `ejabberd-VERSION`, which is in the one of the processor's architecture, unless
@@ -112,6 +121,8 @@ fn library() -> Option<PathBuf> {
     places.find(|place| entries(place.clone()).any(is_it))
 }
 
+/// The tables for PostgreSQL.
+pub(super) const SCHEMA: &str = "/usr/share/ejabberd/sql/pg.sql";
 /// What a node prints once it has its users, or has joined.
 pub(super) const READY: &str = "ready to be measured";
 /// A limit that no load reaches.

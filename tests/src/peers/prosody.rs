@@ -22,6 +22,10 @@ pub(super) fn command(site: &Site<'_>) -> Result<Command> {
         ..
     } = site;
     let [tls, plain, client] = [ports.tls, ports.plain, ports.client].map(|address| address.port());
+    let (mam, storage) = match site.archives {
+        true => (r#", "mam""#, ARCHIVE),
+        false => ("", ""),
+    };
     let mut text = format!(
         r#"run_as_root = true
 data_path = {dir:?}
@@ -39,10 +43,11 @@ component_ports = {{ {plain} }}
 -- Components get TLS only on a port of net_multiplex.
 ssl_ports = {{ {tls} }}
 ssl = {{ certificate = {certificate:?}, key = {key:?} }}
-modules_enabled = {{ "disco", "ping", "saslauth", "smacks", "net_multiplex" }}
+modules_enabled = {{ "disco", "ping", "saslauth", "smacks", "net_multiplex"{mam} }}
 modules_disabled = {{ "s2s", "s2s_auth_certs", "offline" }}
 authentication = "internal_hashed"
 password_hash = "SHA-256"
+{storage}
 VirtualHost "{DOMAIN}"
 Component "conference.{DOMAIN}" "muc"
 -- Rooms beyond this number would be swapped to disk.
@@ -71,3 +76,10 @@ muc_room_cache_size = 10000
     command.arg("-F").arg("--config").arg(config);
     Ok(command)
 }
+
+/// Only the archive is in SQLite, and nothing leaves it.
+const ARCHIVE: &str = r#"storage = { archive = "sql" }
+sql = { driver = "SQLite3", database = "prosody.sqlite" }
+default_archive_policy = true
+archive_expires_after = "never"
+storage_archive_item_limit = 10000000"#;

@@ -38,6 +38,14 @@ pub enum Figure {
     RestPercent,
     /// CPU time of all nodes for adding a bridge, client, room or user.
     AddMs,
+    /// Megabytes of files that were uploaded in a second.
+    UploadedMb,
+    /// Median time for a page of an archive.
+    PageMs,
+    /// The same while the system has nothing of the store in its cache.
+    ColdPageMs,
+    /// Size of the store of a node.
+    StoreMib,
     /// Resident memory of all nodes.
     MemoryMib,
     /// Resident memory of the largest node.
@@ -75,6 +83,10 @@ impl Figure {
             Self::KibEach => "KiB an idle client",
             Self::RestPercent => "% of a core at rest",
             Self::AddMs => "CPU ms to add one",
+            Self::UploadedMb => "uploaded MB/s",
+            Self::PageMs => "page ms",
+            Self::ColdPageMs => "page from disk ms",
+            Self::StoreMib => "store MiB",
             Self::MemoryMib => "MiB",
             Self::NodeMib => "MiB of a node",
             Self::SnapshotMib => "snapshot MiB",

@@ -80,7 +80,7 @@ pub(super) fn circumstances(record: &Record) -> String {
     }
     if matches!(
         record.part,
-        Part::Bridges | Part::Clients | Part::Killed | Part::Builds
+        Part::Bridges | Part::Clients | Part::Killed | Part::Archive | Part::Uploads | Part::Builds
     ) {
         facts.push(format!("{pairs} pair(s), messages of {bytes} bytes"));
     }
@@ -123,6 +123,27 @@ const fn section(part: Part) -> (&'static str, &'static str, &'static [Figure]) 
             "`100x10@1000` means 100 rooms of 10 occupants, who write 1000 messages a second in all. Each message is delivered to\n\
              every occupant of its room. In a cluster, the occupants of a room are on all nodes.",
             COST,
+        ),
+        Part::Archive => (
+            "With an archive",
+            "Twenty users on all nodes chat in pairs, and each message is archived for both. Each of our three nodes writes it to SQLite,\n\
+             ejabberd to PostgreSQL, and Prosody to SQLite, all with their default durability. The CPU time includes that of the database,\n\
+             and runs until all our stores have synced the last message, at least 1.3 s after it on every server. Queries then check that\n\
+             the archives have grown by two messages for each delivery.",
+            &[],
+        ),
+        Part::Uploads => (
+            "Beside uploads",
+            "The same twenty users chat at `rate:500`, while others upload one file of 1 MiB after the other into the store, at all nodes.",
+            &[],
+        ),
+        Part::History => (
+            "Large archives",
+            "The messages of 128 users are written straight into the stores of two clusters, which then take turns. A client on each node\n\
+             asks for pages of 50 at random places, and checks them. Each message of a page lies in another block of the file. For a page\n\
+             from disk, the file is first dropped from the system's cache, which the memory of a node does not include. The start is that\n\
+             of a killed follower, until it is ready and has opened its store; it is exact to 20 ms.",
+            &[],
         ),
         Part::Builds => (
             "Beside other builds",

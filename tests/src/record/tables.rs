@@ -18,13 +18,17 @@ pub(super) fn ratios(record: &Record) -> Option<Rows> {
         Part::Login => &[Figure::LoginMs, Figure::KibEach],
         Part::Killed | Part::Failover => &[Figure::GapMs],
         Part::Builds => &[Figure::CpuUs, Figure::P50Ms],
+        Part::Archive => &[Figure::CpuUs, Figure::PerSecond],
+        Part::Uploads | Part::History => &[],
         Part::Bridges | Part::Clients | Part::Rooms | Part::Scale => &[Figure::CpuUs],
     };
     let mut others = record.servers();
     others.retain(|server| *server != OURS);
     let mut rows = vec![row("This server, divided by", &others)];
     for &figure in figures {
-        for case in record.cases() {
+        // At a fixed rate, the deliveries say nothing about the most that a server can do.
+        let tells = |case: &&str| figure != Figure::PerSecond || case.starts_with("window");
+        for case in record.cases().into_iter().filter(tells) {
             let ratio = |server: &&str| {
                 record
                     .ratio(case, server, figure)

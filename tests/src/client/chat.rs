@@ -1,0 +1,79 @@
+//! What the benchmarks ask of the services for chat: pages and counts of the archive (XEP-0313), and uploads (XEP-0363).
+
+use std::net::SocketAddr;
+
+use anyhow::{Context as _, Result, ensure};
+use rustls::pki_types::ServerName;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::TcpStream;
+use xmpp_core::framer::Element;
+use xmpp_core::ns;
+use xmpp_demo::site::DOMAIN;
+
+use super::Client;
+
+impl Client {
+    /// The number of messages in the archive of the user.
+    pub(crate) async fn archived(&mut self) -> Result<u64> {
+        let (_, end) = self.query("<max>0</max>").await?;
+        let count = end.text_at(&["fin", "set", "count"]);
+        Ok(count.with_context(|| format!("{end:?}"))?.parse()?)
+    }
+
+    /// The bodies of so many archived messages before the one with this id.
+    pub(crate) async fn page(&mut self, messages: u64, before: &str) -> Result<Vec<String>> {
+        let set = format!("<max>{messages}</max><before>{before}</before>");
+        let body = |result: &Element| {
+            let body = result.text_at(&["result", "forwarded", "message", "body"]);
+            Ok(body.context("a result without a body")?.into_owned())
+        };
+        self.query(&set).await?.0.iter().map(body).collect()
+    }
+
+    /// Gets a slot, and sends a file to this port for browsers.
+    pub(crate) async fn upload(&mut self, to: SocketAddr, file: &[u8]) -> Result<()> {
+        let size = file.len();
+        let request =
+            format!("<request xmlns='urn:xmpp:http:upload:0' filename='a.bin' size='{size}'/>");
+        let (_, slot) = self
+            .ask(&format!("type='get' to='upload.{DOMAIN}'"), &request)
+            .await?;
+        let slot = String::from_utf8_lossy(slot.bytes()).replace("&amp;", "&");
+        let url = slot.split_once("<put ").context("no slot")?.1;
+        let target = &url[url.find("/upload/").context("no URL")?..];
+        let target = target.split(['\'', '"']).next().unwrap_or(target);
+        let (name, socket) = (ServerName::try_from(DOMAIN)?, TcpStream::connect(to).await?);
+        let mut stream = self.all.tls.connect(name, socket).await?;
+        let head =
+            format!("PUT {target} HTTP/1.1\r\nHost: {DOMAIN}\r\nContent-Length: {size}\r\n\r\n");
+        stream.write_all(head.as_bytes()).await?;
+        stream.write_all(file).await?;
+        stream.flush().await?;
+        let mut status = [0; 12];
+        stream.read_exact(&mut status).await?;
+        ensure!(status.ends_with(b"201"), "{}", status.escape_ascii());
+        Ok(())
+    }
+
+    async fn query(&mut self, set: &str) -> Result<(Vec<Element>, Element)> {
+        let rsm = ns::RESULT_SET;
+        let query = format!("<query xmlns='urn:xmpp:mam:2'><set xmlns='{rsm}'>{set}</set></query>");
+        self.ask("type='set'", &query).await
+    }
+
+    /// Sends an IQ, and returns the stanzas that come before its result, and the result.
+    async fn ask(&mut self, attributes: &str, payload: &str) -> Result<(Vec<Element>, Element)> {
+        self.send(&format!("<iq id='q' {attributes}>{payload}</iq>"))
+            .await?;
+        let mut before = Vec::new();
+        loop {
+            let stanza = self.stanza().await?;
+            if stanza.name() == "iq" && stanza.attribute("id").as_deref() == Some("q") {
+                let is_result = stanza.attribute("type").as_deref() == Some("result");
+                ensure!(is_result, "{stanza:?}");
+                return Ok((before, stanza));
+            }
+            before.push(stanza);
+        }
+    }
+}
