@@ -10,6 +10,7 @@ import resource
 import sys
 import time
 from collections import Counter
+from collections.abc import Awaitable
 
 import pytest
 
@@ -124,7 +125,7 @@ async def test_a_large_conference_is_admitted_moved_and_ended_beside_another(clu
 
 
 async def measure(cluster: Cluster) -> None:
-    """One participant at each node sends messages to the room, and waits for their echo."""
+    """One participant at each node sends a message to the room and waits for its echo, leaves, and enters again."""
     room, waits = f"other@{MUC}", []
 
     async def enter(node: Node) -> Party:
@@ -133,12 +134,20 @@ async def measure(cluster: Cluster) -> None:
         await party.join(room, node.name)
         return party
 
+    async def timed(answer: Awaitable[object]) -> None:
+        began = time.monotonic()
+        await answer
+        waits.append(time.monotonic() - began)
+
     async def trip(party: Party) -> None:
-        began, name = time.monotonic(), f"{party.at}-{next(party.ids)}"
+        name = f"{party.at}-{next(party.ids)}"
         party.inbox.clear()
         party.send(f"<message type='groupchat' id='{name}' to='{room}'><body>?</body></message>")
-        assert condition(await party.take(lambda it: it.get("id") == name)) is None
-        waits.append(time.monotonic() - began)
+        await timed(party.take(lambda it: it.get("id") == name and condition(it) is None))
+        await timed(party.leave(room, party.at))
+        party.inbox.clear()
+        party.send(f"<presence to='{room}/{party.at}'><x xmlns='{ROOMS}'><history maxstanzas='0'/></x></presence>")
+        await timed(party.take(lambda it: "110" in codes(it)))
 
     parties = [await enter(node) for node in cluster.nodes]
     print("ready", flush=True)

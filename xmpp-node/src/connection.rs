@@ -62,6 +62,7 @@ use authentication::{Pending, Question, anonymous};
 pub use context::{Resources, StreamContext, StreamLimits, Welcome};
 use delivery::FILL_BYTES;
 use ending::close;
+pub use fan_out::Turns;
 use machine::Machine;
 use outgoing::Outgoing;
 pub use rate_limit::Rates;

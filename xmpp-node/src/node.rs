@@ -25,7 +25,7 @@ use std::time::{Duration, Instant};
 use anyhow::Context as _;
 use arc_swap::ArcSwapOption;
 use tokio::net::TcpListener;
-use tokio::sync::{Semaphore, watch};
+use tokio::sync::watch;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -51,7 +51,7 @@ use crate::leader_contact::LeaderContact;
 use crate::listener;
 use crate::metrics::Metrics;
 use crate::peer::{Hello, Peers};
-use crate::proposals::{FAN_OUT, Proposals};
+use crate::proposals::Proposals;
 use crate::proxies::Proxies;
 use crate::refusals::Refusals;
 use crate::settings::Settings;
@@ -242,7 +242,7 @@ impl Node {
             origins: settings.clients.websocket_origins.clone(),
 
             relays: Arc::clone(&settings.relays),
-            fan_out: Arc::new(Semaphore::new(FAN_OUT)),
+            turns: Arc::default(),
             welcome: watch::Sender::new(Welcome::Open),
             throttle: Mutex::new(Throttle::new(throttle_policy(&settings))),
             refusals,

@@ -8,7 +8,7 @@ use tokio::time::Instant;
 use tracing::debug;
 use xmpp_core::error::{StanzaCondition, StreamCondition, StreamError};
 use xmpp_core::jid::Jid;
-use xmpp_core::router::{Command, SessionId, StanzaPacker};
+use xmpp_core::router::{Command, SessionId, StanzaPacker, User};
 use xmpp_core::stanza::Stanza;
 use xmpp_core::stream::Input;
 use xmpp_core::stream::client_state::{ClientState, Next};
@@ -76,6 +76,8 @@ pub(super) struct Bound {
     pub(super) resumable: bool,
     /// The time that this stream has proposed for the session to wait, in seconds.
     pub(super) detach_seconds: Option<u32>,
+    /// The generation of the user's credentials when the session was bound.
+    pub(super) generation: Option<u32>,
     /// The user ends with its session.
     pub(super) temporary: bool,
     /// The task that derives the keys for a new password.
@@ -99,9 +101,13 @@ impl Bound {
             .filter(|session| session.is_served_by(run, self.stream))
         else {
             self.ended = true;
-            let condition = match self.temporary && router.session(self.session).is_none() {
+            let is_over = router.session(self.session).is_none();
+            let generation = router.user(self.name.bare_str()).map(User::generation);
+            let condition = match self.temporary && is_over {
                 // Its user has gone with it. The client can come back as another one.
                 true => StreamCondition::SystemShutdown,
+                // Another client has changed the password (RFC 6120, 4.9.3.16).
+                false if is_over && generation > self.generation => StreamCondition::Reset,
                 false => why_ended(
                     &router,
                     self.name.bare_str(),
@@ -172,8 +178,14 @@ impl Bound {
                 .filter(|it| it.local().is_none())
                 .and_then(|it| context.domains.get(&router, it.as_str()));
         }
-        let fan_out = router.fan_out(&stanza);
-        if let Some(room) = router.audience(&stanza) {
+        let audience = router.audience(&stanza);
+        let main_room = audience.map(|room| router.main_room(room));
+        let turn = Turn::ask(
+            &context.turns,
+            main_room.unwrap_or_default(),
+            router.fan_out(&stanza),
+        );
+        if let Some(room) = audience {
             let backlog = |room: &str| router.backlog(room, self.session);
             if self.flood.sent(
                 room,
@@ -199,7 +211,7 @@ impl Bound {
                 stanza.fill_in_relays(domain, |user| relays.offers(user, SystemTime::now()));
             }
         }
-        if let Some(turn) = Turn::ask(&context.fan_out, fan_out) {
+        if let Some(turn) = turn {
             self.submit(&context.proposals);
             if turn.is_later() {
                 context.metrics.paced(Paced::Room);
@@ -282,7 +294,7 @@ impl Bound {
                 true => 0,
                 false => context.applied.router().fan_out_of_leaving(&self.name),
             };
-            if let Some(turn) = Turn::ask(&context.fan_out, fan_out) {
+            if let Some(turn) = Turn::ask(&context.turns, "", fan_out) {
                 self.turn = turn;
                 self.turn.come().await;
             }

@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
-use tokio::sync::{Semaphore, watch};
+use tokio::sync::watch;
 use xmpp_core::framer::Limits;
 use xmpp_core::modules::jitsi;
 use xmpp_core::router::{OnConflict, Router, Session};
@@ -132,8 +132,8 @@ pub struct StreamContext {
     pub domains: Domains,
     /// The relays that clients are told of, unless their domain has its own.
     pub relays: Arc<Relays>,
-    /// What is left of [`FAN_OUT`](crate::proposals::FAN_OUT).
-    pub fan_out: Arc<Semaphore>,
+    /// The streams that wait with a command for a large room.
+    pub turns: Arc<super::Turns>,
     /// Whether this node serves streams.
     pub welcome: watch::Sender<Welcome>,
     /// Delays after failed attempts to authenticate.

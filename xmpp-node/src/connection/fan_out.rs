@@ -6,17 +6,38 @@
 //! at most [`FAN_OUT`] stanzas ([`Router::fan_out`](xmpp_core::router::Router::fan_out)). A stream
 //! whose next command would exceed that waits for its turn, and is not read meanwhile. A command
 //! that exceeds it by itself is under way alone. Nothing is refused, and other streams do not wait.
+//!
+//! Rooms take turns too: of the streams that wait for one room, only the first stands in the node's line. So somebody who enters a
+//! small conference does not wait behind the hundreds who enter a large one.
 
 use std::sync::Arc;
 
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::sync::{Mutex, OwnedSemaphorePermit, Semaphore};
 
 use crate::proposals::FAN_OUT;
 
 /// A command with this fan-out or less needs no turn: the size of an entry bounds it well enough.
 const SMALL: usize = 32;
+/// The rooms share so many lines by a hash of their JIDs, so that no line has to be made or forgotten.
+const LINES: usize = 1024;
+
+/// What is left of [`FAN_OUT`], and who waits for it.
+#[derive(Debug)]
+pub struct Turns {
+    left: Arc<Semaphore>,
+    lines: Box<[Mutex<()>]>,
+}
+
+impl Default for Turns {
+    fn default() -> Self {
+        Self {
+            left: Arc::new(Semaphore::new(FAN_OUT)),
+            lines: (0..LINES).map(|_| Mutex::default()).collect(),
+        }
+    }
+}
 
 /// A part of [`FAN_OUT`], which is kept until its command is applied.
 pub(super) type Share = Option<OwnedSemaphorePermit>;
@@ -30,21 +51,22 @@ pub(super) enum Turn {
 }
 
 impl Turn {
-    /// Gets in line for a command; `None` if it needs no turn.
-    pub(super) fn ask(all: &Arc<Semaphore>, fan_out: usize) -> Option<Self> {
+    /// Gets in line for a command in a room; `None` if it needs no turn.
+    pub(super) fn ask(turns: &Arc<Turns>, room: &str, fan_out: usize) -> Option<Self> {
         if fan_out <= SMALL {
             return None;
         }
         let part = fan_out.min(FAN_OUT) as u32;
-        Some(match Arc::clone(all).try_acquire_many_owned(part) {
-            Ok(share) => Self::Now(Some(share)),
-            Err(_) => Self::Later(
-                Arc::clone(all)
-                    .acquire_many_owned(part)
-                    .map(Result::ok)
-                    .boxed(),
-            ),
-        })
+        if let Ok(share) = Arc::clone(&turns.left).try_acquire_many_owned(part) {
+            return Some(Self::Now(Some(share)));
+        }
+        let line = crc32fast::hash(room.as_bytes()) as usize % LINES;
+        let turns = Arc::clone(turns);
+        let share = async move {
+            let _first = turns.lines[line].lock().await;
+            Arc::clone(&turns.left).acquire_many_owned(part).await.ok()
+        };
+        Some(Self::Later(share.boxed()))
     }
 
     pub(super) fn is_later(&self) -> bool {
@@ -71,18 +93,39 @@ impl Turn {
 mod tests {
     use super::*;
 
+    fn comes(turn: &mut Turn) -> bool {
+        turn.come().now_or_never().is_some()
+    }
+
     #[test]
     fn large_commands_wait_in_order_and_small_ones_never() {
-        let all = Arc::new(Semaphore::new(FAN_OUT));
-        let ask = |fan_out| Turn::ask(&all, fan_out).expect("large");
-        let comes = |turn: &mut Turn| turn.come().now_or_never().is_some();
-        let (mut first, mut huge) = (ask(1000), ask(10 * FAN_OUT));
+        let turns = Arc::default();
+        let large = |stanzas| Turn::ask(&turns, "hall", stanzas).expect("large");
+        let (mut first, mut huge) = (large(1000), large(10 * FAN_OUT));
         assert!(comes(&mut first) && !comes(&mut huge));
-        let mut last = ask(1000);
-        assert!(!comes(&mut last) && Turn::ask(&all, SMALL).is_none());
+        let mut last = large(1000);
+        assert!(!comes(&mut last) && Turn::ask(&turns, "hall", SMALL).is_none());
         drop(first.take());
         assert!(!comes(&mut last) && comes(&mut huge));
         drop(huge);
         assert!(comes(&mut last));
+    }
+
+    #[test]
+    fn another_room_waits_behind_one_of_a_crowd() {
+        let turns = Arc::default();
+        let wait = |room| {
+            let mut turn = Turn::ask(&turns, room, FAN_OUT).expect("large");
+            comes(&mut turn);
+            turn
+        };
+        let [first, mut second, mut third] = ["hall"; 3].map(wait);
+        let mut other = wait("office");
+        drop(first);
+        assert!(comes(&mut second) && !comes(&mut third));
+        drop(second);
+        assert!(!comes(&mut third) && comes(&mut other));
+        drop(other);
+        assert!(comes(&mut third));
     }
 }

@@ -297,6 +297,7 @@ impl ServedSession {
                     condensing: 0,
                     resumable: true,
                     detach_seconds: asked.detach_seconds,
+                    generation: user.map(User::generation),
                     temporary,
                 };
                 debug!(

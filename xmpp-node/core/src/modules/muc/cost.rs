@@ -8,7 +8,7 @@ use super::history::{HISTORY, HISTORY_BYTES};
 use super::{
     AFFILIATIONS, Affiliation, OCCUPANTS, Occupant, ROOMS, ROOMS_OF_ONE, Room, RoomService, THIS,
 };
-use crate::jid::Jid;
+use crate::jid::{BareJid, Jid};
 use crate::modules::presence::PRESENCE_BYTES;
 use crate::router::{Router, SessionId};
 use crate::stanza::{Kind, Stanza};
@@ -158,6 +158,14 @@ impl Router {
             None => return None,
         };
         (!rooms.owns_all(room, from.bare_str())).then(|| room.as_str())
+    }
+
+    /// The JID of the parent of the room with this JID, or else of that room itself.
+    #[must_use]
+    pub fn main_room<'a>(&'a self, room: &'a str) -> &'a str {
+        let found = BareJid::of(room).and_then(|it| self.state(THIS).get(it));
+        let parent = found.and_then(|it| it.traits.parent.as_ref());
+        parent.map_or(room, Jid::as_str)
     }
 
     /// How far the slowest reader of a room is behind, as a part of the limits of its queue. At 1.5 it must leave. The
