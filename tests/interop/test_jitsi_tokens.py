@@ -124,10 +124,14 @@ async def test_claims_make_moderators_beside_guests_and_a_fresh_token_replaces_t
         cluster.kill(leader)
         share(bob, "minutes")
         assert (await guest.notice("filesharing"))["file"]["fileId"] == "minutes"
+        guest.token = token(context={"features": {"file-upload": True}})
+        await guest.move(one)
+        share(guest, "notes")
+        assert (await guest.notice("filesharing"))["file"]["fileId"] == "notes", "a guest has logged in"
         late = await Party(cluster, GUESTS).start(one)
         await late.join(ROOM, "late")
         files = (await late.notice("filesharing"))["files"]
-        assert {name: it["authorParticipantName"] for name, it in files.items()} == {"agenda": "Ann", "minutes": "Bob"}
+        assert {name: it["authorParticipantName"] for name, it in files.items()} == {"agenda": "Ann", "minutes": "Bob", "notes": "Guest"}
         ann.command("filesharing", f"<file-sharing xmlns='{JITSI}' type='remove' fileId='agenda'/>")
         assert await late.notice("filesharing") == {"type": "file-sharing", "event": "remove", "fileId": "agenda"}
         ann.token = token(exp=1)

@@ -109,7 +109,7 @@ impl Module for Jitsi {
             return;
         };
         match event {
-            Event::Authorized(session, claims) if claims.domain == site.domain => {
+            Event::Authorized(session, claims) if site.has_participants_at(&claims.domain) => {
                 permissions::take_token(cx, session, claims)
             }
             Event::Unavailable(session, None) => breakout::forget(cx, session),

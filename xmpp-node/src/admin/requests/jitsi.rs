@@ -284,8 +284,13 @@ fn site(wanted: &Jitsi) -> Result<Site, AdminError> {
 
 fn domains(wanted: &Jitsi, site: &Site) -> Vec<Domain> {
     let domain = |name: String| {
+        let is_for_guests = Some(&name) == site.guests.as_ref();
         let (passwords, anonymous, tokens) = match &wanted.login {
-            _ if Some(&name) == site.guests.as_ref() => (false, true, None),
+            // A guest logs in by resuming with a token.
+            JitsiLogin::Tokens { tokens, .. } if is_for_guests => {
+                (false, true, Some(tokens.clone()))
+            }
+            _ if is_for_guests => (false, true, None),
             _ if name != site.domain => (true, false, None),
             JitsiLogin::Anonymous => (false, true, None),
             JitsiLogin::Passwords => (true, false, None),

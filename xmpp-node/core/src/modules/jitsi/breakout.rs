@@ -10,7 +10,7 @@ use serde::Serialize;
 
 use super::notice::notice;
 use super::site::Service;
-use super::state::{change_standing, check_space, display_name, standing, uuid};
+use super::state::{change_standing, check_budget, display_name, standing, uuid};
 use super::{REFUSED, Request, Site, THIS, change, conference, join, main_room, rooms};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
@@ -122,7 +122,7 @@ fn add(
     main: BareJid<'_>,
     name: &str,
 ) -> Result<(), StanzaCondition> {
-    check_space(cx, main)?;
+    check_budget(cx)?;
     if conference(cx, main).is_none_or(|it| it.breakouts.len() >= ROOMS) {
         return Err(StanzaCondition::ResourceConstraint);
     }

@@ -39,11 +39,10 @@ pub(super) fn missing() -> Refusal {
     Refusal::not_allowed("Room creation is restricted", Some("room-does-not-exist"))
 }
 
-/// Whether somebody has logged in at the domain of participants, by a token or a password.
+/// Whether somebody has shown a token, also as a guest who resumed with one, or the password of a participant.
 pub(super) fn is_host(router: &Router, site: &Site, session: SessionId, jid: &Jid) -> bool {
-    jid.domain() == site.domain
-        && (!router.is_temporary(session)
-            || standing(router, session).is_some_and(|it| it.token.is_some()))
+    standing(router, session).is_some_and(|it| it.token.is_some())
+        || jid.domain() == site.domain && !router.is_temporary(session)
 }
 
 fn admit(

@@ -9,7 +9,7 @@ use serde_json::value::RawValue;
 
 use super::notice::{json, notice, raw};
 use super::site::Service;
-use super::state::check_space;
+use super::state::check_budget;
 use super::{REFUSED, Request, Site, change, conference, permissions};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
@@ -70,7 +70,7 @@ pub(super) fn command(cx: &mut Effects<'_>, request: &Request<'_>) -> Result<(),
     let more = (key.len() + data.get().len())
         .saturating_sub(all.get(&key).map_or(0, |old| key.len() + old.len())) as u64;
     if more > 0 {
-        check_space(cx, room)?;
+        check_budget(cx)?;
     }
     if more > 0 && all.bytes() + more > BYTES {
         return Err(StanzaCondition::ResourceConstraint);

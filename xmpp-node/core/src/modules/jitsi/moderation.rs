@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::metadata::{self, START_MUTED};
 use super::notice::notice;
 use super::site::Service;
-use super::state::{change_standing, check_space, standing};
+use super::state::{change_standing, check_budget, standing};
 use super::{REFUSED, Request, Site, change, conference};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
@@ -15,6 +15,8 @@ use crate::modules::muc::{self, Role};
 use crate::router::{Effects, Router};
 use crate::stanza::RoutedStanza;
 
+/// Enough for all media of 2000 participants.
+const APPROVAL_BYTES: u64 = 512 << 10;
 const MEDIA: [&str; 3] = ["audio", "video", "desktop"];
 
 /// A medium that is moderated.
@@ -102,7 +104,7 @@ pub(super) fn command(cx: &mut Effects<'_>, request: &Request<'_>) -> Result<(),
             return Ok(());
         }
         (true, true) => {
-            check_space(cx, medium.room)?;
+            check_approvals(cx, medium.room)?;
             change(cx, medium.room, |it| it.approved.insert(&key, ()));
         }
         (_, false) => change(cx, medium.room, |it| it.approved.remove(&key))
@@ -147,9 +149,17 @@ pub(super) fn follow_promotion(cx: &mut Effects<'_>, site: &Site, room: BareJid<
     }
 }
 
+/// Whether a room has space for one more approval. They outlast their occupants.
+fn check_approvals(cx: &Effects<'_>, room: BareJid<'_>) -> Result<(), StanzaCondition> {
+    match conference(cx, room).is_some_and(|it| it.approved.bytes() < APPROVAL_BYTES) {
+        true => check_budget(cx),
+        false => Err(StanzaCondition::ResourceConstraint),
+    }
+}
+
 fn approve_moderator(cx: &mut Effects<'_>, site: &Site, room: BareJid<'_>, nick: &str) {
     for medium in MEDIA.map(|name| Medium { site, room, name }) {
-        if medium.is_on(cx) && check_space(cx, room).is_ok() {
+        if medium.is_on(cx) && check_approvals(cx, room).is_ok() {
             change(cx, room, |it| {
                 it.approved.insert(&format!("{}/{nick}", medium.name), ())
             });

@@ -203,8 +203,7 @@ impl Site {
             .filter(|_| envelope.from_client)?
             .name
             .domain();
-        let is_participant = (home == self.domain || self.guests.as_deref() == Some(home))
-            && router.is_temporary(envelope.sender);
+        let is_participant = self.has_participants_at(home) && router.is_temporary(envelope.sender);
         let is_ours = || {
             router
                 .room_service_at(&self.conferences)
@@ -221,6 +220,11 @@ impl Site {
         router
             .room_service_at(&self.conferences)
             .is_some_and(|it| it.is_owner(jid.bare_str()))
+    }
+
+    /// Whether a domain is that of participants or that of guests.
+    pub(super) fn has_participants_at(&self, domain: &str) -> bool {
+        domain == self.domain || self.guests.as_deref() == Some(domain)
     }
 
     /// Whether a JID is that of a person, and not of one of Jitsi's programs.

@@ -1,8 +1,9 @@
 //! What is kept of conferences and participants. A conference is forgotten when its room ends.
 //!
 //! # Bounds
-//! What participants add to one room has at most [`CONTENT_BYTES`]. Once half of the module's budget is used, it grows only up to
-//! [`SMALL_BYTES`], so that a few conferences cannot take the space of all others.
+//! The polls, files and statistics of a room have [`CONTENT`], which grows with its participants, so that one of them cannot take much. Once
+//! half of the module's budget is used they have [`SMALL`], so that a few conferences cannot take the space of all others. What only
+//! moderators add has bounds of its own, so that no participant can use its space up.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
@@ -22,8 +23,9 @@ use crate::router::{
     ChecksumHasher, ChecksumInput, Effects, Router, SessionId, Shared, checksum, checksum_numbers,
 };
 
-const CONTENT_BYTES: u64 = 4 << 20;
-const SMALL_BYTES: u64 = 64 << 10;
+/// Bytes for a room, and for each of its participants.
+const CONTENT: (u64, u64) = (256 << 10, 8 << 10);
+const SMALL: (u64, u64) = (64 << 10, 1 << 10);
 /// The bytes that a record counts for in addition to its encoding.
 const OVERHEAD: u64 = 64;
 /// The most characters of a display name that are kept or repeated.
@@ -352,21 +354,28 @@ pub(super) fn change_standing<T>(
     cx.change_session(THIS, session, |it| change(it.0.get_or_insert_default()))
 }
 
+/// Whether moderators may add something.
+pub(super) fn check_budget(router: &Router) -> Result<(), StanzaCondition> {
+    (!router.budget(THIS).is_full())
+        .then_some(())
+        .ok_or(StanzaCondition::ResourceConstraint)
+}
+
 /// Whether participants may add something to a room.
 pub(super) fn check_space(router: &Router, room: BareJid<'_>) -> Result<(), StanzaCondition> {
-    let (budget, content) = (
-        router.budget(THIS),
-        conference(router, room).map_or(0, |it| it.tally(room).bytes - it.attendees.bytes()),
-    );
-    let most = if budget.used < budget.limit / 2 {
-        CONTENT_BYTES
+    let budget = router.budget(THIS);
+    let (base, each) = if budget.used < budget.limit / 2 {
+        CONTENT
     } else {
-        SMALL_BYTES
+        SMALL
     };
-    if budget.is_full() || content >= most {
-        Err(StanzaCondition::ResourceConstraint)
-    } else {
-        Ok(())
+    let people = super::muc::find_room(router, room).map_or(0, |it| it.occupants.len() as u64);
+    let content = |it: &Conference| {
+        it.polls.bytes() + it.votes.bytes() + it.speakers.bytes() + it.files.bytes()
+    };
+    match conference(router, room).map_or(0, content) < base + each * people {
+        true => check_budget(router),
+        false => Err(StanzaCondition::ResourceConstraint),
     }
 }
 

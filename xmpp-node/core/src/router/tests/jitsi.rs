@@ -1,5 +1,6 @@
 //! Jitsi Meet. The tests of each subject are in the files of this folder.
 
+mod bounds;
 mod breakout;
 mod components;
 mod lobby;
@@ -71,10 +72,11 @@ impl Meet {
                 .serve(&format!("{label}.meet.test"), &[FOCUS], policy)
                 .expect("new");
         }
-        let [domain, _, _, hidden] = domains.map(str::to_owned);
+        let [domain, guests, _, hidden] = domains.map(str::to_owned);
         let site = Site {
             domain,
             hidden,
+            guests: Some(guests),
             conferences: "muc.meet.test".to_owned(),
             focus: FOCUS.to_owned(),
             features,

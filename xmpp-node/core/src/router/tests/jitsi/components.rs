@@ -2,15 +2,15 @@
 
 use super::*;
 
-fn metadata(json: &str) -> String {
+pub(super) fn metadata(json: &str) -> String {
     format!("<room_metadata xmlns='{NS}' room='{ROOM}'>{json}</room_metadata>")
 }
 
-fn poll(json: &Value) -> String {
+pub(super) fn poll(json: &Value) -> String {
     format!("<json-message xmlns='{NS}'>{json}</json-message>")
 }
 
-fn new_poll(id: &str) -> String {
+pub(super) fn new_poll(id: &str) -> String {
     poll(
         &json!({ "type": "polls", "command": "new-poll", "pollId": id, "question": "Tea?", "answers": [{ "name": "yes" }, { "name": "no" }], "senderId": "ann" }),
     )
@@ -20,7 +20,7 @@ fn vote(answers: &[bool]) -> String {
     poll(&json!({ "type": "polls", "command": "answer-poll", "pollId": "p", "answers": answers }))
 }
 
-fn moderation(attributes: &str) -> String {
+pub(super) fn moderation(attributes: &str) -> String {
     format!("<av_moderation mediaType='audio' {attributes}/>")
 }
 
@@ -311,27 +311,6 @@ fn a_vote_replaces_the_last_one_and_a_newcomer_gets_all_polls() {
 
     (1..128).for_each(|number| meet.command("bob", "polls", &new_poll(&number.to_string())));
     meet.refuses("bob", "polls", &new_poll("more"));
-}
-
-#[test]
-fn when_half_of_the_budget_is_used_only_small_conferences_grow() {
-    let mut meet = Meet::with(&[]);
-    let budgets = vec![("jitsi".to_owned(), Some(100_000))];
-    meet.configure(&Command::SetLimits(
-        LimitChange {
-            budgets,
-            ..LimitChange::default()
-        }
-        .into(),
-    ))
-    .expect("set");
-    (0..80).for_each(|number| meet.command("ann", "polls", &new_poll(&format!("{number:0800}"))));
-    meet.refuses("ann", "polls", &new_poll("more"));
-    meet.enter("focus", "other@muc.meet.test", "");
-    meet.connect("bob@meet.test", true);
-    meet.join("bob", "other@muc.meet.test");
-    meet.command("bob", "polls", &new_poll("p"));
-    assert_eq!(meet.notices("bob")[1]["pollId"], "p");
 }
 
 #[test]

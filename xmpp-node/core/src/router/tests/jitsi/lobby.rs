@@ -244,6 +244,26 @@ fn guests_wait_for_the_first_host_also_while_the_focus_is_away() {
 }
 
 #[test]
+fn a_guest_who_resumes_with_a_token_is_a_host() {
+    let mut meet = Meet::new(|it| (it.wait_for_host, it.hosts_are_moderators) = (true, true));
+    meet.connect("bob@guest.meet.test", true);
+    meet.enter("bob", ROOM, "");
+    has(&meet.read("bob"), "waiting-for-host");
+    meet.authorize(
+        "bob",
+        TokenClaims {
+            domain: "guest.meet.test".to_owned(),
+            ..TokenClaims::default()
+        },
+    );
+    meet.enter("bob", ROOM, "");
+    has(
+        &meet.read("bob"),
+        "affiliation='owner' role='moderator' jid='bob@",
+    );
+}
+
+#[test]
 fn a_conference_for_which_nobody_waits_any_more_ends() {
     let mut meet = Meet::new(|it| it.wait_for_host = true);
     meet.arrive("bob");

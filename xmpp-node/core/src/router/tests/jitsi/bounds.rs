@@ -1,0 +1,60 @@
+//! What participants can take of the space of their conference, and of all others.
+
+use super::components::{metadata, moderation, new_poll, poll};
+use super::*;
+
+#[test]
+fn when_half_of_the_budget_is_used_only_small_conferences_grow() {
+    let mut meet = Meet::with(&[]);
+    let budgets = vec![("jitsi".to_owned(), Some(100_000))];
+    meet.configure(&Command::SetLimits(
+        LimitChange {
+            budgets,
+            ..LimitChange::default()
+        }
+        .into(),
+    ))
+    .expect("set");
+    (0..80).for_each(|number| meet.command("ann", "polls", &new_poll(&format!("{number:0800}"))));
+    meet.refuses("ann", "polls", &new_poll("more"));
+    meet.enter("focus", "other@muc.meet.test", "");
+    meet.connect("bob@meet.test", true);
+    meet.join("bob", "other@muc.meet.test");
+    meet.command("bob", "polls", &new_poll("p"));
+    assert_eq!(meet.notices("bob")[1]["pollId"], "p");
+}
+
+#[test]
+fn a_participant_who_fills_its_conference_takes_no_tool_from_moderators() {
+    let mut meet = Meet::with(&["eve", "bob"]);
+    let answers = vec![json!({ "name": "" }); 70];
+    for id in (0..60).map(|it: u8| it.to_string()) {
+        meet.command(
+            "eve",
+            "polls",
+            &poll(
+                &json!({ "command": "new-poll", "pollId": id, "question": "", "answers": answers }),
+            ),
+        );
+        meet.command(
+            "eve",
+            "polls",
+            &poll(&json!({ "command": "answer-poll", "pollId": id, "answers": vec![true; 70] })),
+        );
+    }
+    meet.refuses("eve", "polls", &new_poll("more"));
+    meet.command("ann", "avmoderation", &moderation("enable='true'"));
+    meet.command(
+        "ann",
+        "avmoderation",
+        &moderation(&format!("jidToWhitelist='{ROOM}/bob'")),
+    );
+    meet.command("ann", "metadata", &metadata(r#"{"key": "k", "data": 1}"#));
+    meet.command(
+        "ann",
+        "breakout",
+        "<breakout_rooms type='features/breakout-rooms/add' subject='s'/>",
+    );
+    assert!(!meet.read("ann").contains("type='error'"));
+    assert!(meet.notices("bob").iter().any(|it| it["approved"] == true));
+}
