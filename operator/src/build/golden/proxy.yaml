@@ -47,7 +47,12 @@ data:
         # The members close silent streams themselves, after 24h at most.
         timeout client 25h
         timeout server 25h
-        default-server resolvers kubernetes resolve-prefer ipv4 init-addr none
+        # The kernel of a member answers these probes however busy the member is, so a silent host loses its connections within 4 s.
+        option srvtcpka
+        srvtcpka-idle 1s
+        srvtcpka-intvl 1s
+        srvtcpka-cnt 3
+        default-server tcp-ut 4s resolvers kubernetes resolve-prefer ipv4 init-addr none
 
     # Members are not ready during an election. Six failed checks take at least 5 s, which is as long as a member without a majority
     # keeps its streams, and at most 9 s if its host is silent.

@@ -25,7 +25,8 @@ pub(crate) struct Listen {
     /// IP addresses or networks from which Jitsi's HAProxy connects. They are added to `clients.trusted_proxies`.
     #[arg(required = true, value_name = "ADDRESS")]
     proxies: Vec<Network>,
-    /// The most participants without a password, in all conferences [default: as it is; at first 1000].
+    /// The most participants without a password, in all conferences [default: as it is; at first 10000].
+    /// Half of them may come from one address, such as that of a reverse proxy in front of Jitsi.
     #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u32).range(1..=100_000))]
     participants: Option<u32>,
 }
@@ -95,7 +96,8 @@ impl Listen {
                 trusted.iter().collect(),
             );
         }
-        if let Some(most) = self.participants {
+        let usual = (!file.has("clients", "anonymous_users")).then_some(10_000);
+        if let Some(most) = self.participants.or(usual) {
             set(
                 &mut file,
                 "clients",
@@ -241,16 +243,21 @@ defaults
     mode tcp
     log global
     balance leastconn
-    timeout connect 2s
+    timeout connect 1s
     option redispatch 1
     # The nodes close silent streams themselves.
     timeout client 25h
     timeout server 25h
+    # The kernel of a node answers these probes however busy the node is, so a silent host loses its connections within 4 s.
+    option srvtcpka
+    srvtcpka-idle 1s
+    srvtcpka-intvl 1s
+    srvtcpka-cnt 3
 
     # A node is given up after three failed checks: after 5 s if it says that it is not ready, which no election takes, and
     # after 8 to 9 s if it is silent. If the members are more than 150 ms apart, set `fall 5`.
     option httpchk GET /readyz
-    default-server port {check} inter 1s fastinter 2500ms fall 3 rise 1 on-marked-down shutdown-sessions
+    default-server tcp-ut 4s port {check} inter 1s fastinter 2500ms fall 3 rise 1 on-marked-down shutdown-sessions
 
 # jicofo, the videobridges, jibri and jigasi. TLS ends at the nodes.
 listen programs
@@ -304,7 +311,7 @@ mod tests {
             .text
         };
         let changes = "clients.http_listen = \"192.0.2.30:5280\"\nmetrics.listen = \"192.0.2.30:9100\"\n\
-                       clients.trusted_proxies = [\"192.0.2.7\", \"10.0.0.0/8\"]\nSuccess";
+                       clients.trusted_proxies = [\"192.0.2.7\", \"10.0.0.0/8\"]\nclients.anonymous_users = 10000\nSuccess";
         let told = listen();
         assert!(told.starts_with(changes), "{told}");
         assert!(listen().contains("already"));
