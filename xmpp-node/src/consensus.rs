@@ -58,6 +58,7 @@ mod advice;
 mod batch_linger;
 mod batching;
 mod check_quorum;
+mod clock;
 mod compaction;
 mod comparison;
 mod disk;
@@ -204,6 +205,7 @@ pub struct Consensus {
     contact: Arc<LeaderContact>,
     sealing: Arc<ArcSwapOption<SealingKey>>,
     proposer: Proposer,
+    clocks: clock::Clocks,
     matched: Arc<Matched>,
     lagging: Lagging,
     receiver: snapshot_transfer::Receiver,
@@ -339,6 +341,7 @@ impl Consensus {
             contact,
             sealing,
             proposer: Proposer::default(),
+            clocks: clock::Clocks::default(),
             matched,
             lagging,
             receiver,
@@ -390,7 +393,10 @@ impl Consensus {
         let proposing = this();
         spawn(Box::pin(async move {
             let pipeline = || proposing.times().pipeline();
-            proposing.proposer.run(&proposing.raft, pipeline).await
+            proposing
+                .proposer
+                .run(&proposing.raft, &proposing.clocks, pipeline)
+                .await
         }));
     }
 

@@ -29,10 +29,10 @@ use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, sleep_until};
 use tracing::warn;
 use xmpp_core::router::BatchBuilder;
-use xmpp_node_api::time::Timestamp;
 
 use super::StateMachine;
 use super::batch_linger::{Amount, Linger};
+use super::clock::Clocks;
 use super::times::PIPELINE_PERIOD;
 use super::types::{Batch, Raft};
 use crate::trace::{self, Step};
@@ -87,7 +87,12 @@ impl Proposer {
     }
 
     /// Proposes until the Raft core ends. `pipeline` says how many entries fill a round trip.
-    pub(super) async fn run(&self, raft: &Raft<StateMachine>, pipeline: impl Fn() -> usize) {
+    pub(super) async fn run(
+        &self,
+        raft: &Raft<StateMachine>,
+        clocks: &Clocks,
+        pipeline: impl Fn() -> usize,
+    ) {
         let mut in_flight = FuturesOrdered::new();
         let mut batches: VecDeque<(Batch, Amount)> = VecDeque::new();
         let mut attempts = 0;
@@ -113,7 +118,7 @@ impl Proposer {
                     pause = Some(until);
                     break;
                 }
-                let (batch, amount) = self.take();
+                let (batch, amount) = self.take(clocks.now());
                 linger.proposed(amount, now);
                 proposed = now;
                 let (responder, answer) = ProgressResponder::complete_only();
@@ -179,8 +184,8 @@ impl Proposer {
         (amount, queue.front().map(|chunk| chunk.came))
     }
 
-    /// Takes the chunks for one entry.
-    fn take(&self) -> (Batch, Amount) {
+    /// Takes the chunks for one entry, which gets this time stamp.
+    fn take(&self, stamp: u64) -> (Batch, Amount) {
         let mut queue = self.lock();
         let mut amount = Amount::default();
         for chunk in queue.iter() {
@@ -190,7 +195,7 @@ impl Proposer {
             amount.chunks += 1;
             amount.bytes += chunk.bytes;
         }
-        let mut batch = BatchBuilder::new(Timestamp::now().unix_ms(), amount.bytes);
+        let mut batch = BatchBuilder::new(stamp, amount.bytes);
         for Chunk { pieces, .. } in queue.drain(..amount.chunks) {
             trace::passed(Step::Batched, &pieces);
             pieces.iter().for_each(|piece| batch.encoded(piece));

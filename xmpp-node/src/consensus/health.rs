@@ -4,7 +4,7 @@
 //! the others once a second, at a moment at which it is awake anyway ([`crate::ticks`]). Before a decision that relies on
 //! a member, it *examines* that member, which then syncs its log before it answers.
 //!
-//! The answer is the JSON of a [`Health`], so that it can get further fields. Builds up to 0.2.0 give an empty answer, and
+//! The answer is the JSON of a [`Report`], so that it can get further fields. Builds up to 0.2.0 give an empty answer, and
 //! count as long as they are reachable.
 //!
 //! Bounds: one answer for each member, of at most [`MAX_BYTES`].
@@ -15,11 +15,22 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::{join, join_all};
+use serde::{Deserialize, Serialize};
 use tokio::time::{sleep, timeout};
 use xmpp_node_api::status::{Health, Readiness};
+use xmpp_node_api::time::Timestamp;
 
 use super::Consensus;
 use crate::ticks;
+
+/// What a member answers.
+#[derive(Serialize, Deserialize)]
+struct Report {
+    #[serde(flatten)]
+    health: Health,
+    /// Its time of day, for [`super::clock`].
+    time: Option<u64>,
+}
 
 /// The last answers of the other members.
 #[derive(Debug, Default)]
@@ -45,6 +56,7 @@ impl Consensus {
         let members = self.members().into_iter().map(|(id, _)| id);
         let others: Vec<u64> = members.filter(|id| *id != self.local.id).collect();
         self.reports.lock().retain(|id, _| others.contains(id));
+        self.clocks.retain(&others);
         join_all(others.iter().map(|id| self.ask_health(*id, ASK))).await;
     }
 
@@ -93,21 +105,30 @@ impl Consensus {
         if question.starts_with(EXAMINE) {
             self.examine_self(&own).await;
         }
-        serde_json::to_vec(&own()).unwrap_or_default().into()
+        let report = Report {
+            health: own(),
+            time: Some(Timestamp::now().unix_ms()),
+        };
+        serde_json::to_vec(&report).unwrap_or_default().into()
     }
 
     async fn ask_health(&self, id: u64, question: &'static [u8]) -> Option<Health> {
-        let health = async {
+        let report = async {
             // An examination may wait for two syncs: the one under way, and its own.
             let patience = 2 * self.hangs_after();
             let link = self.peers.link(id)?;
             match link.request(HEALTH, vec![question.into()], patience).await {
                 Ok(answer) if answer.len() <= MAX_BYTES => serde_json::from_slice(&answer).ok(),
                 // Only a decision needs an answer. For a status, the link tells whether the member is there.
-                Ok(_) | Err(_) => (question == EXAMINE).then(silent),
+                Ok(_) | Err(_) => (question == EXAMINE).then(|| Report {
+                    health: silent(),
+                    time: None,
+                }),
             }
         };
-        let health = health.await;
+        let report = report.await;
+        self.clocks.note(id, report.as_ref().and_then(|it| it.time));
+        let health = report.map(|it| it.health);
         let mut reports = self.reports.lock();
         match &health {
             Some(health) => reports.insert(id, health.clone()),

@@ -17,8 +17,6 @@ use tracing::info;
 use xmpp_core::router::{Command, NodeRun, SessionId};
 use xmpp_node_api::status::{NodeId, NodeRole};
 
-use xmpp_node_api::time::Timestamp;
-
 use super::Consensus;
 use super::failure_detector::{CLOSED, FailureDetector};
 use super::read_index::read_index;
@@ -168,7 +166,7 @@ impl Timers {
     /// Tells the modules that a time has come which one of them waits for. They judge by the time stamp of the entry, so a tick is harmless in any term.
     fn deadline(&mut self, consensus: &Consensus) {
         let deadline = consensus.applied.router().deadline();
-        if deadline.is_some_and(|it| it <= Timestamp::now().unix_ms())
+        if deadline.is_some_and(|it| it <= consensus.clocks.now())
             && consensus.applied.last_request() >= self.ticking
         {
             self.ticking = consensus.proposals.propose(&Command::Tick);
