@@ -79,6 +79,7 @@ spec:
   chat:
     archive: true
     archiveDays: 365
+    archiveDailySize: 100Mi
     pep: true
     push: true
     passwordChange: false

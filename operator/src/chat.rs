@@ -102,6 +102,7 @@ pub const fn off(held: &Chat) -> Chat {
     Chat {
         archive: false,
         archive_days: held.archive_days,
+        archive_daily_bytes: held.archive_daily_bytes,
         pep: false,
         upload: None,
         push: false,
@@ -127,6 +128,7 @@ fn services(spec: &XmppClusterSpec, asked: &ChatSpec, secrets: &Secrets) -> Resu
     Ok(Chat {
         archive: asked.archive.unwrap_or(true),
         archive_days: asked.archive_days.map(i32::unsigned_abs),
+        archive_daily_bytes: asked.archive_daily_size.as_deref().map(bytes),
         pep: asked.pep.unwrap_or(true),
         upload: files
             .map(|(asked, url)| upload(spec, &asked, url, secrets))

@@ -49,6 +49,16 @@ class Nodes(Trio):
     def pid(host: Host) -> int:
         return int((host.directory / "data/lock").read_text())
 
+    def kill(self, host: Host) -> None:
+        os.kill(self.pid(host), signal.SIGKILL)
+        self.stop(host)
+
+    def end(self) -> None:
+        """A planned stop would wait for streams, and for a successor."""
+        for host in self.hosts:
+            if host.name in self.nodes:
+                self.kill(host)
+
     def state(self, host: Host) -> str:
         return self.status(host)["store"]["state"]
 
@@ -84,7 +94,7 @@ def nodes() -> Iterator[Nodes]:
     with ExitStack() as stack:
         stack.callback(shutil.rmtree, directory, ignore_errors=True)
         made = Nodes(directory)
-        stack.callback(lambda: [made.stop(host) for host in made.hosts if host.name in made.nodes])
+        stack.callback(made.end)
         for host in made.hosts:
             made.configure(host)
             made.start(host)
@@ -175,8 +185,7 @@ async def test_all_members_are_replaced_under_traffic_and_nothing_is_missing(nod
             return not is_member
 
         wait_until(is_removed, "the member is removed")
-        os.kill(nodes.pid(host), signal.SIGKILL)
-        nodes.stop(host)
+        nodes.kill(host)
         nodes.forget(host)
         nodes.start(host)
         nodes.join(host, through)
@@ -213,6 +222,30 @@ async def test_a_damaged_file_is_set_aside_and_filled_again(nodes: Nodes) -> Non
     assert any(path.startswith(f"{host.name}/data/store") for path in nodes.with_text("needle"))
 
 
+async def test_full_stores_still_erase_and_answer_for_what_has_not_changed(nodes: Nodes) -> None:
+    (ann, bob), (eve, _) = nodes.users(), nodes.users()
+    await say(await nodes.login(ann, nodes.hosts[0]), bob, ["old"])
+    await say(await nodes.login(eve, nodes.hosts[0]), eve, ["ballast"])
+    await aside(nodes.settle)
+
+    def restart(more: str) -> None:
+        for host in nodes.hosts:
+            nodes.configure(host, more)
+            nodes.restart(host)
+            nodes.leader()
+
+    await aside(restart, FULL)
+    try:
+        await say(await nodes.login(ann, nodes.hosts[0]), ann, ["new"])
+        nodes.ask(nodes.hosts[0], "remove_user", {"name": eve})
+        await eventually(lambda: not [it for it in nodes.with_text("ballast") if "/store/" in it], "the stores have erased it")
+        assert await archive(await nodes.login(bob, nodes.hosts[1])) == ["old"]
+        assert [nodes.state(host) for host in nodes.hosts] == ["full"] * 3
+    finally:
+        await aside(restart, "")
+    assert await archive(await nodes.login(ann, nodes.hosts[1])) == ["old", "new"]
+
+
 async def test_failed_stores_stop_no_bridge_and_keep_the_last_complete_one_from_leaving(nodes: Nodes) -> None:
     ann, bob = nodes.users()
     leader, full, broken = await aside(nodes.leader)
@@ -235,6 +268,7 @@ async def test_failed_stores_stop_no_bridge_and_keep_the_last_complete_one_from_
         assert await archive(await nodes.login(bob, host)) == ["kept"]
     with pytest.raises(AssertionError, match="too few complete stores would remain"):
         nodes.ask(full, "remove_member", {"member": {"name": leader.name}})
+    assert "may be the last complete one" in leader.run(nodes.binaries / "xmpp", "--dir", leader.directory, "reset", "--yes").stderr
 
     (broken.directory / "volume").mkdir()
     nodes.configure(full)
@@ -313,7 +347,7 @@ async def test_a_new_password_works_at_another_node_and_is_in_no_file(nodes: Nod
     for password, kind in [("", "error"), ("unheard of", "result")]:
         stream.send(f"<iq type='set' id='new' to='{DOMAIN}'><query xmlns='jabber:iq:register'><password>{password}</password></query></iq>")
         assert (await stream.next()).get("type") == kind
-    await other.error()
+    assert await other.error() == "reset"
     await client_stream(nodes, ann, "unheard of", at=nodes.hosts[2])
     with pytest.raises(AssertionError, match="not-authorized"):
         await nodes.login(ann, nodes.hosts[2])

@@ -227,7 +227,7 @@ pub(crate) const TERMS: &str = "terms.json";
 pub(crate) const DIVERGENCE: &str = "divergence.json";
 
 /// Directory of the embedded store, or a link to it; see [`crate::store`].
-pub(crate) const STORE: &str = "store";
+pub const STORE: &str = "store";
 /// The name of a directory to which such a link leads begins with this.
 pub(crate) const STORE_PREFIX: &str = "store-";
 

@@ -1,7 +1,7 @@
 //! This node's store: it feeds a database ([`xmpp_store`]) from the journal, and answers queries.
 //!
 //! - [`writer`] takes the records of the journal in batches, and syncs them. [`filling`] fetches those that the journal has dropped.
-//! - [`lookups`] answers the lookups of this node's sessions, by [`Store::query`]. [`remote`] asks and answers other members.
+//! - [`lookups`] answers the lookups of this node's sessions, by [`reading`]. [`remote`] asks and answers other members.
 //! - [`trimming`] lets the leader drop what the members' stores have synced.
 //! - [`embedded`] is the directory of SQLite, and [`external`] a database of PostgreSQL, which [`feeding`] writes on the leader.
 //! - [`backend`] says which database has the rows, and [`moving`] takes them to another one. [`backup`] writes and reads all of them.
@@ -19,6 +19,7 @@ mod feeding;
 mod filling;
 mod lookups;
 mod moving;
+mod reading;
 mod remote;
 mod trimming;
 mod writer;
@@ -29,13 +30,14 @@ use std::time::Duration;
 use arc_swap::{ArcSwap, ArcSwapOption};
 use futures::future::join4;
 use tokio::sync::{Notify, Semaphore, watch};
-use tokio::time::{Instant, sleep, timeout, timeout_at};
-use xmpp_core::modules::store::{Answer, Failure, Query, budget, journal};
+use tokio::time::{Instant, timeout};
+use xmpp_core::modules::store::{budget, journal};
 use xmpp_node_api::status::{StoreBackend, StoreState, StoreStatus};
-use xmpp_store::{Database, Error, QUERY_TIME};
+use xmpp_store::{Database, Error};
 
 use self::embedded::Embedded;
-use self::external::{External, Plan};
+use self::external::Plan;
+use self::reading::{ATTEMPT, CATCH_UP, PATIENCE};
 pub(crate) use self::remote::KIND;
 use crate::applied_state::AppliedState;
 use crate::consensus::Consensus;
@@ -45,16 +47,6 @@ use crate::peer::Peers;
 use crate::proposals::Proposals;
 use crate::sealing::SealingKey;
 
-/// How long a query looks for a store that answers.
-const PATIENCE: Duration = Duration::from_secs(10);
-/// How long a query waits for one store to reach its cursor.
-const CATCH_UP: Duration = Duration::from_secs(1);
-/// How long one store has for a query, with the wait for its cursor and for a thread.
-const ATTEMPT: Duration = CATCH_UP
-    .saturating_add(QUERY_TIME)
-    .saturating_add(Duration::from_secs(1));
-/// The pause after no store has answered.
-const RETRY: Duration = Duration::from_millis(100);
 /// A store is slow while one call of its writer has taken so long, or the writer has been behind for so long.
 const SLOW: Duration = Duration::from_secs(5);
 
@@ -93,6 +85,8 @@ struct Shared {
     behind_since: Option<Instant>,
     /// The next attempt to fill the store gives up the records up to this one, if no member has any.
     waived: u64,
+    /// While the store is full: the record up to which it has taken the erasures ahead of its cursor.
+    erased_ahead: Option<u64>,
 }
 
 /// The threads that read, by the work that they may have. Each lane serves in order of arrival, so a page never waits for a search.
@@ -162,113 +156,6 @@ impl Store {
         };
         // The other members have what is lost here.
         let _ = timeout(SLOW, blocking(move || database.sync())).await;
-    }
-
-    /// Answers a query with all records up to `cursor`, by this node's store or else by that of another member.
-    ///
-    /// # Errors
-    /// As [`xmpp_core::modules::store::Model::query`], and [`Failure::Unavailable`] if no store has answered within 10 s.
-    pub async fn query(&self, cursor: u64, query: Query) -> Answer {
-        self.query_until(cursor, &query, Instant::now() + PATIENCE)
-            .await
-    }
-
-    async fn query_until(&self, cursor: u64, query: &Query, end: Instant) -> Answer {
-        let attempts = async {
-            loop {
-                if let Some(answer) = self.query_here(cursor, query).await {
-                    return ("local", answer);
-                }
-                if let Some(answer) = self.query_elsewhere(cursor, query).await {
-                    return ("remote", answer);
-                }
-                sleep(RETRY).await;
-            }
-        };
-        let (by, answer) = timeout_at(end, attempts)
-            .await
-            .unwrap_or(("", Err(Failure::Unavailable)));
-        self.metrics
-            .store
-            .count_lookup(if answer == Err(Failure::Unavailable) {
-                "unavailable"
-            } else {
-                by
-            });
-        answer
-    }
-
-    async fn query_here(&self, cursor: u64, query: &Query) -> Option<Answer> {
-        let lane = match query {
-            _ if !query.words.is_empty() => &self.lanes.searches,
-            _ if query.limit == 0 || query.peer.is_some() => &self.lanes.scans,
-            _ => &self.lanes.pages,
-        };
-        let attempt = async {
-            let external = self.plan().present.clone();
-            match &external {
-                Some(external) => drop(self.catch_up_external(external, cursor).await?),
-                None => self.catch_up(cursor).await?,
-            }
-            let query = query.clone();
-            self.read(external, lane, move |database| database.query(&query))
-                .await
-        };
-        timeout(ATTEMPT, attempt).await.ok()?
-    }
-
-    /// Waits briefly until the database has the records up to `cursor`; `None` if it will not have them soon.
-    async fn catch_up(&self, cursor: u64) -> Option<()> {
-        let is_behind = *self.written.borrow() < cursor;
-        {
-            let shared = self.lock();
-            if shared.is_slow() || (is_behind && shared.obstacle.is_some()) {
-                return None;
-            }
-        }
-        let (mut end, mut written) = (self.applied.journal_end(), self.written.subscribe());
-        let caught_up = async {
-            // The asking member may have applied more than this one.
-            end.wait_for(|end| *end >= Some(cursor)).await.ok()?;
-            self.hurry.notify_one();
-            written
-                .wait_for(|written| *written >= cursor)
-                .await
-                .ok()
-                .map(drop)
-        };
-        if is_behind {
-            timeout(CATCH_UP, caught_up).await.ok()?
-        } else {
-            Some(())
-        }
-    }
-
-    /// Calls this database, or else the embedded one, on a thread of this lane; `None` if that fails.
-    async fn read<T: Send + 'static>(
-        &self,
-        external: Option<Arc<External>>,
-        lane: &Arc<Semaphore>,
-        work: impl FnOnce(&dyn Database) -> Result<T, Error> + Send + 'static,
-    ) -> Option<T> {
-        let permit = Arc::clone(lane).acquire_owned().await.ok()?;
-        if let Some(external) = external {
-            return external
-                .read(move |database| (work(database), permit).0)
-                .await;
-        }
-        let database = self.lock().database.clone()?;
-        // The thread keeps the permit, also if nobody waits for it any more.
-        let result = blocking(move || (work(&*database), permit).0).await;
-        result.inspect_err(|error| self.note_read_error(error)).ok()
-    }
-
-    fn note_read_error(&self, error: &Error) {
-        tracing::debug!(%error, "the store cannot be read");
-        if let Error::Damaged(_) = error {
-            self.note_damage(error);
-            self.hurry.notify_one();
-        }
     }
 
     fn note_damage(&self, error: &Error) {
@@ -392,7 +279,7 @@ async fn blocking<T: Send + 'static>(
 ) -> Result<T, Error> {
     #[cfg(test)]
     if crate::simulation::is_running() {
-        sleep(crate::simulation::store::delay()).await;
+        tokio::time::sleep(crate::simulation::store::delay()).await;
         return work();
     }
     let ended = tokio::task::spawn_blocking(work).await;

@@ -3,6 +3,7 @@
 use clap::Args;
 use serde_json::json;
 use xmpp_node::consensus::rescue;
+use xmpp_node::identity::STORE;
 
 use super::home::node_file::NodeFile;
 use super::home::{Home, bridge_file, cluster_file, process};
@@ -14,7 +15,7 @@ pub(super) struct ResetCommand {
     /// Do not ask for confirmation.
     #[arg(long)]
     yes: bool,
-    /// Reset the node even if it runs and has other members.
+    /// Reset the node even if it runs and has other members, or has a store.
     #[arg(long)]
     force: bool,
 }
@@ -30,6 +31,15 @@ impl ResetCommand {
             Some(_) => enable::client(home).status().await?.peers.len(),
             None => 0,
         };
+        let has_store = home.state()?.join(STORE).exists();
+        if has_store && !self.force {
+            return Err(Failure::refused(
+                format!(
+                    "{shown} has a store of history, keys and files, which may be the last complete one"
+                ),
+                "xmpp cluster remove checks that, and takes it out; or --force, once xmpp store status says \"complete\" for the other members",
+            ));
+        }
         if others > 0 && !self.force {
             return Err(Failure::refused(
                 format!("{shown} is enabled, and {others} other member(s) count on it"),
@@ -37,8 +47,9 @@ impl ResetCommand {
             ));
         }
         if !self.yes {
+            let store = if has_store { " its store," } else { "" };
             let warning = format!(
-                "{shown} loses its configuration, its bridges, its users and every stanza that waits only here (`xmpp rescue <file>` saves them)"
+                "{shown} loses its configuration,{store} its bridges, its users and every stanza that waits only here (`xmpp rescue <file>` saves them)"
             );
             prompt::confirmed(&warning, "reset", "--yes")?;
         }

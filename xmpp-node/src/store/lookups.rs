@@ -92,7 +92,7 @@ async fn round(store: &Store, share: &Share, session: SessionId) -> SessionId {
         is_here(store, &router, session).then(|| (number, lookup.cursor, lookup.query.clone()))
     };
     let (mut last, mut applying) = (0, JoinSet::new());
-    // If no store answers, the lookups that have waited meanwhile fail together, and not one every 10 s.
+    // If no store answers, the lookups that have waited meanwhile fail together, and not one after the other.
     let begun = || {
         (
             Instant::now() + PATIENCE,

@@ -58,6 +58,7 @@ pub(super) async fn run(store: &Store) {
             StoreState::Failed
         };
         store.lock().behind_since = None;
+        store.lock().erased_ahead = None;
         store.set_obstacle(Some((state, error.to_string())));
         if let Error::Damaged(_) | Error::Foreign(_) = error {
             store.note_damage(&error);
@@ -144,6 +145,7 @@ impl<'a> Writer<'a> {
             }
             Err(trimmed) => self.fill(trimmed).await?,
         };
+        self.erase_ahead().await?;
         if self.synced.0 < self.written && self.is_sync_due(began) {
             self.sync().await?;
         }
@@ -210,6 +212,42 @@ impl<'a> Writer<'a> {
             self.purge_at.get_or_insert(self.purged_at + PURGE_PERIOD);
         }
         Ok(true)
+    }
+
+    /// Lets a full store take the erasures that wait behind rows, since they may make the space for those.
+    async fn erase_ahead(&mut self) -> Result<(), Error> {
+        let done = {
+            let mut shared = self.store.lock();
+            if !matches!(shared.obstacle, Some((StoreState::Full, _))) {
+                shared.erased_ahead = None;
+                return Ok(());
+            }
+            shared.erased_ahead.unwrap_or(0).max(self.written)
+        };
+        let (erasures, last): (Vec<_>, _) = {
+            let router = self.store.applied.router();
+            let waiting = journal(&router).after(done);
+            (
+                waiting
+                    .filter(|it| !matches!(it.change, Change::Put(..)))
+                    .cloned()
+                    .collect(),
+                journal(&router).last(),
+            )
+        };
+        if !erasures.is_empty() {
+            let database = Arc::clone(&self.database);
+            if !self
+                .store
+                .work(move || database.erase_ahead(&erasures))
+                .await?
+            {
+                return Ok(());
+            }
+            self.purge_at = Some(Instant::now());
+        }
+        self.store.lock().erased_ahead = Some(last);
+        Ok(())
     }
 
     async fn note_complete(&mut self) -> Result<(), Error> {

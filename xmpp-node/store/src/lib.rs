@@ -35,6 +35,12 @@ pub trait Database: Send + Sync {
     /// the records erase is hidden at once. Fails with [`Error::Gap`] if the cursor is below [`Batch::after`].
     fn write(&self, batch: &Batch) -> Result<u64, Error>;
 
+    /// Hides what these later records erase, and leaves the cursor where it is: they are written again in their turn. So a database
+    /// without space can get some by [`Self::purge`]. Returns false if it cannot do that.
+    fn erase_ahead(&self, _erasures: &[Record]) -> Result<bool, Error> {
+        Ok(false)
+    }
+
     /// Makes all that was written survive a power cut, and returns the cursor that does.
     fn sync(&self) -> Result<u64, Error>;
 

@@ -18,7 +18,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use rusqlite::{Connection, ErrorCode, OpenFlags};
-use xmpp_core::modules::store::{Answer, Collection, Content, Query, RowId};
+use xmpp_core::modules::store::{Answer, Collection, Content, Query, Record, RowId};
 
 use crate::{Batch, Database, Error, QUERY_TIME};
 
@@ -151,6 +151,10 @@ impl Database for Sqlite {
 
     fn write(&self, batch: &Batch) -> Result<u64, Error> {
         lock(&self.writer).write(batch)
+    }
+
+    fn erase_ahead(&self, erasures: &[Record]) -> Result<bool, Error> {
+        lock(&self.writer).erase_ahead(erasures).map(|()| true)
     }
 
     fn sync(&self) -> Result<u64, Error> {

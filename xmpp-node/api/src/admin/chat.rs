@@ -12,6 +12,8 @@ pub struct Chat {
     pub archive: bool,
     /// The days after which archived messages are erased, 1 to 36500. By default they stay.
     pub archive_days: Option<u32>,
+    /// The bytes of messages that one user may send in a day while they are archived. Default 100 MiB.
+    pub archive_daily_bytes: Option<u64>,
     /// Whether users have PEP (XEP-0163), and with it OMEMO, bookmarks, avatars and vCards.
     pub pep: bool,
     /// The upload of files (XEP-0363). It is off without this, since it needs a URL.
@@ -27,6 +29,7 @@ impl Default for Chat {
         Self {
             archive: true,
             archive_days: None,
+            archive_daily_bytes: None,
             pep: true,
             upload: None,
             push: true,

@@ -19,6 +19,9 @@ pub(crate) struct Options {
     /// Erase archived messages after so many days, or `never` [at first: never].
     #[arg(long, value_name = "DAYS", value_parser = days)]
     archive_days: Option<Setting<u32>>,
+    /// What one user may send in a day while messages are archived, or `default`: 100MiB.
+    #[arg(long, value_name = "SIZE", value_parser = size)]
+    archive_daily_bytes: Option<Setting<u64>>,
     #[command(flatten, next_help_heading = "Files")]
     files: Files,
 }
@@ -91,6 +94,7 @@ impl Options {
         let mut chat = match is_off(&before) {
             true => Chat {
                 archive_days: before.archive_days,
+                archive_daily_bytes: before.archive_daily_bytes,
                 ..Chat::default()
             },
             false => before,
@@ -104,6 +108,9 @@ impl Options {
             *is_on = (*is_on || self.with.contains(&service)) && !self.without.contains(&service);
         }
         chat.archive_days = self.archive_days.map_or(chat.archive_days, |it| it.0);
+        chat.archive_daily_bytes = self
+            .archive_daily_bytes
+            .map_or(chat.archive_daily_bytes, |it| it.0);
         let names_files = self.files != Files::default();
         chat.upload = match (self.without.contains(&Service::Upload), names_files) {
             (true, true) => {
@@ -179,6 +186,7 @@ pub(super) const fn all_off(before: &Chat) -> Chat {
     Chat {
         archive: false,
         archive_days: before.archive_days,
+        archive_daily_bytes: before.archive_daily_bytes,
         pep: false,
         upload: None,
         push: false,
@@ -231,7 +239,7 @@ mod tests {
         assert_eq!(enable(&off, ""), Ok(Chat::default()));
         let first = enable(
             &off,
-            "--without push,pep --archive-days 90 --upload-url https://a.test --file-bytes 1MiB",
+            "--without push,pep --archive-days 90 --archive-daily-bytes 1GiB --upload-url https://a.test --file-bytes 1MiB",
         )
         .expect("valid");
         assert_eq!(enable(&first, "").as_ref(), Ok(&first));
@@ -247,12 +255,16 @@ mod tests {
             Chat {
                 push: false,
                 archive_days: Some(90),
+                archive_daily_bytes: Some(1 << 30),
                 upload: Some(upload),
                 ..Chat::default()
             }
         );
         assert_eq!(
-            enable(&second, "--with push --without upload --archive-days never"),
+            enable(
+                &second,
+                "--with push --without upload --archive-days never --archive-daily-bytes default"
+            ),
             Ok(Chat::default())
         );
         assert_eq!(

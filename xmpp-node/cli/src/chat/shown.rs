@@ -41,8 +41,15 @@ impl Shown {
             || "on, messages stay for ever".to_owned(),
             |days| format!("on, messages stay for {}", self::days(days)),
         );
+        let quota = self
+            .chat
+            .archive_daily_bytes
+            .map(|it| format!(", {} from a user in a day", ByteSize(it)));
         let rows = [
-            ("Archive", switch(self.chat.archive, &kept)),
+            (
+                "Archive",
+                switch(self.chat.archive, &(kept + &quota.unwrap_or_default())),
+            ),
             (
                 "PEP",
                 switch(

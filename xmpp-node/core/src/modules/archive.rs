@@ -1,4 +1,4 @@
-//! The message archives of users and rooms (XEP-0313), whose rows are in the [store](super::store).
+//! The message archives of users and rooms (XEP-0313), whose rows are in the [`store`].
 //!
 //! A message that is archived gets its `stanza-id` here, as a part of its text, so that each copy and each repeated delivery has it.
 //! Only such messages have an id by the user: a client may page after any id that the user has given.
@@ -12,7 +12,8 @@
 //! | `results` | answers it |
 //! | `moderation` | moderators retract messages of a room (XEP-0425) |
 //!
-//! While the journal is full, a message that would be archived is refused. Anonymous users and the rooms of Jitsi have no archives.
+//! While the journal is full, or its sender has exceeded the quota of the day, a message that would be archived is refused.
+//! Anonymous users and the rooms of Jitsi have no archives.
 
 mod entry;
 mod moderation;
@@ -42,6 +43,8 @@ const MAM: &str = "urn:xmpp:mam:2";
 const EXTENDED: &str = "urn:xmpp:mam:2#extended";
 const SEARCH: &str = "urn:xmpp:fulltext:0";
 const HOUR: u64 = 3_600_000;
+/// About 200 000 short messages. Without a quota, one user could fill the disks of all members within an hour.
+pub const DAILY_BYTES: u64 = 100 << 20;
 /// The bytes that the archive of a user or room counts for in memory.
 const OVERHEAD: u64 = 64;
 
@@ -57,6 +60,8 @@ pub struct Settings {
     pub is_on: bool,
     /// The days after which messages are erased, also while the archive is off.
     pub days: Option<u32>,
+    /// The bytes of messages that a user may send in a day of UTC; by default [`DAILY_BYTES`].
+    pub daily_bytes: Option<u64>,
 }
 
 /// The commands of this module.
@@ -93,12 +98,17 @@ impl Stored for Archives {
     }
 
     fn checksum(&self) -> u64 {
-        let Settings { is_on, days } = self.settings;
+        let Settings {
+            is_on,
+            days,
+            daily_bytes,
+        } = self.settings;
         match *self == Self::default() {
             true => 0,
             false => checksum_numbers([
                 is_on.into(),
                 days.unwrap_or(0).into(),
+                daily_bytes.unwrap_or(0),
                 self.expiry,
                 self.rooms.checksum(),
             ]),
@@ -111,6 +121,8 @@ pub(crate) struct UserArchive {
     /// The number of its collection; 0 until the first message.
     collection: u64,
     preferences: Option<Shared<Preferences>>,
+    /// The last day on which the user has sent a message, and the bytes of that day.
+    sent: (u64, u64),
 }
 
 impl Stored for UserArchive {
@@ -120,6 +132,7 @@ impl Stored for UserArchive {
 
     fn checksum(&self) -> u64 {
         self.collection
+            .wrapping_add(self.sent.0.rotate_left(48) ^ self.sent.1.rotate_left(16))
             .wrapping_add(self.preferences.as_ref().map_or(0, |it| it.checksum()))
     }
 }
@@ -142,7 +155,9 @@ impl Module for Archive {
     fn outbound(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
         match envelope.stanza.kind {
             _ if !settings(cx).is_on => None,
-            Kind::Message if envelope.from_client => entry::keep_sent(cx, envelope),
+            Kind::Message if envelope.from_client => {
+                entry::charge(cx, envelope).or_else(|| entry::keep_sent(cx, envelope))
+            }
             Kind::Iq if envelope.to_service && envelope.stanza.answerable => {
                 serve_room(cx, envelope)
             }
@@ -253,13 +268,9 @@ fn expire(cx: &mut Effects<'_>) {
     let now = cx.now();
     if let Some(days) = settings(cx).days.filter(|_| cx.state(THIS).expiry <= now) {
         cx.change_state(THIS, |it| it.expiry = now + HOUR);
-        store::append(
-            cx,
-            Change::Expire(
-                Content::Messages,
-                now.saturating_sub(u64::from(days) * 24 * HOUR),
-            ),
-        );
+        let time = now.saturating_sub(u64::from(days) * 24 * HOUR);
+        store::append(cx, Change::Expire(Content::Messages, time));
+        muc::expire_histories(cx, time);
     }
 }
 

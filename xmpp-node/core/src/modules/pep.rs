@@ -177,7 +177,11 @@ impl Module for Pep {
     }
 
     fn user_removed(cx: &mut Effects<'_>, user: BareJid<'_>, directory: Directory) {
-        if let Some(collection) = directory.collection() {
+        if directory != Directory::EMPTY {
+            // Small items have no collection, but only such a record makes nodes replace the files of their logs.
+            let collection = directory
+                .collection()
+                .unwrap_or_else(|| store::new_collection(cx, Content::Items));
             store::append(cx, Change::EraseAll(collection));
         }
         subscriptions::forget(cx, user, &directory);

@@ -5,7 +5,8 @@
 //! - A module that needs rows begins a [`Lookup`]. The node of the client that has asked reads a store and proposes the answer, which the
 //!   module gets as [`Event::Answered`]. The first answer counts.
 //!
-//! Bounds: the budget of this module bounds the journal, and a session has at most [`LOOKUPS`] lookups.
+//! Bounds: the budget of this module bounds the journal. Lookups have bounds of their own, so that they keep no message out: [`LOOKUPS`] and
+//! [`LOOKUP_LIMITS`].
 
 mod access;
 mod model;
@@ -18,7 +19,7 @@ use serde::{Deserialize, Serialize};
 use siphasher::sip128::SipHasher24;
 
 pub(super) use self::access::{
-    append, has_space, is_on, look_up, new_collection, reply, row_id, secret,
+    append, has_space, is_on, last_row, look_up, new_collection, reply, row_id, secret,
 };
 pub use self::model::Model;
 pub use self::query::{Answer, Failure, PAGE_BYTES, PAGE_ROWS, Page, Query};
@@ -34,6 +35,8 @@ use crate::stanza::{Kind, RoutedStanza};
 const LOOKUPS: usize = 1024;
 /// The bytes that a lookup counts for, besides its request.
 const LOOKUP_BYTES: u64 = 256;
+/// The bytes of lookups that a session may always have, that it may have at most, and from which on all may only have the first amount.
+const LOOKUP_LIMITS: [u64; 3] = [32 << 10, 1 << 20, 16 << 20];
 
 /// More records and collections than a lost majority can have had beyond its survivor.
 const LEAP: u64 = 1 << 32;
@@ -123,6 +126,7 @@ pub struct Journal {
     /// The highest time in an id. The clock of a new leader may be behind.
     time: u64,
     bytes: u64,
+    lookup_bytes: u64,
     checksum: u64,
 }
 
@@ -169,6 +173,18 @@ impl Journal {
             .range(self.records.partition_point(|it| it.number <= cursor)..)
     }
 
+    /// Whether a store with the cursor `from` has the same rows of a collection as one with the cursor `to`, if it has taken the erasures up
+    /// to `erased` ahead. It reads all records between them.
+    #[must_use]
+    pub fn spares(&self, collection: Collection, (from, to): (u64, u64), erased: u64) -> bool {
+        let mut between = self.after(from).take_while(|it| it.number <= to);
+        (self.trimmed <= from && to <= self.last)
+            && between.all(|it| match it.change {
+                Change::Put(of, _) => of != collection,
+                Change::Erase(..) | Change::EraseAll(_) | Change::Expire(..) => it.number <= erased,
+            })
+    }
+
     /// The lookups that wait, with their numbers.
     pub fn lookups(&self) -> impl ExactSizeIterator<Item = (u64, &Lookup)> {
         self.lookups
@@ -203,15 +219,15 @@ impl Journal {
         later.next().map(|((_, number), lookup)| (*number, lookup))
     }
 
-    fn lookups_of(&self, session: SessionId) -> impl Iterator<Item = u64> {
+    fn lookups_of(&self, session: SessionId) -> impl Iterator<Item = (u64, &Lookup)> {
         self.lookups
             .range((session, 0)..=(session, u64::MAX))
-            .map(|((_, number), _)| *number)
+            .map(|((_, number), lookup)| (*number, lookup))
     }
 
     fn end_lookup(&mut self, session: SessionId, number: u64) -> Option<Lookup> {
         let lookup = self.lookups.remove(&(session, number))?;
-        self.bytes -= lookup.size();
+        self.lookup_bytes -= lookup.size();
         Some(lookup)
     }
 }
@@ -232,6 +248,7 @@ impl Stored for Journal {
                 lookups,
                 self.time,
                 self.bytes,
+                self.lookup_bytes,
                 self.checksum,
             ])
         })
@@ -250,7 +267,8 @@ impl Module for Store {
     fn on(cx: &mut Effects<'_>, event: Event<'_>) {
         match event {
             Event::Unavailable(session, None) => {
-                for number in journal(cx).lookups_of(session).collect::<Vec<_>>() {
+                let numbers = journal(cx).lookups_of(session).map(|(number, _)| number);
+                for number in numbers.collect::<Vec<_>>() {
                     cx.change_state(THIS, |it| it.end_lookup(session, number));
                 }
             }

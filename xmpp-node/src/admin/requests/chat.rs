@@ -12,6 +12,7 @@ impl Node {
         Chat {
             archive: archive::settings(&router).is_on,
             archive_days: archive::settings(&router).days,
+            archive_daily_bytes: archive::settings(&router).daily_bytes,
             pep: pep::is_on(&router),
             upload: self.upload(&router),
             push: push::is_on(&router),
@@ -23,19 +24,22 @@ impl Node {
         let old = self.chat();
         // A bucket that cannot be used must leave everything as it is.
         let upload = self.upload_command(wanted.upload.as_ref()).await?;
-        if wanted.archive || wanted.archive_days.is_some() || wanted.pep || wanted.upload.is_some()
+        if wanted.archive
+            || wanted.archive_days.is_some()
+            || wanted.archive_daily_bytes.is_some()
+            || wanted.pep
+            || wanted.upload.is_some()
         {
             self.require_store().await?;
         }
-        if (wanted.archive, wanted.archive_days) != (old.archive, old.archive_days) {
-            self.configure_cluster(
-                &archive::Command::Set(archive::Settings {
-                    is_on: wanted.archive,
-                    days: wanted.archive_days,
-                })
-                .into(),
-            )
-            .await?;
+        let archives = |it: &Chat| archive::Settings {
+            is_on: it.archive,
+            days: it.archive_days,
+            daily_bytes: it.archive_daily_bytes,
+        };
+        if archives(wanted) != archives(&old) {
+            self.configure_cluster(&archive::Command::Set(archives(wanted)).into())
+                .await?;
         }
         if wanted.pep != old.pep {
             self.configure_cluster(&pep::Command::Enable(wanted.pep).into())

@@ -61,6 +61,43 @@ fn a_file_keeps_its_cluster_its_rows_and_its_pending_erasures() {
 }
 
 #[test]
+fn erasures_that_are_taken_ahead_free_space_and_later_have_their_whole_effect() {
+    let (directory, database) = new();
+    append(
+        &database,
+        [
+            put(0, 1, 1, "needle"),
+            put(3, 1, 1, "needle"),
+            put(3, 9, 1, "stays"),
+        ],
+    );
+    let erasures = [
+        Change::EraseAll(collection(0)),
+        Change::Expire(collection(3).content, 5),
+    ];
+    let ahead: Vec<_> = (6..)
+        .zip(erasures.clone())
+        .map(|(number, change)| Record { number, change })
+        .collect();
+    assert_eq!(database.erase_ahead(&ahead), Ok(true));
+    purge(&database);
+    assert!(database.cursor() == Ok(3) && !all_bytes(&directory).contains("needle"));
+    assert_eq!(database.erase_ahead(&ahead), Ok(true));
+    append(
+        &database,
+        [put(0, 2, 1, "needle"), put(3, 2, 1, "needle")]
+            .into_iter()
+            .chain(erasures),
+    );
+    purge(&database);
+    assert_eq!(
+        (count(&database, 0), count(&database, 3)),
+        (Some(0), Some(1))
+    );
+    assert_eq!(database.read(3, 7).expect("read").records, ahead);
+}
+
+#[test]
 fn damage_is_noticed() {
     let (directory, database) = new();
     append(&database, [put(0, 1, 1, "needle")]);

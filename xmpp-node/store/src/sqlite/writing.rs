@@ -51,7 +51,10 @@ impl Writer {
                 ])?;
             } else {
                 self.has_remains = true;
-                erase(&transaction, record)?;
+                let note = erase(&transaction, record)?;
+                transaction
+                    .prepare_cached("INSERT INTO erasures VALUES (?, ?, ?, ?, ?, ?)")?
+                    .execute(note)?;
             }
         }
         drop(insert);
@@ -60,6 +63,17 @@ impl Writer {
             .execute([signed(batch.through)])?;
         transaction.commit()?;
         Ok(batch.through)
+    }
+
+    pub(super) fn erase_ahead(&mut self, erasures: &[Record]) -> Result<(), Error> {
+        let transaction = self
+            .connection
+            .transaction_with_behavior(TransactionBehavior::Immediate)?;
+        for record in erasures {
+            erase(&transaction, record)?;
+        }
+        self.has_remains = true;
+        Ok(transaction.commit()?)
     }
 
     pub(super) fn purge(&mut self) -> Result<bool, Error> {
@@ -89,15 +103,16 @@ impl Writer {
     }
 }
 
-fn erase(connection: &Connection, record: &Record) -> Result<(), Error> {
+/// Hides the rows that a record erases, and returns its row for the table `erasures`. It may have been done before.
+fn erase(connection: &Connection, record: &Record) -> Result<[i64; 6], Error> {
     let run = |sql: &str, values: &[i64]| {
         connection
             .prepare_cached(sql)?
             .execute(rusqlite::params_from_iter(values))
     };
     let number = signed(record.number);
-    let note = match record.change {
-        Change::Put(..) => return Ok(()),
+    Ok(match record.change {
+        Change::Put(..) => return Err(Error::Failed("a row is no erasure".to_owned())),
         Change::Erase(collection, id, last) => {
             let (key, time, first, last) = (
                 key(collection),
@@ -126,14 +141,12 @@ fn erase(connection: &Connection, record: &Record) -> Result<(), Error> {
                 &[content, time],
             )?;
             run(
-                "INSERT INTO pending_times VALUES (?1, ?2, ?3, ?2)",
+                "INSERT OR REPLACE INTO pending_times VALUES (?1, ?2, ?3, ?2)",
                 &[number, content, time],
             )?;
             [number, TIME, content, time, 0, 0]
         }
-    };
-    run("INSERT INTO erasures VALUES (?, ?, ?, ?, ?, ?)", &note)?;
-    Ok(())
+    })
 }
 
 /// Deletes at most `most` rows of a collection that are below a time and a number, and returns how many.

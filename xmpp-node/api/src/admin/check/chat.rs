@@ -7,6 +7,11 @@ pub(super) fn check(chat: &Chat) -> Option<Fault> {
     chat.archive_days
         .and_then(days_fault)
         .map(|rule| Fault::new("archive_days", rule))
+        .or_else(|| {
+            chat.archive_daily_bytes
+                .filter(|it| *it < 1 << 20)
+                .map(|_| Fault::new("archive_daily_bytes", "must be at least 1 MiB"))
+        })
         .or_else(|| super::upload::check(chat.upload.as_ref()?))
 }
 

@@ -1,6 +1,9 @@
 //! Puts messages into archives, and gives them their ids.
 
-use super::{THIS, has_archive, of_room, of_user, preferences, room_has_archive, rules, settings};
+use super::{
+    DAILY_BYTES, HOUR, THIS, has_archive, of_room, of_user, preferences, room_has_archive, rules,
+    settings,
+};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::module::{Envelope, Outcome};
@@ -9,6 +12,9 @@ use crate::ns;
 use crate::router::{Effects, Router, Session};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::{Xml, element};
+
+/// The bytes that a row takes besides its message.
+const ROW_BYTES: u64 = 128;
 
 /// The place that the stanza which is being applied gets in an archive.
 #[derive(Clone, Copy)]
@@ -145,18 +151,18 @@ pub(in crate::modules) fn id_of_sent(
     user: BareJid<'_>,
     message: &RoutedStanza,
 ) -> Option<Xml> {
-    let collection = of_user(cx, user).filter(|_| {
-        message
-            .to()
-            .is_some_and(|to| is_wanted(cx, user, &to, message))
-    })?;
-    Some(
-        Entry {
-            collection,
-            id: store::row_id(cx, collection),
+    let to = message.to().filter(|to| is_wanted(cx, user, to, message))?;
+    let collection = of_user(cx, user)?;
+    let id = match to.split('/').next() == Some(user.as_str()) {
+        true => store::row_id(cx, collection),
+        // Copies and notifications have advanced the position since.
+        false => {
+            store::last_row(cx, collection)
+                .filter(|it| it.peer == to)?
+                .id
         }
-        .stanza_id(user),
-    )
+    };
+    Some(Entry { collection, id }.stanza_id(user))
 }
 
 /// The JID in whose name a stanza for a client gets the id of its place in the log; `None` if it has an id of the user's archive.
@@ -174,6 +180,20 @@ pub fn issuer<'a>(router: &Router, client: &'a Session, stanza: &RoutedStanza) -
         _ if settings(router).is_on => Some(client.name.domain()),
         _ => Some(user),
     }
+}
+
+/// Counts a message towards the quota of its sender, and refuses it beyond that if anybody could archive it.
+pub(super) fn charge(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
+    let (client, today) = (cx.jid_of(envelope.sender)?, cx.now() / (24 * HOUR));
+    let sent = cx.change_user(THIS, client.entity()?, |it| {
+        // The clock of a new leader may be behind.
+        let (day, before) = it.sent.max((today, 0));
+        it.sent = (day, before + ROW_BYTES + envelope.stanza.bytes.len() as u64);
+        it.sent.1
+    })?;
+    (sent > settings(cx).daily_bytes.unwrap_or(DAILY_BYTES)
+        && rules::is_conversation(envelope.stanza))
+    .then_some(Outcome::Error(StanzaCondition::ResourceConstraint))
 }
 
 /// Archives a message for its sender. One to the user itself is archived when it is received.

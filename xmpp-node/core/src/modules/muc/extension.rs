@@ -245,3 +245,15 @@ pub(in crate::modules) fn remove_from_history(cx: &mut Effects<'_>, room: BareJi
         room.subject.take_if(|said| has_id(said));
     });
 }
+
+/// Removes the messages before a time from what newcomers are sent.
+pub(in crate::modules) fn expire_histories(cx: &mut Effects<'_>, time: u64) {
+    let rooms = cx
+        .state(THIS)
+        .iter()
+        .filter(|(_, room)| room.history.iter().any(|it| it.stamp < time));
+    let rooms: Vec<Jid> = rooms.map(|(jid, _)| jid.to_jid()).collect();
+    for room in rooms.iter().filter_map(Jid::entity) {
+        change_room(cx, room, |it| it.history.retain(|said| said.stamp >= time));
+    }
+}

@@ -5,7 +5,8 @@ use std::hash::Hasher as _;
 use siphasher::sip128::{Hasher128 as _, SipHasher24};
 
 use super::{
-    Change, Collection, Content, Data, LOOKUPS, Lookup, Query, Record, RowId, THIS, budget, journal,
+    Change, Collection, Content, Data, LOOKUP_LIMITS, LOOKUPS, Lookup, Query, Record, Row, RowId,
+    THIS, budget, journal,
 };
 use crate::error::StanzaCondition;
 use crate::module::Outcome;
@@ -51,6 +52,22 @@ pub(in crate::modules) fn row_id(cx: &Effects<'_>, collection: Collection) -> Ro
     }
 }
 
+/// The last row that a collection has got in this millisecond.
+pub(in crate::modules) fn last_row<'a>(
+    cx: &'a Effects<'_>,
+    collection: Collection,
+) -> Option<&'a Row> {
+    let mut rows = journal(cx)
+        .records
+        .iter()
+        .rev()
+        .map_while(|it| match &it.change {
+            Change::Put(of, row) => (row.id.time >= cx.now()).then_some((*of, row)),
+            Change::Erase(..) | Change::EraseAll(_) | Change::Expire(..) => None,
+        });
+    rows.find(|(of, _)| *of == collection).map(|(_, row)| row)
+}
+
 /// Whether the journal has space for so many bytes of a row. Files may take a quarter of it, so that they yield to stanzas.
 pub(in crate::modules) fn has_space(router: &Router, content: Content, bytes: usize) -> bool {
     let Budget { used, limit } = budget(router);
@@ -79,7 +96,7 @@ pub(in crate::modules) fn append(cx: &mut Effects<'_>, change: Change) {
     });
 }
 
-/// Begins a lookup for the accepted IQ of a session. The module answers that IQ when it gets [`Event::Answered`].
+/// Begins a lookup for the accepted IQ of a session. The module answers that IQ when it gets [`Event::Answered`](crate::module::Event::Answered).
 pub(in crate::modules) fn look_up(
     cx: &mut Effects<'_>,
     session: SessionId,
@@ -96,14 +113,25 @@ pub(in crate::modules) fn look_up(
         query,
         request,
     };
-    // Reading goes on while the journal is full.
-    let Budget { used, limit } = budget(cx);
-    if journal(cx).lookups_of(session).count() >= LOOKUPS || used > limit + limit / 4 {
+    let (count, own) = journal(cx)
+        .lookups_of(session)
+        .fold((0, 0), |(count, bytes), (_, it)| {
+            (count + 1, bytes + it.size())
+        });
+    let [always, most, of_all] = LOOKUP_LIMITS;
+    if count >= LOOKUPS
+        || own
+            >= if journal(cx).lookup_bytes < of_all {
+                most
+            } else {
+                always
+            }
+    {
         return Outcome::Error(StanzaCondition::ResourceConstraint);
     }
     cx.change_state(THIS, |it| {
         it.counters.1 += 1;
-        it.bytes += lookup.size();
+        it.lookup_bytes += lookup.size();
         it.lookups.insert((session, it.counters.1), lookup);
     });
     Outcome::Handled

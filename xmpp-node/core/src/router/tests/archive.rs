@@ -1,5 +1,6 @@
 //! The harness for the tests of archives.
 
+mod bounds;
 mod moves;
 mod rooms;
 mod users;
@@ -51,8 +52,15 @@ impl Chat {
     }
 
     fn set(&mut self, is_on: bool, days: Option<u32>) {
-        self.harness
-            .propose(1, &archive::Command::Set(Settings { is_on, days }).into());
+        self.harness.propose(
+            1,
+            &archive::Command::Set(Settings {
+                is_on,
+                days,
+                daily_bytes: None,
+            })
+            .into(),
+        );
     }
 
     fn write(&mut self, from: &str, to: &str, body: &str) {

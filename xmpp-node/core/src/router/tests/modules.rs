@@ -71,6 +71,7 @@ fn use_chat(place: &mut Place) {
     let settings = archive::Settings {
         is_on: true,
         days: None,
+        daily_bytes: Some(1 << 20),
     };
     for command in [
         archive::Command::Set(settings).into(),

@@ -114,3 +114,56 @@ fn xep_0425_a_moderator_retracts_a_message_in_either_form() {
         );
     }
 }
+
+#[test]
+fn the_copy_of_a_private_message_has_its_id_also_after_other_copies() {
+    let mut chat = Chat::new();
+    for (user, number) in [("ann", 11), ("bob", 12)] {
+        let stream = chat.harness.propose(2, &client(user, number, "s"));
+        let enable = format!(
+            "<iq from='{user}@{DOMAIN}/s' to='{user}@{DOMAIN}' type='set' id='c'><enable xmlns='{}'/></iq>",
+            ns::CARBONS
+        );
+        let enter = format!(
+            "<presence from='{user}@{DOMAIN}/s' to='{ROOM}/{user}'><x xmlns='{}'/></presence>",
+            ns::MUC
+        );
+        chat.harness.send(2, number, stream, &[&enable, &enter]);
+    }
+    chat.write("ann", &format!("{ROOM}/bob"), "private");
+    let copies: Vec<_> = chat
+        .harness
+        .session(11)
+        .queue
+        .after(0)
+        .map(|it| it.stanza.clone())
+        .collect();
+    let archived = chat.all("ann").ids;
+    assert_eq!((archived.len(), ids_by(ANN, &copies)), (1, archived));
+}
+
+#[test]
+fn an_expired_message_leaves_the_history_for_newcomers_too() {
+    let mut chat = Chat::new();
+    chat.set(true, Some(1));
+    for (body, seconds) in [("stale", 86_400), ("fresh", 0)] {
+        chat.say(
+            "ann",
+            "message",
+            &format!("to='{ROOM}' type='groupchat'><body>{body}</body>"),
+        );
+        chat.harness.index += seconds;
+    }
+    chat.harness.propose(1, &Command::Tick);
+    chat.say(
+        "cat",
+        "presence",
+        &format!("to='{ROOM}/cat'><x xmlns='{}'/>", ns::MUC),
+    );
+    let bodies: Vec<_> = chat
+        .take("cat")
+        .iter()
+        .filter_map(|it| it.child_text("body").map(|it| it.to_string()))
+        .collect();
+    assert_eq!(bodies, ["fresh"]);
+}

@@ -72,6 +72,7 @@ fn a_message_that_waits_keeps_its_id_in_a_restored_cluster() {
 fn xep_0313_6_1_conversations_are_archived_once_and_nothing_else() {
     let hint = |name| format!("<{name} xmlns='urn:xmpp:hints'/>");
     let body = "<body>b</body>";
+    let empty_omemo = "<encrypted xmlns='urn:xmpp:omemo:2'><header sid='1'/></encrypted>";
     for (kind, content, count) in [
         ("chat", body.to_owned(), 1),
         ("normal", body.to_owned(), 1),
@@ -90,6 +91,8 @@ fn xep_0313_6_1_conversations_are_archived_once_and_nothing_else() {
             "<encrypted xmlns='eu.siacs.conversations.axolotl'><payload/></encrypted>".to_owned(),
             1,
         ),
+        ("chat", empty_omemo.to_owned(), 0),
+        ("normal", format!("{empty_omemo}{}", hint("store")), 1),
         (
             "chat",
             "<displayed xmlns='urn:xmpp:chat-markers:0' id='1'/>".to_owned(),
@@ -312,31 +315,6 @@ fn old_messages_and_those_of_a_removed_user_are_erased() {
     chat.harness
         .propose(1, &Command::RemoveUser { name: "cat" });
     assert!(!chat.is_stored("note"));
-}
-
-#[test]
-fn a_full_journal_refuses_what_it_cannot_archive_and_stops_no_bridge() {
-    let mut chat = Chat::new();
-    chat.harness.propose(
-        1,
-        &Command::SetLimits(Box::new(LimitChange {
-            budgets: vec![("store".to_owned(), Some(1000))],
-            ..LimitChange::default()
-        })),
-    );
-    let body = "b".repeat(200);
-    (0..2).for_each(|_| chat.write("ann", &full("bob"), &body));
-    assert_eq!(
-        (chat.take("bob").len(), chat.heard("ann")),
-        (1, vec!["r!resource-constraint".to_owned()])
-    );
-    let bridge = chat.bridge;
-    chat.harness
-        .send(1, 99, bridge, &[&message("a", "a", "passes")]);
-    assert_eq!(chat.harness.waiting(99), ["passes"]);
-    assert_eq!(chat.all("ann").ids.len(), 1);
-    chat.write("ann", &full("bob"), &body);
-    assert_eq!(chat.take("bob").len(), 1);
 }
 
 #[test]

@@ -1,0 +1,141 @@
+//! Finds a store that answers a query: that of this node, or else that of another member.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::Semaphore;
+use tokio::time::{Instant, sleep, timeout, timeout_at};
+use xmpp_core::modules::store::{Answer, Collection, Failure, Query, journal};
+use xmpp_store::{Database, Error, QUERY_TIME};
+
+use super::external::External;
+use super::{Store, blocking};
+
+/// How long a query looks for a store that answers. A request for a file must get its status before `limits.handshake_timeout` ends it.
+pub(super) const PATIENCE: Duration = Duration::from_secs(8);
+/// How long a query waits for one store to reach its cursor.
+pub(super) const CATCH_UP: Duration = Duration::from_secs(1);
+/// How long one store has for a query, with the wait for its cursor and for a thread.
+pub(super) const ATTEMPT: Duration = CATCH_UP
+    .saturating_add(QUERY_TIME)
+    .saturating_add(Duration::from_secs(1));
+/// The pause after no store has answered.
+const RETRY: Duration = Duration::from_millis(100);
+
+impl Store {
+    /// Answers a query with all records up to `cursor`, by this node's store or else by that of another member.
+    ///
+    /// # Errors
+    /// As [`xmpp_core::modules::store::Model::query`], and [`Failure::Unavailable`] if no store has answered within 8 s.
+    pub async fn query(&self, cursor: u64, query: Query) -> Answer {
+        self.query_until(cursor, &query, Instant::now() + PATIENCE)
+            .await
+    }
+
+    pub(super) async fn query_until(&self, cursor: u64, query: &Query, end: Instant) -> Answer {
+        let attempts = async {
+            loop {
+                if let Some(answer) = self.query_here(cursor, query).await {
+                    return ("local", answer);
+                }
+                if let Some(answer) = self.query_elsewhere(cursor, query).await {
+                    return ("remote", answer);
+                }
+                sleep(RETRY).await;
+            }
+        };
+        let (by, answer) = timeout_at(end, attempts)
+            .await
+            .unwrap_or(("", Err(Failure::Unavailable)));
+        self.metrics
+            .store
+            .count_lookup(if answer == Err(Failure::Unavailable) {
+                "unavailable"
+            } else {
+                by
+            });
+        answer
+    }
+
+    pub(super) async fn query_here(&self, cursor: u64, query: &Query) -> Option<Answer> {
+        let lane = match query {
+            _ if !query.words.is_empty() => &self.lanes.searches,
+            _ if query.limit == 0 || query.peer.is_some() => &self.lanes.scans,
+            _ => &self.lanes.pages,
+        };
+        let attempt = async {
+            let external = self.plan().present.clone();
+            match &external {
+                Some(external) => drop(self.catch_up_external(external, cursor).await?),
+                None if self.is_spared(query.collection, cursor) => {}
+                None => self.catch_up(cursor).await?,
+            }
+            let query = query.clone();
+            self.read(external, lane, move |database| database.query(&query))
+                .await
+        };
+        timeout(ATTEMPT, attempt).await.ok()?
+    }
+
+    /// Whether the store is full, but lacks no record of this collection up to `cursor`.
+    fn is_spared(&self, collection: Collection, cursor: u64) -> bool {
+        let (erased, written) = (self.lock().erased_ahead, *self.written.borrow());
+        erased.is_some_and(|erased| {
+            journal(&self.applied.router()).spares(collection, (written, cursor), erased)
+        })
+    }
+
+    /// Waits briefly until the database has the records up to `cursor`; `None` if it will not have them soon.
+    pub(super) async fn catch_up(&self, cursor: u64) -> Option<()> {
+        let is_behind = *self.written.borrow() < cursor;
+        {
+            let shared = self.lock();
+            if shared.is_slow() || (is_behind && shared.obstacle.is_some()) {
+                return None;
+            }
+        }
+        let (mut end, mut written) = (self.applied.journal_end(), self.written.subscribe());
+        let caught_up = async {
+            // The asking member may have applied more than this one.
+            end.wait_for(|end| *end >= Some(cursor)).await.ok()?;
+            self.hurry.notify_one();
+            written
+                .wait_for(|written| *written >= cursor)
+                .await
+                .ok()
+                .map(drop)
+        };
+        if is_behind {
+            timeout(CATCH_UP, caught_up).await.ok()?
+        } else {
+            Some(())
+        }
+    }
+
+    /// Calls this database, or else the embedded one, on a thread of this lane; `None` if that fails.
+    pub(super) async fn read<T: Send + 'static>(
+        &self,
+        external: Option<Arc<External>>,
+        lane: &Arc<Semaphore>,
+        work: impl FnOnce(&dyn Database) -> Result<T, Error> + Send + 'static,
+    ) -> Option<T> {
+        let permit = Arc::clone(lane).acquire_owned().await.ok()?;
+        if let Some(external) = external {
+            return external
+                .read(move |database| (work(database), permit).0)
+                .await;
+        }
+        let database = self.lock().database.clone()?;
+        // The thread keeps the permit, also if nobody waits for it any more.
+        let result = blocking(move || (work(&*database), permit).0).await;
+        result.inspect_err(|error| self.note_read_error(error)).ok()
+    }
+
+    pub(super) fn note_read_error(&self, error: &Error) {
+        tracing::debug!(%error, "the store cannot be read");
+        if let Error::Damaged(_) = error {
+            self.note_damage(error);
+            self.hurry.notify_one();
+        }
+    }
+}
