@@ -50,7 +50,7 @@ class Nodes(Trio):
         return int((host.directory / "data/lock").read_text())
 
     def kill(self, host: Host) -> None:
-        os.kill(self.pid(host), signal.SIGKILL)
+        self.processes[host.name].kill()
         self.stop(host)
 
     def end(self) -> None:
@@ -268,7 +268,7 @@ async def test_failed_stores_stop_no_bridge_and_keep_the_last_complete_one_from_
         assert await archive(await nodes.login(bob, host)) == ["kept"]
     with pytest.raises(AssertionError, match="too few complete stores would remain"):
         nodes.ask(full, "remove_member", {"member": {"name": leader.name}})
-    assert "may be the last complete one" in leader.run(nodes.binaries / "xmpp", "--dir", leader.directory, "reset", "--yes").stderr
+    assert "may be the last complete one" in leader.run(nodes.binaries / "xmpp", "--node", leader.directory, "reset", "--yes").stderr
 
     (broken.directory / "volume").mkdir()
     nodes.configure(full)
