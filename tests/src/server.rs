@@ -84,6 +84,7 @@ impl Server {
             ..Upload::default()
         };
         let chat = Request::SetChat(Box::new(Chat {
+            archive_daily_bytes: Some(1 << 40),
             upload: Some(upload),
             ..Chat::default()
         }));
