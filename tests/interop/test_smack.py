@@ -2,7 +2,8 @@
 
 What they find must be what `smack/expected.txt` says: a line a test that does not pass, with the reason. A failure that is not
 listed, and a listed one that passes, fails the run. Everything that Smack has is run, also for extensions that are not offered, but
-for its NIO connections: they hang at times in a handshake of their own against any server that answers at once.
+for its NIO connections: they hang at times in a handshake of their own against any server that answers at once. One test of files by
+SOCKS5 is left out too, see Judge.java.
 """
 
 import os
@@ -19,8 +20,14 @@ HERE = Path(__file__).parent / "smack"
 PASSWORD = "correct horse"
 #: Seconds of all of them; they take about 60.
 CEILING = 300
-#: The optimising compiler of Java takes more time than it saves in so short a run.
-QUICK_START = "-XX:TieredStopAtLevel=1"
+#: The optimising compiler of Java and its parallel collector take more time than they save in so short a run.
+QUICK_START = "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"
+
+#: Classes that must not go missing: those that run alone, and those of archive, upload and PEP.
+OFFERED = (
+    "EntityCaps", "SoftwareInfo", "MessageEncryption", "OmemoMamDecryption", "ReadOnlyDevice", "SessionRenegotiation",
+    "MamIntegration", "HttpFileUpload", "Mood", "UserTune", "Geolocation", "OXInstantMessaging", "OXSecretKeyBackup",
+)
 
 #: A cluster keeps its store for ever, so these tests have one of their own.
 demo = pytest.fixture(scope="module")(conftest.demo.__wrapped__)
@@ -51,7 +58,7 @@ def test_smack_finds_what_is_expected(cluster, rooms, tmp_path, record_property)
     }
     properties = [f"-D{key}={value}" for key, value in options.items()]
     nodes = ["%s:%d" % node.client for node in cluster.nodes]
-    command = ["java", QUICK_START, f"-Duser.home={tmp_path}", "-cp", path, *properties, "Judge", cluster.ca, *nodes]
+    command = ["java", *QUICK_START, f"-Duser.home={tmp_path}", "-cp", path, *properties, "Judge", cluster.ca, *nodes]
     with (tmp_path / "smack.log").open("w+") as log:
         done = subprocess.run(command, stdout=log, stderr=subprocess.STDOUT, timeout=CEILING, env={**os.environ, "LANG": "C.UTF-8"})
         log.seek(0)
@@ -63,7 +70,7 @@ def test_smack_finds_what_is_expected(cluster, rooms, tmp_path, record_property)
             _, verdict, test, *reason = line.split(" ", 3)
             found[test] = (verdict, " ".join(reason))
     assert len(found) >= 50, "all of them were run"
-    assert "EntityCapsTest.testEntityCaps" in found, "so was the second pass"
+    assert [name for name in OFFERED if not any(test.startswith(name) for test in found)] == [], "so were these"
     allowed = expected()
     surprises = [
         f"{verdict} {test} {reason}" for test, (verdict, reason) in found.items() if verdict not in allowed.get(test, {"passed"})
@@ -71,7 +78,8 @@ def test_smack_finds_what_is_expected(cluster, rooms, tmp_path, record_property)
     surprises += [f"not run: {test}" for test in allowed if test not in found]
     assert not surprises, "\n".join(surprises)
     counts = {verdict: sum(1 for other, _ in found.values() if other == verdict) for verdict in ("passed", "failed")}
-    record_property("note", f"{counts['passed']} of Smack's pass, {counts['failed']} fail by faults of its own")
+    faults = f", {counts['failed']} fail by faults of its own" if counts["failed"] else ""
+    record_property("note", f"{counts['passed']} of Smack's pass{faults}")
 
 
 def play(cluster: Cluster, program: str, *more: str) -> None:
@@ -79,7 +87,7 @@ def play(cluster: Cluster, program: str, *more: str) -> None:
     for name in ("romeo", "juliet"):
         cluster.user(name, PASSWORD)
     nodes = ["%s:%d" % node.client for node in cluster.nodes]
-    foreign.run("java", QUICK_START, "-cp", foreign.maven(HERE), program, cluster.ca, cluster.domain, PASSWORD, *nodes, *more)
+    foreign.run("java", *QUICK_START, "-cp", foreign.maven(HERE), program, cluster.ca, cluster.domain, PASSWORD, *nodes, *more)
 
 
 @pytest.mark.judge("Smack")

@@ -35,9 +35,11 @@ import org.junit.jupiter.api.function.Executable;
 public final class Judge {
     /** They subscribe once, before their tests. So each gets a run, and with it accounts, of its own, whose contacts stay. */
     private static final String[] KEEP_CONTACTS = {
-        "EntityCapsTest", "SoftwareInfoIntegrationTest",
-        "MessageEncryptionIntegrationTest", "OmemoMamDecryptionTest", "ReadOnlyDeviceIntegrationTest", "SessionRenegotiationIntegrationTest",
+        "caps.EntityCapsTest", "softwareInfo.SoftwareInfoIntegrationTest", "omemo.MessageEncryptionIntegrationTest",
+        "omemo.OmemoMamDecryptionTest", "omemo.ReadOnlyDeviceIntegrationTest", "omemo.SessionRenegotiationIntegrationTest",
     };
+    /** Its file goes from client to client by SOCKS5, past the server. Without Smack's local proxy, it only waits for its timeout. */
+    private static final String NEEDS_SOCKS5 = "FileTransferIntegrationTest.fileTransferTest";
     private static final Logger FRAMEWORK = Logger.getLogger(SmackIntegrationTestFramework.class.getName());
 
     public static void main(String[] arguments) throws Exception {
@@ -58,14 +60,17 @@ public final class Judge {
             leftovers.await();
             leftovers.removeContacts();
         });
-        System.setProperty("sinttest.disabledTests", String.join(",", KEEP_CONTACTS));
+        String later = Arrays.stream(KEEP_CONTACTS).map(name -> name.split("\\.")[1]).collect(Collectors.joining(","));
+        System.setProperty("sinttest.disabledTests", later + "," + NEEDS_SOCKS5);
         run(arguments);
         System.clearProperty("sinttest.disabledTests");
 
         beforeEachTest(leftovers::await);
         OrderlyConnection.beforeQuery = () -> Assertions.assertDoesNotThrow(leftovers::await);
         for (String alone : KEEP_CONTACTS) {
-            System.setProperty("sinttest.enabledTests", alone);
+            String[] name = alone.split("\\.");
+            System.setProperty("sinttest.testPackages", "org.jivesoftware.smackx." + name[0]); // a search of all takes a second
+            System.setProperty("sinttest.enabledTests", name[1]);
             run(arguments);
         }
         System.exit(0); // threads of connections may be left
@@ -93,6 +98,7 @@ public final class Judge {
             builder.setHost(node.substring(0, colon));
             builder.setPort(Integer.parseInt(node.substring(colon + 1)));
             builder.setCustomX509TrustManager(trust);
+            builder.setSocketFactory(new PromptSockets());
         };
         // No property is there for ports and authorities of certificates.
         Field field = Configuration.class.getField("configurationApplier");

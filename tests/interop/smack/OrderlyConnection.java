@@ -10,6 +10,9 @@ import org.jivesoftware.smack.SmackException.NotConnectedException;
 import org.jivesoftware.smack.filter.AndFilter;
 import org.jivesoftware.smack.filter.PresenceTypeFilter;
 import org.jivesoftware.smack.filter.StanzaFilter;
+import org.jivesoftware.smack.iqrequest.AbstractIqRequestHandler;
+import org.jivesoftware.smack.iqrequest.IQRequestHandler;
+import org.jivesoftware.smack.packet.IQ;
 import org.jivesoftware.smack.packet.Presence;
 import org.jivesoftware.smack.packet.Stanza;
 import org.jivesoftware.smack.packet.TopLevelStreamElement;
@@ -17,6 +20,8 @@ import org.jivesoftware.smack.tcp.XMPPTCPConnection;
 import org.jivesoftware.smack.tcp.XMPPTCPConnectionConfiguration;
 import org.jivesoftware.smackx.mam.element.MamQueryIQ;
 import org.jivesoftware.smackx.muc.filter.MUCUserStatusCodeFilter;
+import org.jivesoftware.smackx.omemo.OmemoManager;
+import org.jivesoftware.smackx.si.packet.StreamInitiation;
 
 /**
  * Smack's connection, with its threads in the order that its tests take for granted: when a call returns with an answer, the
@@ -37,6 +42,7 @@ public final class OrderlyConnection extends XMPPTCPConnection {
     /** The newest first: where two work together, the older one wakes the caller, who then reads the other. */
     private final Deque<StanzaCollector> collectors = new ConcurrentLinkedDeque<>();
     private final ThreadLocal<Stanza> reading = new ThreadLocal<>();
+    private volatile StanzaListener omemoListener;
 
     public OrderlyConnection(XMPPTCPConnectionConfiguration configuration) {
         super(configuration);
@@ -82,6 +88,39 @@ public final class OrderlyConnection extends XMPPTCPConnection {
         }
     }
 
+    @Override
+    public void addAsyncStanzaListener(StanzaListener listener, StanzaFilter filter) {
+        if (isOfOmemo(listener)) {
+            omemoListener = listener;
+        }
+        super.addAsyncStanzaListener(listener, filter);
+    }
+
+    /**
+     * OmemoManager.stopStanzaAndPEPListeners() names its listener by a new method reference, which removes nothing. The listener would
+     * then use up the key of a message that a test wants to decrypt from the archive.
+     */
+    @Override
+    public boolean removeAsyncStanzaListener(StanzaListener listener) {
+        return super.removeAsyncStanzaListener(isOfOmemo(listener) ? omemoListener : listener);
+    }
+
+    /** Smack's test receives a file inside the handler of its offer, behind which the request that opens the stream would wait. */
+    @Override
+    public IQRequestHandler registerIQRequestHandler(IQRequestHandler handler) {
+        if (!handler.getNamespace().equals(StreamInitiation.NAMESPACE)) {
+            return super.registerIQRequestHandler(handler);
+        }
+        return super.registerIQRequestHandler(
+            new AbstractIqRequestHandler(handler.getElement(), handler.getNamespace(), handler.getType(), handler.getMode()) {
+                @Override
+                public IQ handleIQRequest(IQ offer) {
+                    asyncGo(() -> handler.handleIQRequest(offer));
+                    return null; // The receiver answers when it accepts the file.
+                }
+            });
+    }
+
     /** Only filters are run by the thread that sends, so the listener becomes a part of its filter. */
     @Override
     public void addStanzaSendingListener(StanzaListener listener, StanzaFilter filter) {
@@ -109,6 +148,10 @@ public final class OrderlyConnection extends XMPPTCPConnection {
     /** Smack calls this after writing, when the answer may be there already. */
     @Override
     protected void firePacketSendingListeners(TopLevelStreamElement element) {}
+
+    private static boolean isOfOmemo(StanzaListener listener) {
+        return listener != null && listener.getClass().getNestHost() == OmemoManager.class;
+    }
 
     private static boolean matches(StanzaFilter filter, Stanza stanza) {
         return filter == null || filter.accept(stanza);
