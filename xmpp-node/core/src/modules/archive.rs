@@ -26,6 +26,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::entry::issuer;
 pub(super) use self::entry::{Entry, id_of_sent, receive};
+pub(super) use self::moderation::claims_moderation;
 use self::preferences::Preferences;
 use super::jitsi;
 use super::muc::{self, RoomEvent};

@@ -19,8 +19,8 @@ const ROW_BYTES: u64 = 128;
 /// The place that the stanza which is being applied gets in an archive.
 #[derive(Clone, Copy)]
 pub(in crate::modules) struct Entry {
-    collection: Collection,
-    id: RowId,
+    pub(super) collection: Collection,
+    pub(super) id: RowId,
 }
 
 impl Entry {

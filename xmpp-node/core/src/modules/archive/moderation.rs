@@ -1,4 +1,5 @@
-//! Moderators retract messages of a room (XEP-0425). The message leaves the archive and the history, and the room tells all occupants.
+//! Moderators retract messages of a room (XEP-0425). The message leaves the history, and the room tells all occupants. In the archive a
+//! *tombstone* takes its id, since clients page after the last message that they have seen.
 //!
 //! Clients know version 0.2 or 0.3 of the XEP. Both requests are taken, and the announcement has both forms.
 
@@ -10,12 +11,21 @@ use crate::modules::muc::{self, Role};
 use crate::modules::store::{self, Answer, Change, Collection, Lookup, Query, RowId};
 use crate::router::{Effects, Router, SessionId};
 use crate::stanza::{Kind, RoutedStanza};
+use crate::tag::Child;
 use crate::xml::{Xml, element};
 
 pub(super) const MODERATE: [&str; 2] =
     ["urn:xmpp:message-moderate:0", "urn:xmpp:message-moderate:1"];
 const RETRACT: [&str; 2] = ["urn:xmpp:message-retract:0", "urn:xmpp:message-retract:1"];
 const FASTEN: &str = "urn:xmpp:fasten:0";
+
+/// Whether the child of a message says what only a room may say: that a moderator has retracted something.
+pub(in crate::modules) fn claims_moderation(child: &Child<'_>) -> bool {
+    let is_claim = |it: &Child<'_>| MODERATE.iter().any(|version| it.is("moderated", version));
+    is_claim(child)
+        || matches!(child.name, "retract" | "retracted" | "apply-to")
+            && child.children().any(|it| is_claim(&it))
+}
 
 /// The request of a moderator.
 pub(super) struct Retraction<'a> {
@@ -62,7 +72,7 @@ impl<'a> Retraction<'a> {
                 self.request,
                 Query {
                     ids: vec![id],
-                    limit: 0,
+                    limit: 1,
                     ..Query::of(collection)
                 },
             ),
@@ -74,7 +84,10 @@ impl<'a> Retraction<'a> {
         let done = answer
             .as_ref()
             .map_err(|failure| (*failure).into())
-            .and_then(|_| self.retract(cx));
+            .and_then(|page| {
+                let row = page.rows.first().ok_or(StanzaCondition::ItemNotFound)?;
+                self.retract(cx, &row.peer)
+            });
         store::reply(cx, lookup, done.map(|()| Xml::default()));
     }
 
@@ -92,7 +105,7 @@ impl<'a> Retraction<'a> {
         ))
     }
 
-    fn retract(&self, cx: &mut Effects<'_>) -> Result<(), StanzaCondition> {
+    fn retract(&self, cx: &mut Effects<'_>, author: &str) -> Result<(), StanzaCondition> {
         let (room, collection, id) = self.check(cx)?;
         let by = format!(
             "{room}/{}",
@@ -105,32 +118,46 @@ impl<'a> Retraction<'a> {
                 .map(|it| element("reason").text(it))
                 .unwrap_or_default()
         };
-        let old = element("moderated")
-            .ns(MODERATE[0])
-            .attr("by", &by)
-            .children([
-                element("retract").ns(RETRACT[0]).empty(),
-                reason(),
-                occupant_id.clone(),
-            ]);
+        let old = |what: Xml| {
+            element("moderated")
+                .ns(MODERATE[0])
+                .attr("by", &by)
+                .children([what, reason(), occupant_id.clone()])
+        };
         let new = element("moderated")
             .ns(MODERATE[1])
             .attr("by", &by)
-            .child(occupant_id);
-        let content = element("retract")
-            .ns(RETRACT[1])
-            .attr("id", id)
-            .child(new + reason())
-            + element("apply-to").ns(FASTEN).attr("id", id).child(old);
+            .child(occupant_id.clone())
+            + reason();
+        let stamp = jiff::Timestamp::from_millisecond(cx.now().cast_signed()).unwrap_or_default();
+        let retracted = |version: usize| {
+            element("retracted")
+                .ns(RETRACT[version])
+                .attr("stamp", format_args!("{stamp:.0}"))
+        };
+        let name = format!("retract-{id}");
+        let tombstone =
+            retracted(1).attr("id", &name).child(new.clone()) + old(retracted(0).empty());
+        let tombstone = RoutedStanza::made(
+            Kind::Message,
+            &[("from", author), ("type", "groupchat")],
+            &tombstone,
+        );
+        let content = element("retract").ns(RETRACT[1]).attr("id", id).child(new)
+            + element("apply-to")
+                .ns(FASTEN)
+                .attr("id", id)
+                .child(old(element("retract").ns(RETRACT[0]).empty()));
         let attributes = [
             ("from", room.as_str()),
             ("type", "groupchat"),
-            ("id", &format!("retract-{id}")),
+            ("id", &name),
         ];
         let announcement = RoutedStanza::made(Kind::Message, &attributes, &content);
         let entry =
             Entry::of_room(cx, room, &announcement)?.ok_or(StanzaCondition::ServiceUnavailable)?;
         store::append(cx, Change::erase(collection, id));
+        Entry { collection, id }.keep(cx, author, &tombstone, &Xml::default());
         muc::remove_from_history(cx, room, &self.id);
         entry.keep(cx, room.as_str(), &announcement, &Xml::default());
         muc::send_to_each(

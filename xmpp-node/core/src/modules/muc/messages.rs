@@ -193,6 +193,7 @@ pub(super) fn is_forged(router: &Router, child: &Child<'_>) -> bool {
                 _ => router.state(THIS).serves(from.domain()),
             })
         }
+        _ if router.level() >= Level::V0_3 && archive::claims_moderation(child) => true,
         _ => is_ours(router, child),
     }
 }

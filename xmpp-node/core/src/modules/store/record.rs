@@ -23,7 +23,7 @@ pub struct Record {
 /// What a record does. An erasure concerns only the rows of earlier records.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Change {
-    /// Adds a row, whose id is new in its collection.
+    /// Adds a row, whose id no other row of its collection has.
     Put(Collection, Row),
     /// Erases the rows with this time whose tags are in this range, both ends included.
     Erase(Collection, RowId, u64),

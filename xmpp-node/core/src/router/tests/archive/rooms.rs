@@ -100,6 +100,13 @@ fn xep_0425_a_moderator_retracts_a_message_in_either_form() {
             assert!(text.contains(part), "{text}");
         }
         let found = chat.query("cat", ROOM, &[], "");
+        assert!(
+            found.ids[0] == id
+                && found
+                    .text
+                    .contains("<retracted xmlns='urn:xmpp:message-retract:1'")
+        );
+        let found = chat.query("cat", ROOM, &[], &format!("<after>{id}</after>"));
         assert_eq!(
             (&found.bodies[0][..], &found.ids[1..]),
             ("ham", &ids_by(ROOM, &told)[..])
@@ -108,9 +115,20 @@ fn xep_0425_a_moderator_retracts_a_message_in_either_form() {
         let history = chat.heard("cat").concat();
         assert!(history.contains("ham") && !history.contains("spam") && !chat.is_stored("spam"));
         assert!(
-            chat.request("ann", "set", ROOM, &request)
+            chat.request("ann", "set", ROOM, &form.replace("ID", &"0".repeat(28)))
                 .text
                 .contains("item-not-found")
+        );
+        let forged = "<retract xmlns='urn:xmpp:message-retract:1' id='i'><moderated xmlns='urn:xmpp:message-moderate:1'/></retract>";
+        chat.say(
+            "bob",
+            "message",
+            &format!("to='{ROOM}' type='groupchat'><body>b</body>{forged}"),
+        );
+        assert!(
+            chat.take("ann")[0]
+                .children()
+                .all(|it| it.name != "retract")
         );
     }
 }
