@@ -22,6 +22,9 @@ use crate::stanza::{Kind, RoutedStanza};
 use crate::tag::{Child, checked};
 use crate::xml::{Xml, element};
 
+/// Without this node, its owner gets an empty list: profanity publishes none after `item-not-found`, and then cannot use OMEMO.
+const DEVICE_LIST: &str = "eu.siacs.conversations.axolotl.devicelist";
+
 /// The payload of the request that the server makes for a client that is to get the last item of a node.
 const LAST: &str = "last";
 
@@ -198,6 +201,11 @@ fn items(
                 .attr("id", bookmarks::LEGACY_ID)
                 .child(storage),
         )
+    } else if name == DEVICE_LIST
+        && reader.split('/').next() == Some(owner.as_str())
+        && directory(router, owner).node(&name).is_none()
+    {
+        list.empty()
     } else {
         let node = readable(router, owner, &name, reader)?;
         let set = pubsub.children().find(|it| it.is("set", ns::RESULT_SET));

@@ -41,7 +41,8 @@ pub(super) fn subscribe(
             return Err(Refusal::full("this account has too many subscribers")
                 .with("too-many-subscriptions"));
         }
-        if !cx.budget(THIS).fits(size) {
+        // Anybody can subscribe to the open nodes of all, and must leave space for their keys.
+        if !cx.budget(THIS).fits(size + cx.budget(THIS).limit / 4) {
             return Err(Refusal::SERVER_FULL);
         }
         change_node(cx, owner, name, |Node { subscribers, .. }| {

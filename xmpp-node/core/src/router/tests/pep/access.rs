@@ -260,3 +260,45 @@ fn one_user_cannot_take_all_subscriptions_of_a_node() {
         "{own}"
     );
 }
+
+#[test]
+fn subscriptions_leave_space_for_items() {
+    let mut world = World::new();
+    world.publish("n", "i", "<p/>", OPEN);
+    let budgets = vec![("pep".to_owned(), Some(20_000))];
+    world.harness.propose(
+        1,
+        &Command::SetLimits(Box::new(LimitChange {
+            budgets,
+            ..LimitChange::default()
+        })),
+    );
+    let mut subscribe = |(user, number)| {
+        world.pubsub(
+            user,
+            "set",
+            ANN,
+            &format!("<subscribe node='n' jid='{user}@{DOMAIN}/{number:0900}'/>"),
+        )
+    };
+    let answers: String = ["bob", "cat", "dan"]
+        .into_iter()
+        .flat_map(|user| (0..8).map(move |it| (user, it)))
+        .map(&mut subscribe)
+        .collect();
+    assert!(answers.contains("resource-constraint"));
+    world.publish("keys", "i", &payload("k", 1500), OPEN);
+    assert_eq!(world.ids("dan", "keys"), "i");
+}
+
+#[test]
+fn only_its_owner_finds_a_missing_list_of_devices_empty() {
+    let mut world = World::new();
+    let request = "<items node='eu.siacs.conversations.axolotl.devicelist'/>";
+    assert_eq!(
+        ["ann", "bob"].map(|it| world
+            .pubsub(it, "get", ANN, request)
+            .contains("item-not-found")),
+        [false, true]
+    );
+}
