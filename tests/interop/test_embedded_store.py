@@ -8,7 +8,7 @@ import signal
 import tempfile
 from collections.abc import Awaitable, Callable, Iterable, Iterator
 from contextlib import ExitStack
-from itertools import count
+from itertools import count, product
 from pathlib import Path
 
 import pytest
@@ -205,18 +205,27 @@ async def test_all_members_are_replaced_under_traffic_and_nothing_is_missing(nod
             assert await archive(await nodes.login(user, host)) == sent
 
 
-async def test_a_damaged_file_is_set_aside_and_filled_again(nodes: Nodes) -> None:
+async def test_damaged_rows_are_mended_on_all_members_and_a_damaged_file_is_filled_again(nodes: Nodes) -> None:
     ann, bob = nodes.users()
-    await say(await nodes.login(ann, nodes.hosts[0]), bob, ["before", "needle", "after"])
+    bodies = [f"needle-{name}" for name in NAMES]
+    await say(await nodes.login(ann, nodes.hosts[0]), bob, bodies)
     await aside(nodes.settle)
-    host = (await aside(nodes.leader))[-1]
-    nodes.stop(host)
-    file = host.directory / "data/store/store.sqlite"
-    assert b"needle" in file.read_bytes()
-    file.write_bytes(file.read_bytes().replace(b"needle", b"noodle"))
-    await aside(nodes.start, host)
-    await aside(nodes.leader)
-    assert await archive(await nodes.login(bob, host)) == ["before", "needle", "after"]
+
+    def damage(host: Host, old: bytes) -> None:
+        nodes.stop(host)
+        file = host.directory / "data/store/store.sqlite"
+        assert old in file.read_bytes()
+        file.write_bytes(file.read_bytes().replace(old, b"noodle" + old[6:]))
+        nodes.start(host)
+        nodes.leader()
+
+    for host, body in zip(nodes.hosts, bodies, strict=True):
+        await aside(damage, host, body.encode())
+    for user, host in product((ann, bob), nodes.hosts):
+        assert await archive(await nodes.login(user, host)) == bodies
+    await eventually(lambda: not nodes.with_text("noodle"), "the damaged rows are gone", 30)
+    await aside(damage, host, b"SQLite format 3")
+    assert await archive(await nodes.login(bob, host)) == bodies
     await eventually(lambda: not nodes.with_text("noodle"), "the damaged file is gone", 30)
     await aside(nodes.settle)
     assert any(path.startswith(f"{host.name}/data/store") for path in nodes.with_text("needle"))

@@ -24,6 +24,7 @@ mod remote;
 mod trimming;
 mod writer;
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -49,6 +50,9 @@ use crate::sealing::SealingKey;
 
 /// A store is slow while one call of its writer has taken so long, or the writer has been behind for so long.
 const SLOW: Duration = Duration::from_secs(5);
+
+/// The most damaged rows that wait to be mended.
+const BAD_ROWS: usize = 256;
 
 /// See the module documentation.
 pub struct Store {
@@ -79,6 +83,8 @@ struct Shared {
     obstacle: Option<(StoreState, String)>,
     /// What was found to be damaged. The store is used until a complete member can replace it.
     damage: Option<String>,
+    /// The numbers of damaged rows, and whether the last attempt to fetch each from another member has failed.
+    bad_rows: BTreeMap<u64, bool>,
     /// When the writer's present call began.
     busy_since: Option<Instant>,
     /// Since when each batch has left records behind.
@@ -176,6 +182,17 @@ impl Store {
         let shared = self.lock();
         let (state, cause) = match (&shared.obstacle, &shared.damage, shared.busy_since) {
             (_, Some(damage), _) => (StoreState::Failed, Some(damage.clone())),
+            _ if let Some((number, _)) =
+                shared.bad_rows.iter().find(|(_, has_failed)| **has_failed) =>
+            {
+                (
+                    StoreState::Failed,
+                    Some(format!(
+                        "{}, and no reachable member has it",
+                        Error::Row(*number)
+                    )),
+                )
+            }
             (_, _, Some(since)) if shared.is_slow() => {
                 let seconds = since.elapsed().as_secs();
                 (
@@ -268,6 +285,15 @@ impl Other {
 }
 
 impl Shared {
+    /// Returns false if there are so many that the whole file must be replaced.
+    fn note_bad_row(&mut self, number: u64) -> bool {
+        let fits = self.bad_rows.len() < BAD_ROWS;
+        if fits {
+            self.bad_rows.entry(number).or_default();
+        }
+        fits
+    }
+
     fn is_slow(&self) -> bool {
         self.busy_since.is_some_and(|since| since.elapsed() >= SLOW)
     }

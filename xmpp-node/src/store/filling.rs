@@ -3,6 +3,7 @@
 //! Every store is a prefix of the same records. So any member that is further will do, also one that is not complete, and the source
 //! may change between two pages. If none is further, the records are lost unless a member returns. Only an administrator gives them up.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::Instant;
@@ -16,6 +17,33 @@ use super::writer::{RETRY, Writer};
 const GAP_AFTER: Duration = RETRY.saturating_mul(5);
 
 impl Writer<'_> {
+    /// Fetches the damaged rows from other members. Each may have other bad rows, so to replace whole files could lose all copies.
+    pub(super) async fn mend(&mut self) -> Result<(), Error> {
+        let store = self.store;
+        let numbers: Vec<u64> = store.lock().bad_rows.keys().copied().collect();
+        'rows: for number in numbers {
+            for source in store.others() {
+                if let Some(batch) = store
+                    .read_elsewhere(source.id, number.saturating_sub(1), number)
+                    .await
+                {
+                    let database = Arc::clone(&self.database);
+                    store.work(move || database.replace(&batch)).await?;
+                    warn!(
+                        number,
+                        from = source.name,
+                        "a damaged row of the store is replaced"
+                    );
+                    store.lock().bad_rows.remove(&number);
+                    self.purge_at.get_or_insert_with(Instant::now);
+                    continue 'rows;
+                }
+            }
+            store.lock().bad_rows.insert(number, true);
+        }
+        Ok(())
+    }
+
     /// Fetches and writes one page of the records up to `trimmed`. Returns whether the cursor has advanced.
     pub(super) async fn fill(&mut self, trimmed: u64) -> Result<bool, Error> {
         let (store, after) = (self.store, self.written);

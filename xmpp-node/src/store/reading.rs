@@ -133,9 +133,11 @@ impl Store {
 
     pub(super) fn note_read_error(&self, error: &Error) {
         tracing::debug!(%error, "the store cannot be read");
-        if let Error::Damaged(_) = error {
-            self.note_damage(error);
-            self.hurry.notify_one();
+        match error {
+            Error::Row(number) if self.lock().note_bad_row(*number) => {}
+            Error::Row(_) | Error::Damaged(_) => self.note_damage(error),
+            _ => return,
         }
+        self.hurry.notify_one();
     }
 }

@@ -34,11 +34,11 @@ pub(super) const RETRY: Duration = Duration::from_secs(1);
 /// See the module documentation.
 pub(super) struct Writer<'a> {
     pub(super) store: &'a Store,
-    database: Arc<dyn Database>,
+    pub(super) database: Arc<dyn Database>,
     pub(super) written: u64,
     synced: (u64, Instant),
     /// When to delete rows next; `None` if there are none to delete.
-    purge_at: Option<Instant>,
+    pub(super) purge_at: Option<Instant>,
     purged_at: Instant,
     /// Whether a damaged file may wait to be deleted.
     has_aside: bool,
@@ -79,6 +79,7 @@ pub(super) async fn run(store: &Store) {
                     store.written.send_replace(0);
                     let mut shared = store.lock();
                     (shared.damage, shared.synced) = (None, 0);
+                    shared.bad_rows.clear();
                     continue;
                 }
                 Err(error) => warn!(%error, "the damaged store cannot be set aside"),
@@ -146,6 +147,7 @@ impl<'a> Writer<'a> {
             Err(trimmed) => self.fill(trimmed).await?,
         };
         self.erase_ahead().await?;
+        self.mend().await?;
         if self.synced.0 < self.written && self.is_sync_due(began) {
             self.sync().await?;
         }
@@ -293,7 +295,10 @@ impl<'a> Writer<'a> {
     async fn wait(&self) {
         let (is_hindered, is_damaged) = {
             let shared = self.store.lock();
-            (shared.obstacle.is_some(), shared.damage.is_some())
+            (
+                shared.obstacle.is_some(),
+                shared.damage.is_some() || !shared.bad_rows.is_empty(),
+            )
         };
         let records = async {
             if self.synced.0 == self.written && !is_hindered && !is_damaged {
@@ -347,7 +352,7 @@ impl Store {
     }
 
     /// Does work of the writer on a thread, and notes how long it takes.
-    async fn work<T: Send + 'static>(
+    pub(super) async fn work<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> Result<T, Error> + Send + 'static,
     ) -> Result<T, Error> {

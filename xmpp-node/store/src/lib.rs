@@ -41,6 +41,11 @@ pub trait Database: Send + Sync {
         Ok(false)
     }
 
+    /// Replaces the rows in the range of a batch by those of the batch. Only a database that reports [`Error::Row`] can do that.
+    fn replace(&self, _batch: &Batch) -> Result<(), Error> {
+        Err(Error::Failed("this database replaces no rows".to_owned()))
+    }
+
     /// Makes all that was written survive a power cut, and returns the cursor that does.
     fn sync(&self) -> Result<u64, Error>;
 
@@ -84,6 +89,9 @@ pub enum Error {
     /// The content is not what was written.
     #[error("the store is damaged: {0}")]
     Damaged(String),
+    /// The row of the record with this number is not what was written. [`Database::replace`] mends it.
+    #[error("row {0} of the store is damaged")]
+    Row(u64),
     /// The disk has no space.
     #[error("the store has no space: {0}")]
     Full(String),

@@ -157,6 +157,10 @@ impl Database for Sqlite {
         lock(&self.writer).erase_ahead(erasures).map(|()| true)
     }
 
+    fn replace(&self, batch: &Batch) -> Result<(), Error> {
+        lock(&self.writer).replace(batch)
+    }
+
     fn sync(&self) -> Result<u64, Error> {
         let writer = lock(&self.writer);
         // SQLite syncs only around a checkpoint, which writes everything a second time. It has no locks on the WAL, which closing

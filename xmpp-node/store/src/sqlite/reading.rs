@@ -169,14 +169,18 @@ fn place(
 const COLUMNS: &str = "time, number, collection, tag, checksum, peer, data";
 
 fn row(columns: &rusqlite::Row<'_>) -> Result<Row, Error> {
-    let (time, number, key, tag, sum, peer, data): (i64, i64, i64, i64, u32, String, Vec<u8>) =
-        columns.try_into()?;
+    let damaged = Error::Row(columns.get::<_, i64>(1)?.cast_unsigned());
+    let Ok((time, _, key, tag, sum, peer, data)) =
+        <(i64, i64, i64, i64, u32, String, Vec<u8>)>::try_from(columns)
+    else {
+        return Err(damaged);
+    };
     let id = RowId {
         time: time.cast_unsigned(),
         tag: tag_of(tag),
     };
     if checksum(key, id, &peer, &data) != sum {
-        return Err(Error::Damaged(format!("row {number} has a wrong checksum")));
+        return Err(damaged);
     }
     Ok(Row {
         id,

@@ -98,7 +98,7 @@ fn erasures_that_are_taken_ahead_free_space_and_later_have_their_whole_effect() 
 }
 
 #[test]
-fn damage_is_noticed() {
+fn damage_is_noticed_and_a_row_can_be_mended() {
     let (directory, database) = new();
     append(&database, [put(0, 1, 1, "needle")]);
     drop(database);
@@ -111,11 +111,17 @@ fn damage_is_noticed() {
     bytes[at] ^= 1;
     fs::write(&path, &bytes).expect("written");
     let database = Sqlite::open(directory.path(), "one").expect("opened");
-    assert!(matches!(
+    assert_eq!(
         database.query(&Query::of(collection(0))),
-        Err(Error::Damaged(_))
-    ));
-    assert!(matches!(database.read(0, 1), Err(Error::Damaged(_))));
+        Err(Error::Row(1))
+    );
+    assert_eq!(database.read(0, 1), Err(Error::Row(1)));
+    let (_other, sound) = new();
+    append(&sound, [put(0, 1, 1, "needle")]);
+    database
+        .replace(&sound.read(0, 1).expect("read"))
+        .expect("replaced");
+    assert_eq!(database.read(0, 1), sound.read(0, 1));
     drop(database);
     fs::write(&path, [7; 8192]).expect("written");
     assert!(matches!(

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use rusqlite::{Connection, OptionalExtension as _, TransactionBehavior, params};
-use xmpp_core::modules::store::{Change, Record};
+use rusqlite::{Connection, OptionalExtension as _, Statement, TransactionBehavior, params};
+use xmpp_core::modules::store::{Change, Collection, Record, Row};
 
 use super::{BUSY, NUMBER_BITS, Writer, checksum, content_key, cursor, key, signed, tag_key};
 use crate::{Batch, Error};
@@ -18,6 +18,8 @@ const STEP: usize = 256;
 /// The free pages that one step gives back to the file system.
 const STEP_PAGES: u32 = 1024;
 
+const INSERT: &str = "INSERT INTO rows VALUES (?, ?, ?, ?, ?, ?, ?)";
+
 impl Writer {
     pub(super) fn write(&mut self, batch: &Batch) -> Result<u64, Error> {
         let transaction = self
@@ -30,25 +32,14 @@ impl Writer {
         if batch.through <= old {
             return Ok(old);
         }
-        let mut insert =
-            transaction.prepare_cached("INSERT INTO rows VALUES (?, ?, ?, ?, ?, ?, ?)")?;
+        let mut statement = transaction.prepare_cached(INSERT)?;
         for record in batch
             .records
             .iter()
             .filter(|it| (old + 1..=batch.through).contains(&it.number))
         {
             if let Change::Put(collection, row) = &record.change {
-                let (key, id, data) = (key(*collection), row.id, &row.data.0[..]);
-                let checksum = checksum(key, id, &row.peer, data);
-                insert.execute(params![
-                    signed(record.number),
-                    key,
-                    signed(id.time),
-                    tag_key(id.tag),
-                    checksum,
-                    row.peer,
-                    data
-                ])?;
+                insert(&mut statement, record.number, *collection, row)?;
             } else {
                 self.has_remains = true;
                 let note = erase(&transaction, record)?;
@@ -57,7 +48,7 @@ impl Writer {
                     .execute(note)?;
             }
         }
-        drop(insert);
+        drop(statement);
         transaction
             .prepare_cached("UPDATE store SET cursor = ?")?
             .execute([signed(batch.through)])?;
@@ -71,6 +62,28 @@ impl Writer {
             .transaction_with_behavior(TransactionBehavior::Immediate)?;
         for record in erasures {
             erase(&transaction, record)?;
+        }
+        self.has_remains = true;
+        Ok(transaction.commit()?)
+    }
+
+    pub(super) fn replace(&mut self, batch: &Batch) -> Result<(), Error> {
+        let transaction = self
+            .connection
+            .transaction_with_behavior(TransactionBehavior::Immediate)?;
+        transaction.execute(
+            "DELETE FROM rows WHERE number > ? AND number <= ?",
+            [batch.after, batch.through].map(signed),
+        )?;
+        for record in &batch.records {
+            if let Change::Put(collection, row) = &record.change {
+                insert(
+                    &mut transaction.prepare(INSERT)?,
+                    record.number,
+                    *collection,
+                    row,
+                )?;
+            }
         }
         self.has_remains = true;
         Ok(transaction.commit()?)
@@ -101,6 +114,26 @@ impl Writer {
         self.connection.busy_timeout(BUSY)?;
         Ok(!is_busy?)
     }
+}
+
+fn insert(
+    statement: &mut Statement<'_>,
+    number: u64,
+    collection: Collection,
+    row: &Row,
+) -> Result<(), Error> {
+    let (key, id, data) = (key(collection), row.id, &row.data.0[..]);
+    let checksum = checksum(key, id, &row.peer, data);
+    statement.execute(params![
+        signed(number),
+        key,
+        signed(id.time),
+        tag_key(id.tag),
+        checksum,
+        row.peer,
+        data
+    ])?;
+    Ok(())
 }
 
 /// Hides the rows that a record erases, and returns its row for the table `erasures`. It may have been done before.
