@@ -44,7 +44,7 @@ impl Consensus {
         let others =
             others.chain(witnesses.map(|(hello, link, _)| (hello.name.clone(), Some(link))));
         let others: Vec<_> = others.collect();
-        let others = join_all(others.into_iter().map(async |(name, link)| {
+        let others = join_all(others.into_iter().map(|(name, link)| async move {
             let end = async {
                 let answer = link?.request(rpc::END, Vec::new(), PATIENCE).await.ok()?;
                 rpc::decode::<LogPosition>("end of the log", &answer).ok()

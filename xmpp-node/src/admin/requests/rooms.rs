@@ -27,15 +27,7 @@ impl Node {
         owners: &[String],
     ) -> Result<(), AdminError> {
         let domain = domain.unwrap_or_else(|| format!("conference.{}", self.settings.domain));
-        let present = self
-            .streams
-            .applied
-            .router()
-            .room_service()
-            .map(|it| it.domain.clone());
-        present
-            .iter()
-            .try_for_each(|it| self.require_unused("domain", it))?;
+        self.require_default_service_unused()?;
         let all = |field, addresses: &[String]| -> Result<Vec<Jid>, AdminError> {
             addresses.iter().map(|it| normalised(field, it)).collect()
         };
@@ -60,17 +52,19 @@ impl Node {
         }
     }
 
-    /// Ends the default service with all its rooms.
-    pub(super) async fn stop_rooms(&self) -> Result<(), AdminError> {
+    fn require_default_service_unused(&self) -> Result<(), AdminError> {
         let present = self
             .streams
             .applied
             .router()
             .room_service()
             .map(|it| it.domain.clone());
-        present
-            .iter()
-            .try_for_each(|it| self.require_unused("domain", it))?;
+        present.map_or(Ok(()), |it| self.require_unused("domain", &it))
+    }
+
+    /// Ends the default service with all its rooms.
+    pub(super) async fn stop_rooms(&self) -> Result<(), AdminError> {
+        self.require_default_service_unused()?;
         let command = Command::ServeRooms {
             domain: "",
             salt: 0,
