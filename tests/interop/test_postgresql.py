@@ -26,7 +26,7 @@ def started(net: str, count: int) -> Iterator[Nodes]:
     with ExitStack() as stack:
         stack.callback(shutil.rmtree, directory, ignore_errors=True)
         made = Nodes(directory, net)
-        stack.callback(lambda: [made.stop(host) for host in made.hosts if host.name in made.nodes])
+        stack.callback(made.end)
         for host in made.hosts:
             made.configure(host)
         for host in made.hosts[:count]:
@@ -105,10 +105,6 @@ async def talk(stream: ClientStream, to: str, sent: list[str], during: Awaitable
         await say(stream, to, bodies)
         await asyncio.wait([work], timeout=0.1)
     await work
-
-
-def pid(host: Host) -> int:
-    return int((host.directory / "data/lock").read_text())
 
 
 def stored(server: Postgres, text: str) -> int:
@@ -201,9 +197,6 @@ async def restored_is_equal(nodes: Nodes, server: Postgres | None, users: list[s
             with pytest.raises(AssertionError, match="has the store of another cluster, original"):
                 move(twin, server)
             assert stored(server, "twin") == 0
-        # A planned stop would wait for the streams.
-        for host in first, second:
-            os.kill(pid(host), signal.SIGKILL)
 
 
 async def test_the_store_moves_back_to_sqlite_and_keeps_it_when_the_log_is_applied_again(nodes: Nodes, server: Postgres) -> None:
@@ -214,8 +207,7 @@ async def test_the_store_moves_back_to_sqlite_and_keeps_it_when_the_log_is_appli
     assert server.sql("SELECT count(*) FROM xmpp_rows", "chat") == "0"
     await aside(nodes.settle)
     for host in nodes.hosts:
-        os.kill(pid(host), signal.SIGKILL)
-        nodes.stop(host)
+        nodes.kill(host)
     for host in nodes.hosts:
         await aside(nodes.start, host)
     await aside(nodes.leader)
@@ -240,8 +232,7 @@ async def test_a_move_under_traffic_outlasts_its_target_and_its_leader_and_a_bac
         move(nodes, server)
         wait_until(lambda: "the move waits" in nodes.status(leader)["store"]["cause"] and stored(server, "old") > 0, "the move waits")
         server.crash()
-        os.kill(pid(leader), signal.SIGKILL)
-        nodes.stop(leader)
+        nodes.kill(leader)
         server.start()
         server.sql("ALTER TABLE xmpp_rows DROP CONSTRAINT stop", "chat")
         arrive(nodes, "postgresql", others)

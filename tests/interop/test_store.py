@@ -16,6 +16,7 @@ import threading
 import urllib.error
 import urllib.request
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
@@ -101,7 +102,7 @@ def mock(_: Path, tls: ssl.SSLContext | None = None, **state: object) -> Iterato
     server = ThreadingHTTPServer(("127.0.0.1", 0), type("Store", (Mock,), {"objects": {}, "asked": [], "refusals": []} | state))
     if tls:
         server.socket = tls.wrap_socket(server.socket, server_side=True)
-    threading.Thread(target=server.serve_forever).start()
+    threading.Thread(target=server.serve_forever, args=[0.02]).start()
     try:
         yield f"{'https' if tls else 'http'}://127.0.0.1:{server.server_port}"
     finally:
@@ -162,10 +163,10 @@ def seal(cluster: Cluster, tmp_path: Path) -> str:
 def test_the_newest_backups_are_kept_and_the_last_one_is_found(cluster: Cluster, store: str, seal: str, tmp_path: Path) -> None:
     place, made = f"s3://{BUCKET}/xmpp/demo", []
     for _ in range(3):
+        # Their names differ by the second.
+        wait_until(lambda: not made or xmpp(cluster, "status", store)[1]["now"][:19] > made[-1]["made"][:19], "a second passes")
         code, said = xmpp(cluster, f"backup --recipient {seal} --keep 2 {place}", store)
         assert code == 0, said
-        # Their names differ by the second.
-        wait_until(lambda at=said["made"]: xmpp(cluster, "status", store)[1]["now"][:19] > at[:19], "a second passes")
         made.append(said)
     assert [one.get("removed") for one in made] == [None, None, [made[0]["place"].rsplit("/", 1)[1]]]
     for name in (place, made[2]["place"]):
@@ -185,8 +186,10 @@ def test_each_cause_of_a_failure_has_its_own_words(cluster: Cluster, store: str,
     ]
     if "versitygw" in request.node.name:
         cases.append((place, {"AWS_SECRET_ACCESS_KEY": "wrong"}, "does not accept the credentials"))
-    for line, environment, words in cases:
-        code, said = xmpp(cluster, line, store, **environment)
+    # Side by side, because some wait for their retries.
+    with ThreadPoolExecutor(len(cases)) as threads:
+        answers = list(threads.map(lambda case: xmpp(cluster, case[0], store, **case[1]), cases))
+    for (_, _, words), (code, said) in zip(cases, answers, strict=True):
         assert code == 1 and words in said["message"] + said["fix"], said
 
 

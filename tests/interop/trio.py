@@ -37,6 +37,7 @@ class Trio:
     def __init__(self, directory, binaries, hosts, others):
         self.directory, self.binaries, self.hosts, self.others = directory, binaries, hosts, others
         self.authority, self.zone, self.nodes = Authority(directory), directory / "zone.json", {}
+        self.processes = {}
         library = directory / "machine.so"
         subprocess.run(["cc", "-O1", "-shared", "-fPIC", "-o", library, HERE / "machine.c"], check=True)
         for host in [*hosts, others]:
@@ -94,7 +95,7 @@ listen = "off"
         self.nodes[host.name] = stack
         log = host.directory / "node.log"
         command = [*(words or [self.binaries / "xmpp-node"]), "--config", host.directory / "node.toml"]
-        process = stack.enter_context(host.running(*command, log=log))
+        process = self.processes[host.name] = stack.enter_context(host.running(*command, log=log))
 
         def answers():
             assert process.poll() is None, log.read_text()
