@@ -13,7 +13,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 
 from cases import CASES
-from wire import Component, Peer, Server, Unexpected
+from wire import Component, Server, Unexpected, end_all
 
 
 #: Seconds of silence after which nothing waits any more.
@@ -38,12 +38,6 @@ def judged(server):
         drain(server)
         found.append({"case": name, "clause": clause, "level": level, "fault": outcome})
     return found
-
-
-def end_all():
-    for peer in Peer.opened:
-        peer.end()
-    Peer.opened.clear()
 
 
 def drain(server):

@@ -1,4 +1,4 @@
-"""A component's connection for the cases: bytes out, parsed elements in, by the standard library alone."""
+"""A connection for the cases: bytes out, parsed elements in, by the standard library alone."""
 
 import hashlib
 import socket
@@ -185,6 +185,12 @@ class Peer:
             self.root.remove(element)
         elif self.depth == 0:
             self.events.append(("close", None))
+
+
+def end_all():
+    for peer in Peer.opened:
+        peer.end()
+    Peer.opened.clear()
 
 
 def show(element):
