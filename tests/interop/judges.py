@@ -44,10 +44,10 @@ def debian(package):
 
 #: Software: version, language, what it is and does here.
 JUDGES = {
-    "Smack": (lambda: maven("smack-integration-test"), "Java", "its own integration tests, connections spread over three nodes"),
+    "Smack": (lambda: maven("smack-integration-test"), "Java", "its own integration tests, also of archive, upload, PEP and OMEMO, at three nodes"),
     "slixmpp": (lambda: python("slixmpp"), "Python", "components and clients: traffic, stanza errors, kills, resumption, an upload"),
     "slixmpp with a certificate": (lambda: python("slixmpp"), "Python", "a client that authenticates by EXTERNAL"),
-    "aioxmpp": (lambda: python("aioxmpp"), "Python", "clients: messages, contacts, service discovery, a kill"),
+    "aioxmpp": (lambda: python("aioxmpp"), "Python", "clients: messages, contacts, a kill; its own tests, also of rooms, PEP, avatars and upload"),
     "xmpp.js client": (lambda: npm("@xmpp/client"), "JavaScript", "a client whose node is killed under it"),
     "xmpp.js WebSocket": (lambda: npm("@xmpp/client"), "JavaScript", "a client by WebSocket whose node is killed under it"),
     "xmpp.js component": (lambda: npm("@xmpp/component"), "JavaScript", "a component behind the sidecar, its node killed"),

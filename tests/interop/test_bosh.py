@@ -15,7 +15,7 @@ from harness import CEILING, Cluster, Harness, eventually, trusting
 from polling import BIND, XMLNS, Answer, Session, ask, read_message, rotating, written
 from test_anonymous import token
 from test_converse import PASSWORD, SITE, Person
-from web import browser
+from web import LOOPBACK_ONLY, browser
 
 pytestmark = pytest.mark.judge("streams by hand")
 BOTS = Path(__file__).parent / "bots"
@@ -231,7 +231,7 @@ async def test_browsers_behind_a_rotating_proxy_go_on_while_each_node_dies(
 ) -> None:
     await cluster.whole()
     room, used, texts = f"hall@{rooms}", set[str](), []
-    async with rotating(cluster, used) as url, browser(cluster) as visit:
+    async with rotating(cluster, used) as url, browser(cluster, LOOPBACK_ONLY) as visit:
         ann, bob = Person(await visit(SITE)), await visit(SITE)
         settings = {"jid": cluster.user("ann", PASSWORD), "password": PASSWORD, "bosh_service_url": url}
         await ann.enter(packages[1], settings | {"auto_join_rooms": [{"jid": room, "nick": "ann"}]})

@@ -10,7 +10,7 @@ from playwright.async_api import Locator, Route, expect
 import foreign
 from cluster import CEILING, Cluster, eventually
 from front import Front
-from web import Visit, browser
+from web import LOOPBACK_ONLY, Visit, browser
 
 PASSWORD = "correct horse"
 #: Where the page seems to come from.
@@ -66,7 +66,7 @@ class Person:
 async def test_two_people_in_browsers_go_on_while_the_node_of_one_dies(cluster: Cluster, package: Path, rooms: str) -> None:
     _, (first, second) = await cluster.whole()
     fronts = [Front(cluster, first), Front(cluster, second)]
-    async with browser(cluster) as visit, fronts[0].open() as one, fronts[1].open() as two:
+    async with browser(cluster, LOOPBACK_ONLY) as visit, fronts[0].open() as one, fronts[1].open() as two:
         people = []
         for name, port in (("ann", one), ("bob", two)):
             settings = {

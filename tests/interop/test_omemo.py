@@ -19,6 +19,7 @@ from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from playwright.async_api import Locator, expect
 from slixmpp import JID, Message
 from slixmpp.plugins import register_plugin
+from slixmpp.xmlstream import StanzaBase
 from slixmpp_omemo import XEP_0384
 
 from clients import Client
@@ -26,13 +27,11 @@ from front import Front
 from harness import CEILING, Cluster, eventually
 from test_converse import PASSWORD, SITE, Person, package  # noqa: F401
 from uploads import Web
-from web import browser
+from web import LOOPBACK_ONLY, browser
 
 #: A cluster keeps its store for ever, so this test has one of its own.
 demo = pytest.fixture(scope="module")(conftest.demo.__wrapped__)
 
-#: Converse.js asks for more from outside hosts than its settings switch off.
-LOOPBACK_ONLY = "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.*"
 PATIENCE = 3 * CEILING
 DEVICES = "eu.siacs.conversations.axolotl.devicelist"
 
@@ -78,14 +77,20 @@ register_plugin(Omemo)
 
 
 class Bot(Client):
-    """`read` has what it has decrypted."""
+    """`read` has what it has decrypted, and `empty` the messages without a payload by which it has confirmed a session."""
 
     def __init__(self, *arguments: object) -> None:
         super().__init__(*arguments)
-        self.read = []
+        self.read, self.empty = [], []
+        self.add_filter("out", self.note)
         self.register_plugin("xep_0363")
         self.register_plugin("xep_0384", module=__name__)
         self.add_event_handler("message", self.decrypt)
+
+    def note(self, stanza: StanzaBase) -> StanzaBase:
+        if stanza.xml.find("{*}encrypted") is not None and stanza.xml.find("{*}encrypted/{*}payload") is None:
+            self.empty.append(stanza.xml)
+        return stanza
 
     async def decrypt(self, message: Message) -> None:
         """Converse.js writes the newer OMEMO, whose envelope the plugin does not open yet. The bot writes the older one."""
@@ -199,6 +204,9 @@ async def test_strangers_exchange_secrets_and_pictures_while_a_node_dies(cluster
         for width in (200, 160):
             await tablet.shows_picture(width)
         await tablet.visit.shot("omemo-second-device")
+        # An empty message has a key only for the laptop, but asks to be stored (XEP-0334). Converse.js warns of it on the tablet.
+        assert all(it.find("{urn:xmpp:hints}store") is not None for it in bot.empty)
+        assert await tablet.page.get_by_text("Undecryptable OMEMO message").count() <= len(bot.empty), "all others are decrypted"
     assert not any(it["subscription"] != "none" for it in (bot.client_roster[jid] for jid in bot.client_roster)), "they stayed strangers"
     await bot.end()
     await cluster.whole()

@@ -20,13 +20,12 @@ from test_haproxy import HOST
 from test_haproxy import proxy as haproxy  # noqa: F401
 from test_proxies import nginx
 from uploads import PART, PASSWORD, Web, person, slot
-from web import browser
+from web import LOOPBACK_ONLY, browser
 
 #: A cluster keeps its store for ever, so these tests have one of their own.
 demo = pytest.fixture(scope="module")(conftest.demo.__wrapped__)
 
 PIXEL = base64.b64decode("iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mP8z8BQDwAEhQGAhKmMIQAAAABJRU5ErkJggg==")
-OFFLINE = "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.*"
 SCRIPT = "localStorage.ran = 1"
 PAGE = f"<!doctype html><script>{SCRIPT}</script>"
 SVG = f"<svg xmlns='http://www.w3.org/2000/svg'><script>{SCRIPT}</script></svg>"
@@ -164,7 +163,7 @@ async def test_chromium_uploads_and_shows_a_picture_but_runs_no_file(cluster: Cl
     async def app(route: Route) -> None:
         await route.fulfill(content_type="text/html", body=PAGE if route.request.url.endswith("/trusted") else "<!doctype html>")
 
-    async with browser(cluster, OFFLINE) as visit:
+    async with browser(cluster, LOOPBACK_ONLY) as visit:
         visited = await visit(origin)
         page = visited.page
         await page.route("**/app/*", app)

@@ -15,9 +15,9 @@ import buckets
 from buckets import SECRET, Bucket
 from harness import Cluster, Harness, SingleNode, eventually
 from meeting import Refused, admin
-from test_upload import OFFLINE, PAGE, PIXEL, demo  # noqa: F401
+from test_upload import PAGE, PIXEL, demo  # noqa: F401
 from uploads import Web, person, slot
-from web import browser
+from web import LOOPBACK_ONLY, browser
 
 DAY = 86_400
 
@@ -150,7 +150,7 @@ async def test_chromium_follows_a_link_to_a_picture_and_only_saves_a_page(harnes
     async with node_with_clock(harness) as (node, url):
         admin(node, "set_chat", upload={"url": url, "bucket": bucket.settings()})
         web, stream = Web(node), await person(node)
-        async with browser(node, OFFLINE) as visit:
+        async with browser(node, LOOPBACK_ONLY) as visit:
             page = (await visit(url)).page
             async with page.expect_download():
                 await page.evaluate("url => { location = url }", await web.upload(stream, PAGE.encode(), "a.html", "text/html"))

@@ -29,6 +29,9 @@ RULES = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa", "best-practice"
 #: Features by which Chromium loads pages of its own for each window. They cost more processor time than ours.
 UNSEEN = "WebUIOmniboxPopup,WebUIOmniboxAimPopup,PreloadTopChromeWebUI,SpareRendererForSitePerProcess"
 
+#: Chromium and some pages ask outside hosts for more than their settings switch off.
+LOOPBACK_ONLY = "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.*"
+
 expect.set_options(timeout=CEILING * 1000)
 
 
