@@ -10,7 +10,6 @@ import xml.etree.ElementTree as ET
 import zlib
 from pathlib import Path
 
-import conftest
 import omemo.storage
 import pytest
 import twomemo.etree
@@ -25,12 +24,10 @@ from slixmpp_omemo import XEP_0384
 from clients import Client
 from front import Front
 from harness import CEILING, Cluster, eventually
+from own_cluster import demo  # noqa: F401
 from test_converse import PASSWORD, SITE, Person, package  # noqa: F401
 from uploads import Web
 from web import LOOPBACK_ONLY, browser
-
-#: A cluster keeps its store for ever, so this test has one of its own.
-demo = pytest.fixture(scope="module")(conftest.demo.__wrapped__)
 
 PATIENCE = 3 * CEILING
 DEVICES = "eu.siacs.conversations.axolotl.devicelist"

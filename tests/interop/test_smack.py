@@ -10,11 +10,11 @@ import os
 import subprocess
 from pathlib import Path
 
-import conftest
 import pytest
 
 import foreign
 from cluster import Cluster
+from own_cluster import demo  # noqa: F401
 
 HERE = Path(__file__).parent / "smack"
 PASSWORD = "correct horse"
@@ -28,9 +28,6 @@ OFFERED = (
     "EntityCaps", "SoftwareInfo", "MessageEncryption", "OmemoMamDecryption", "ReadOnlyDevice", "SessionRenegotiation",
     "MamIntegration", "HttpFileUpload", "Mood", "UserTune", "Geolocation", "OXInstantMessaging", "OXSecretKeyBackup",
 )
-
-#: A cluster keeps its store for ever, so these tests have one of their own.
-demo = pytest.fixture(scope="module")(conftest.demo.__wrapped__)
 
 
 def expected():

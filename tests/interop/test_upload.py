@@ -9,21 +9,18 @@ from contextlib import closing
 from pathlib import Path
 
 import aiohttp
-import conftest
 import pytest
 from playwright.async_api import Route
 
 from clients import Client
 from harness import CEILING, Cluster, Harness, eventually, need
 from meeting import admin
+from own_cluster import demo  # noqa: F401
 from test_haproxy import HOST
 from test_haproxy import proxy as haproxy  # noqa: F401
 from test_proxies import nginx
 from uploads import PART, PASSWORD, Web, person, slot
 from web import LOOPBACK_ONLY, browser
-
-#: A cluster keeps its store for ever, so these tests have one of their own.
-demo = pytest.fixture(scope="module")(conftest.demo.__wrapped__)
 
 PIXEL = base64.b64decode("iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mP8z8BQDwAEhQGAhKmMIQAAAABJRU5ErkJggg==")
 SCRIPT = "localStorage.ran = 1"

@@ -15,7 +15,8 @@ import buckets
 from buckets import SECRET, Bucket
 from harness import Cluster, Harness, SingleNode, eventually
 from meeting import Refused, admin
-from test_upload import PAGE, PIXEL, demo  # noqa: F401
+from own_cluster import demo  # noqa: F401
+from test_upload import PAGE, PIXEL
 from uploads import Web, person, slot
 from web import LOOPBACK_ONLY, browser
 
