@@ -50,7 +50,8 @@ def listens(port: int) -> bool:
 @contextmanager
 def ours(directory: Path, binaries: Path) -> Iterator[Server]:
     run = directory / "run"
-    offset = free_port() // 100 * 100 % 20000 + 10000
+    # Ports must stay below 32768, from where Linux gives them to outgoing connections.
+    offset = free_port() % 100 * 100 + 10000
     command = [binaries / "xmpp", "demo", "--dir", run, "--rate", "0", "--port-offset", offset, "-o", "json"]
     with process(*command, ready=(run / "demo.json").exists, log=directory / "log"):
         manifest = json.loads((run / "demo.json").read_text())
