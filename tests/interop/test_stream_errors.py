@@ -144,6 +144,7 @@ ESTABLISHED = {
         "<!DOCTYPE m [<!ENTITY e SYSTEM 'file:///etc/passwd'>]><message from='{jid}' to='{jid}'>&e;</message>",
         "restricted-xml",
     ),
+    "a name at which expat and Java give up": ("<message from='{jid}' to='{jid}'><a\u2070/></message>", "not-well-formed"),
     "tags that do not match": ("<message from='{jid}' to='{jid}'><body></message>", "not-well-formed"),
     "an attribute that occurs twice": ("<message from='{jid}' from='{jid}' to='{jid}'/>", "not-well-formed"),
     "an attribute without quotes": ("<message from={jid} to='{jid}'/>", "not-well-formed"),

@@ -308,7 +308,7 @@ impl Connection {
         let now = Instant::now();
         Self {
             machine,
-            framer: Framer::new(context.limits.before_authentication()),
+            framer: Framer::new(context.limits.before_authentication()).portable(),
             out: Outgoing::default(),
             actions: Vec::new(),
             session: ServedSession::Nothing,

@@ -5,6 +5,7 @@
 //! positions in the bytes. All calls for one element must therefore pass bytes that begin at the
 //! same place.
 
+mod names;
 mod scope;
 
 use std::sync::Arc;
@@ -71,6 +72,8 @@ pub(crate) struct Outline {
 #[derive(Debug)]
 pub(crate) struct Checker {
     limits: Limits,
+    /// Whether only [`names`] of all editions of XML pass.
+    pub(crate) is_portable: bool,
     scope: Scope,
     open: Vec<Open>,
     outline: Outline,
@@ -101,6 +104,7 @@ impl Checker {
     pub(crate) fn new(limits: Limits) -> Self {
         Self {
             limits,
+            is_portable: false,
             scope: Scope::default(),
             open: Vec::new(),
             outline: Outline::default(),
@@ -212,6 +216,12 @@ impl Checker {
     fn check_name(&self, name: Name<'_>) -> Result<(), FrameError> {
         if name.len() > self.limits.max_name_bytes {
             return Err(FrameError::LimitExceeded("name is too long"));
+        }
+        if self.is_portable && !(names::is_portable(name.local) && names::is_portable(name.prefix))
+        {
+            return Err(FrameError::NotWellFormed(
+                "name has a character that the fourth edition of XML 1.0 has not",
+            ));
         }
         Ok(())
     }

@@ -130,6 +130,13 @@ impl Framer {
         }
     }
 
+    /// Refuses the names that only the fifth edition of XML 1.0 allows. This is for what is passed on to parsers of others.
+    #[must_use]
+    pub fn portable(mut self) -> Self {
+        self.checker.is_portable = true;
+        self
+    }
+
     /// Changes the limit for children of the stream, from the next frame on. See
     /// [`Limits::max_stanza_bytes`].
     pub fn allow_stanzas_of(&mut self, bytes: usize) {

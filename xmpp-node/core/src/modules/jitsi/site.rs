@@ -196,7 +196,7 @@ impl Site {
     }
 
     /// Refuses a stanza of an anonymous participant to a domain that is not Jitsi's. Anybody can become one by opening a web page, and
-    /// must not reach the other users, rooms and bridges of the cluster by that.
+    /// must not reach the other users, rooms and bridges of the cluster by that. Of Jitsi's programs, it needs only the focus.
     pub(super) fn confine(&self, router: &Router, envelope: &Envelope<'_>) -> Option<Outcome> {
         let home = router
             .session(envelope.sender)
@@ -209,7 +209,19 @@ impl Site {
                 .room_service_at(&self.conferences)
                 .is_some_and(|it| it.policy.senders.iter().any(|it| it == envelope.domain))
         };
-        (is_participant && !is_ours()).then_some(Outcome::Error(StanzaCondition::Forbidden))
+        let is_for_a_program = || {
+            let to = envelope
+                .stanza
+                .to()
+                .and_then(|it| Jid::from_normalized(&it).ok());
+            let has = |it: &Jid| {
+                it.bare_str() == self.videobridge
+                    || self.accounts.iter().any(|one| one == it.bare_str())
+            };
+            to.is_some_and(|it| !self.is_focus(&it) && has(&it))
+        };
+        (is_participant && (!is_ours() || is_for_a_program()))
+            .then_some(Outcome::Error(StanzaCondition::Forbidden))
     }
 
     pub(super) fn is_focus(&self, jid: &Jid) -> bool {

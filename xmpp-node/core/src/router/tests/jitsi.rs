@@ -79,6 +79,7 @@ impl Meet {
             guests: Some(guests),
             conferences: "muc.meet.test".to_owned(),
             focus: FOCUS.to_owned(),
+            videobridge: "jvb@auth.meet.test".to_owned(),
             features,
             ..Site::default()
         };

@@ -108,6 +108,7 @@ fn participants_and_the_rest_of_the_cluster_do_not_reach_each_others_services() 
         meet.jid("eve"),
         rooms::ROOM.to_owned(),
         "a.example.test".to_owned(),
+        "jvb@auth.meet.test/r".to_owned(),
         "internal-muc.meet.test".to_owned(),
     ] {
         has(
