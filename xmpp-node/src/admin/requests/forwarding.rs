@@ -14,6 +14,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use serde_json::Value;
+use tokio::time::{sleep, timeout};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response};
 
 use crate::bosh::{self, Bosh};
@@ -28,6 +29,9 @@ const ADMIN: u8 = 32;
 const MAX_BYTES: usize = 64 * 1024;
 /// More than any change of membership takes.
 const PATIENCE: Duration = Duration::from_secs(30);
+/// How long a member may take to learn that the leader has removed itself, and how often it looks.
+const REMOVAL: Duration = Duration::from_secs(5);
+const LOOK: Duration = Duration::from_millis(20);
 
 /// Whether only the leader can fulfil a request.
 const fn is_for_the_leader(request: &Request) -> bool {
@@ -62,8 +66,13 @@ impl Node {
             .link(leader)
             .filter(|_| leader != self.consensus.local.id)?;
         let body = Bytes::from(serde_json::to_vec(request).ok()?);
+        let removes_leader = matches!(request, Request::RemoveMember { member } if self.member(member).is_ok_and(|it| it == leader));
         let answer = match link.request(ADMIN, vec![body], PATIENCE).await {
             Ok(answer) => answer,
+            // A leader that removes itself closes its links.
+            Err(_) if removes_leader && self.sees_removed(leader).await => {
+                return Some(Ok(Response::Done {}));
+            }
             Err(error) => {
                 let text = format!("the leader was asked and gave no answer: {error}");
                 return Some(Err(AdminError::new(ErrorCode::Timeout, text)
@@ -75,6 +84,16 @@ impl Node {
         let result: Result<Value, AdminError> =
             serde_json::from_slice(&answer).unwrap_or_else(|_| Err(unreadable()));
         Some(result.and_then(|value| request.read_response(value).map_err(|_| unreadable())))
+    }
+
+    /// Waits briefly until a node is no member any more.
+    async fn sees_removed(&self, id: u64) -> bool {
+        let removed = async {
+            while self.consensus.members().iter().any(|(it, _)| *it == id) {
+                sleep(LOOK).await;
+            }
+        };
+        timeout(REMOVAL, removed).await.is_ok()
     }
 
     async fn fulfil_for_peer(&self, body: &[u8]) -> Bytes {
