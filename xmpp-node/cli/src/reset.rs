@@ -31,7 +31,8 @@ impl ResetCommand {
             Some(_) => enable::client(home).status().await?.peers.len(),
             None => 0,
         };
-        let has_store = home.state()?.join(STORE).exists();
+        let has_store =
+            std::fs::read_dir(home.state()?.join(STORE)).is_ok_and(|mut it| it.next().is_some());
         if has_store && !self.force {
             return Err(Failure::refused(
                 format!(

@@ -20,6 +20,9 @@ use crate::settings::Settings;
 const ASIDE: &str = "damaged";
 /// Holds the store of a backup until the cluster begins with it.
 const RESTORED: &str = "restored";
+/// The bytes of a snapshot for which the default reserve has space. A full store lets the journal in it grow to so many, and must not need
+/// more space for that before it goes on.
+const COVERED: u64 = 64 << 20;
 /// The files of SQLite, by their endings. Without the first there is no database, so it is the first to go.
 const ENDINGS: [&str; 3] = ["", "-wal", "-shm"];
 
@@ -158,7 +161,7 @@ impl Embedded {
         let free = disk.f_bavail.saturating_mul(disk.f_frsize);
         let reserve = self.reserve
             + if self.elsewhere.is_none() {
-                2 * snapshot
+                2 * snapshot.saturating_sub(COVERED)
             } else {
                 0
             };

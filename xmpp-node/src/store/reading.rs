@@ -11,8 +11,8 @@ use xmpp_store::{Database, Error, QUERY_TIME};
 use super::external::External;
 use super::{Store, blocking};
 
-/// How long a query looks for a store that answers. A request for a file must get its status before `limits.handshake_timeout` ends it.
-pub(super) const PATIENCE: Duration = Duration::from_secs(8);
+/// How long a query looks for a store that answers.
+pub(super) const PATIENCE: Duration = Duration::from_secs(10);
 /// How long a query waits for one store to reach its cursor.
 pub(super) const CATCH_UP: Duration = Duration::from_secs(1);
 /// How long one store has for a query, with the wait for its cursor and for a thread.
@@ -26,7 +26,7 @@ impl Store {
     /// Answers a query with all records up to `cursor`, by this node's store or else by that of another member.
     ///
     /// # Errors
-    /// As [`xmpp_core::modules::store::Model::query`], and [`Failure::Unavailable`] if no store has answered within 8 s.
+    /// As [`xmpp_core::modules::store::Model::query`], and [`Failure::Unavailable`] if no store has answered within 10 s.
     pub async fn query(&self, cursor: u64, query: Query) -> Answer {
         self.query_until(cursor, &query, Instant::now() + PATIENCE)
             .await

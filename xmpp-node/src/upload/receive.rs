@@ -64,9 +64,9 @@ impl Files {
             ));
         }
         let _turn = self.uploads.take(client.source).await?;
+        client.admitted.notify_one();
         let head = self.slot(file).await?;
         check(request, body, &head)?;
-        client.admitted.notify_one();
         let attempt = head.attempt + 1;
         self.decide(Command::Begin(file, attempt)).await?;
 

@@ -39,6 +39,12 @@ impl Files {
     ) -> Result<Response<Body>, Refusal> {
         let (keys, file) = self.named(request.uri.path()).await?;
         let turn = self.downloads.take(client.source).await?;
+        // A proxy would take a connection that the handshake's timeout ends for a failed node.
+        client.admitted.notify_one();
+        if !self.context.contact.is_open() {
+            // The file may have been erased while this node was away.
+            self.catch_up().await?;
+        }
         let (head, cursor) = match self.head(file).await {
             // Another node may have answered the PUT a moment ago.
             Err(NOT_FOUND) => {
@@ -66,7 +72,6 @@ impl Files {
         // An error in the first page can still be told by the status.
         let mut page = self.page(&mut download).await?;
         let (files, (sender, mut receiver)) = (Arc::clone(self), mpsc::channel(1));
-        client.admitted.notify_one();
         // A task of its own gives up turn and memory also if the connection is never polled again.
         tokio::spawn(async move {
             let _turn = turn;

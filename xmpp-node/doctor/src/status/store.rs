@@ -81,7 +81,7 @@ fn journal(status: &NodeStatus) -> Option<Finding> {
     let finding = Finding::new(Code::JournalFills, severity, "module store", what);
     Some(finding.seen(format!("{} of {} bytes", journal.used, journal.most)).mended_by(
         "repair the stores, which `xmpp store status` shows on each member; to gain time, if the nodes have the memory: xmpp cluster \
-         limits --budget store=SIZE",
+         limits --budget store=SIZE; to let messages pass unarchived: xmpp chat enable --without archive",
     ))
 }
 
