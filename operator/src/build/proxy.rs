@@ -99,7 +99,11 @@ fn configuration(cluster: &Cluster) -> String {
         (0..MOST_MEMBERS).fold(String::new(), |mut lines, ordinal| {
             let pod = cluster.names.pod(ordinal);
             let host = cluster.names.host(&pod);
-            let _ = writeln!(lines, "    server {pod} {host}:{port} {}", option(&pod));
+            let _ = writeln!(
+                lines,
+                "    server {pod} {host}:{port} tcp-ut 4s {}",
+                option(&pod)
+            );
             lines
         })
     };
@@ -131,12 +135,13 @@ defaults
     # The members close silent streams themselves, after 24h at most.
     timeout client 25h
     timeout server 25h
-    # The kernel of a member answers these probes however busy the member is, so a silent host loses its connections within 4 s.
+    # The kernel of a member answers these probes however busy it is. With `tcp-ut`, which has no effect on `default-server`, a silent host
+    # loses its idle and its busy connections within 5 s.
     option srvtcpka
     srvtcpka-idle 1s
     srvtcpka-intvl 1s
     srvtcpka-cnt 3
-    default-server tcp-ut 4s resolvers kubernetes resolve-prefer ipv4 init-addr none
+    default-server resolvers kubernetes resolve-prefer ipv4 init-addr none
 
 # Members are not ready during an election. Six failed checks take at least 5 s, which is as long as a member without a majority
 # keeps its streams, and at most 9 s if its host is silent.

@@ -47,12 +47,13 @@ data:
         # The members close silent streams themselves, after 24h at most.
         timeout client 25h
         timeout server 25h
-        # The kernel of a member answers these probes however busy the member is, so a silent host loses its connections within 4 s.
+        # The kernel of a member answers these probes however busy it is. With `tcp-ut`, which has no effect on `default-server`, a silent host
+        # loses its idle and its busy connections within 5 s.
         option srvtcpka
         srvtcpka-idle 1s
         srvtcpka-intvl 1s
         srvtcpka-cnt 3
-        default-server tcp-ut 4s resolvers kubernetes resolve-prefer ipv4 init-addr none
+        default-server resolvers kubernetes resolve-prefer ipv4 init-addr none
 
     # Members are not ready during an election. Six failed checks take at least 5 s, which is as long as a member without a majority
     # keeps its streams, and at most 9 s if its host is silent.
@@ -60,24 +61,24 @@ data:
         option httpchk GET /readyz
         timeout connect 500ms
         timeout check 1s
-        server xmpp-0 xmpp-0.xmpp-nodes.calls.svc.cluster.local:9090 check inter 1s fall 6 rise 1
-        server xmpp-1 xmpp-1.xmpp-nodes.calls.svc.cluster.local:9090 check inter 1s fall 6 rise 1
-        server xmpp-2 xmpp-2.xmpp-nodes.calls.svc.cluster.local:9090 check inter 1s fall 6 rise 1
-        server xmpp-3 xmpp-3.xmpp-nodes.calls.svc.cluster.local:9090 check inter 1s fall 6 rise 1
-        server xmpp-4 xmpp-4.xmpp-nodes.calls.svc.cluster.local:9090 check inter 1s fall 6 rise 1
-        server xmpp-5 xmpp-5.xmpp-nodes.calls.svc.cluster.local:9090 check inter 1s fall 6 rise 1
-        server xmpp-6 xmpp-6.xmpp-nodes.calls.svc.cluster.local:9090 check inter 1s fall 6 rise 1
+        server xmpp-0 xmpp-0.xmpp-nodes.calls.svc.cluster.local:9090 tcp-ut 4s check inter 1s fall 6 rise 1
+        server xmpp-1 xmpp-1.xmpp-nodes.calls.svc.cluster.local:9090 tcp-ut 4s check inter 1s fall 6 rise 1
+        server xmpp-2 xmpp-2.xmpp-nodes.calls.svc.cluster.local:9090 tcp-ut 4s check inter 1s fall 6 rise 1
+        server xmpp-3 xmpp-3.xmpp-nodes.calls.svc.cluster.local:9090 tcp-ut 4s check inter 1s fall 6 rise 1
+        server xmpp-4 xmpp-4.xmpp-nodes.calls.svc.cluster.local:9090 tcp-ut 4s check inter 1s fall 6 rise 1
+        server xmpp-5 xmpp-5.xmpp-nodes.calls.svc.cluster.local:9090 tcp-ut 4s check inter 1s fall 6 rise 1
+        server xmpp-6 xmpp-6.xmpp-nodes.calls.svc.cluster.local:9090 tcp-ut 4s check inter 1s fall 6 rise 1
 
     listen programs
         bind "${POD_IP}:5222"
         bind 127.0.0.1:5222
-        server xmpp-0 xmpp-0.xmpp-nodes.calls.svc.cluster.local:5222 track members/xmpp-0 on-marked-down shutdown-sessions
-        server xmpp-1 xmpp-1.xmpp-nodes.calls.svc.cluster.local:5222 track members/xmpp-1 on-marked-down shutdown-sessions
-        server xmpp-2 xmpp-2.xmpp-nodes.calls.svc.cluster.local:5222 track members/xmpp-2 on-marked-down shutdown-sessions
-        server xmpp-3 xmpp-3.xmpp-nodes.calls.svc.cluster.local:5222 track members/xmpp-3 on-marked-down shutdown-sessions
-        server xmpp-4 xmpp-4.xmpp-nodes.calls.svc.cluster.local:5222 track members/xmpp-4 on-marked-down shutdown-sessions
-        server xmpp-5 xmpp-5.xmpp-nodes.calls.svc.cluster.local:5222 track members/xmpp-5 on-marked-down shutdown-sessions
-        server xmpp-6 xmpp-6.xmpp-nodes.calls.svc.cluster.local:5222 track members/xmpp-6 on-marked-down shutdown-sessions
+        server xmpp-0 xmpp-0.xmpp-nodes.calls.svc.cluster.local:5222 tcp-ut 4s track members/xmpp-0 on-marked-down shutdown-sessions
+        server xmpp-1 xmpp-1.xmpp-nodes.calls.svc.cluster.local:5222 tcp-ut 4s track members/xmpp-1 on-marked-down shutdown-sessions
+        server xmpp-2 xmpp-2.xmpp-nodes.calls.svc.cluster.local:5222 tcp-ut 4s track members/xmpp-2 on-marked-down shutdown-sessions
+        server xmpp-3 xmpp-3.xmpp-nodes.calls.svc.cluster.local:5222 tcp-ut 4s track members/xmpp-3 on-marked-down shutdown-sessions
+        server xmpp-4 xmpp-4.xmpp-nodes.calls.svc.cluster.local:5222 tcp-ut 4s track members/xmpp-4 on-marked-down shutdown-sessions
+        server xmpp-5 xmpp-5.xmpp-nodes.calls.svc.cluster.local:5222 tcp-ut 4s track members/xmpp-5 on-marked-down shutdown-sessions
+        server xmpp-6 xmpp-6.xmpp-nodes.calls.svc.cluster.local:5222 tcp-ut 4s track members/xmpp-6 on-marked-down shutdown-sessions
 
     listen browsers
         mode http
@@ -85,13 +86,13 @@ data:
         bind 127.0.0.1:5280
         option forwardfor
         timeout http-request 30s
-        server xmpp-0 xmpp-0.xmpp-nodes.calls.svc.cluster.local:5280 track members/xmpp-0 on-marked-down shutdown-sessions
-        server xmpp-1 xmpp-1.xmpp-nodes.calls.svc.cluster.local:5280 track members/xmpp-1 on-marked-down shutdown-sessions
-        server xmpp-2 xmpp-2.xmpp-nodes.calls.svc.cluster.local:5280 track members/xmpp-2 on-marked-down shutdown-sessions
-        server xmpp-3 xmpp-3.xmpp-nodes.calls.svc.cluster.local:5280 track members/xmpp-3 on-marked-down shutdown-sessions
-        server xmpp-4 xmpp-4.xmpp-nodes.calls.svc.cluster.local:5280 track members/xmpp-4 on-marked-down shutdown-sessions
-        server xmpp-5 xmpp-5.xmpp-nodes.calls.svc.cluster.local:5280 track members/xmpp-5 on-marked-down shutdown-sessions
-        server xmpp-6 xmpp-6.xmpp-nodes.calls.svc.cluster.local:5280 track members/xmpp-6 on-marked-down shutdown-sessions
+        server xmpp-0 xmpp-0.xmpp-nodes.calls.svc.cluster.local:5280 tcp-ut 4s track members/xmpp-0 on-marked-down shutdown-sessions
+        server xmpp-1 xmpp-1.xmpp-nodes.calls.svc.cluster.local:5280 tcp-ut 4s track members/xmpp-1 on-marked-down shutdown-sessions
+        server xmpp-2 xmpp-2.xmpp-nodes.calls.svc.cluster.local:5280 tcp-ut 4s track members/xmpp-2 on-marked-down shutdown-sessions
+        server xmpp-3 xmpp-3.xmpp-nodes.calls.svc.cluster.local:5280 tcp-ut 4s track members/xmpp-3 on-marked-down shutdown-sessions
+        server xmpp-4 xmpp-4.xmpp-nodes.calls.svc.cluster.local:5280 tcp-ut 4s track members/xmpp-4 on-marked-down shutdown-sessions
+        server xmpp-5 xmpp-5.xmpp-nodes.calls.svc.cluster.local:5280 tcp-ut 4s track members/xmpp-5 on-marked-down shutdown-sessions
+        server xmpp-6 xmpp-6.xmpp-nodes.calls.svc.cluster.local:5280 tcp-ut 4s track members/xmpp-6 on-marked-down shutdown-sessions
 
     frontend health
         mode http

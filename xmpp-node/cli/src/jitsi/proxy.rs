@@ -224,9 +224,12 @@ fn configuration(
 ) -> String {
     let (mut clients, mut browsers) = (String::new(), String::new());
     for (name, peer) in members {
-        clients += &format!("    server {name} {} check\n", peer.with_port(client));
+        clients += &format!(
+            "    server {name} {} tcp-ut 4s check\n",
+            peer.with_port(client)
+        );
         browsers += &format!(
-            "    server {name} {} track programs/{name}\n",
+            "    server {name} {} tcp-ut 4s track programs/{name}\n",
             peer.with_port(http)
         );
     }
@@ -248,7 +251,8 @@ defaults
     # The nodes close silent streams themselves.
     timeout client 25h
     timeout server 25h
-    # The kernel of a node answers these probes however busy the node is, so a silent host loses its connections within 4 s.
+    # The kernel of a node answers these probes however busy it is. With `tcp-ut`, which has no effect on `default-server`, a silent host
+    # loses its idle and its busy connections within 5 s.
     option srvtcpka
     srvtcpka-idle 1s
     srvtcpka-intvl 1s
@@ -257,7 +261,7 @@ defaults
     # A node is given up after three failed checks: after 5 s if it says that it is not ready, which no election takes, and
     # after 8 to 9 s if it is silent. If the members are more than 150 ms apart, set `fall 5`.
     option httpchk GET /readyz
-    default-server tcp-ut 4s port {check} inter 1s fastinter 2500ms fall 3 rise 1 on-marked-down shutdown-sessions
+    default-server port {check} inter 1s fastinter 2500ms fall 3 rise 1 on-marked-down shutdown-sessions
 
 # jicofo, the videobridges, jibri and jigasi. TLS ends at the nodes.
 listen programs
