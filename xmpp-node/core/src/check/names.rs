@@ -6,10 +6,10 @@
 /// Whether a prefix or a local name that is valid in the fifth edition is so in the fourth too.
 pub(super) fn is_portable(name: &str) -> bool {
     let is_in = |ranges: &[[u16; 2]], c: char| {
-        let at = ranges.partition_point(|[_, last]| u32::from(*last) < c.into());
+        let at = ranges.partition_point(|[_, last]| u32::from(*last) < u32::from(c));
         ranges
             .get(at)
-            .is_some_and(|[first, _]| u32::from(*first) <= c.into())
+            .is_some_and(|[first, _]| u32::from(*first) <= u32::from(c))
     };
     name.is_ascii()
         || name
