@@ -103,12 +103,11 @@ fn parts_are_measured_by_turns_and_kept_and_make_one_page() -> Result<()> {
 #[test]
 fn archives_uploads_and_a_filled_store_are_measured() -> Result<()> {
     let cases = [
-        ("archive", &["cpu_us"][..]),
-        ("uploads", &["uploaded_mb"]),
+        ("uploads", &["cpu_us", "uploaded_mb"][..]),
         ("history", &["page_ms", "cold_page_ms", "start_ms"]),
     ];
     let measure = |(part, figures): (&str, &[&str])| {
-        let words = "--mode window:1 --messages 12800 --for 500ms --rounds 1 -o json --part";
+        let words = "--messages 12800 --for 500ms --rounds 1 -o json --part";
         let arguments: Vec<&str> = words.split(' ').chain([part]).collect();
         let report = report(env!("CARGO_BIN_EXE_xmpp-bench"), &arguments)?;
         let runs = list(&report["parts"][0], "runs")?;

@@ -67,7 +67,7 @@ struct Arguments {
     /// Compare with this build too when its services for chat are on.
     #[arg(long, requires = "build")]
     chat: bool,
-    /// Messages in the stores of the part `history`; each number gets a cluster. Ten million take 14 GB of disk.
+    /// Messages in the stores of the part `history`; each number gets a cluster. Ten million take 13 GB of disk.
     #[arg(long, value_name = "N", value_delimiter = ',', default_value = "100000,10000000", value_parser = clap::value_parser!(u64).range(beside::FEWEST..=1_000_000_000))]
     messages: Vec<u64>,
     /// Measure the cost against the number of nodes, bytes, bridges, clients, rooms or users; without a name, against
