@@ -1,7 +1,7 @@
 """A large conference is admitted, moved to breakout rooms and ended, while another one measures how long it has to wait.
 
-`XMPP_CONFERENCE_SIZE` is the number of participants, by default 500. Run as a program, this file is the other conference, so that
-the work of the crowd's clients does not count as waiting. It answers each line with the longest round trip since the last one.
+`XMPP_CONFERENCE_SIZE` is the number of participants, by default 500. Run as a program, this file is the focus and the other conference, so
+that the work of the crowd's clients delays neither. It answers each line with the longest round trip since the last one.
 """
 
 import asyncio
@@ -62,66 +62,65 @@ async def test_a_large_conference_is_admitted_moved_and_ended_beside_another(clu
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     await cluster.whole()
     nodes, pipe = cluster.nodes, asyncio.subprocess.PIPE
-    async with installation(cluster) as focus:
-        other = await asyncio.create_subprocess_exec(sys.executable, __file__, cluster.directory, cluster.binaries, stdin=pipe, stdout=pipe)
-        try:
-            assert await other.stdout.readline() == b"ready\n"
-            crowd, began = [Listener(cluster, f"p{count}") for count in range(SIZE)], time.monotonic()
+    other = await asyncio.create_subprocess_exec(sys.executable, __file__, cluster.directory, cluster.binaries, stdin=pipe, stdout=pipe)
+    try:
+        assert await other.stdout.readline() == b"ready\n"
+        crowd, began = [Listener(cluster, f"p{count}") for count in range(SIZE)], time.monotonic()
 
-            async def report(phase: str) -> None:
-                nonlocal began
-                await asyncio.gather(*(party.fence() for party in crowd))
-                other.stdin.write(b"\n")
-                longest, trips = (await other.stdout.readline()).split()
-                with capsys.disabled():
-                    took = f"{SIZE} people: {phase:12} took {time.monotonic() - began:5.1f} s"
-                    print(f"\n{took}; the other conference waited at most {int(longest):4} ms in {int(trips)} round trips", end="")
-                began = time.monotonic()
+        async def report(phase: str) -> None:
+            nonlocal began
+            await asyncio.gather(*(party.fence() for party in crowd))
+            other.stdin.write(b"\n")
+            longest, trips = (await other.stdout.readline()).split()
+            with capsys.disabled():
+                took = f"{SIZE} people: {phase:12} took {time.monotonic() - began:5.1f} s"
+                print(f"\n{took}; the other conference waited at most {int(longest):4} ms in {int(trips)} round trips", end="")
+            began = time.monotonic()
 
-            def places() -> Counter[str]:
-                (found,) = [it for it in admin(cluster, "show_jitsi")["conferences"] if it["jid"] == ROOM]
-                return Counter("lobby" if it["waiting"] else it.get("breakout_room", "main") for it in found["participants"])
+        def places() -> Counter[str]:
+            (found,) = [it for it in admin(cluster, "show_jitsi")["conferences"] if it["jid"] == ROOM]
+            return Counter("lobby" if it["waiting"] else it.get("breakout_room", "main") for it in found["participants"])
 
-            ann = await Party(cluster).start()
-            ann.patience = PATIENCE
-            await moderator(ann, ROOM, "ann")
-            await ann.open_lobby(ROOM)
-            for count in range(BREAKOUT_ROOMS):
-                ann.breakout("add", subject=f"Room {count}")
-            update = await ann.notice("breakout", lambda it: it["roomCounter"] == BREAKOUT_ROOMS)
-            rooms = [it for it in update["rooms"].values() if not it.get("isMainRoom")]
-            for count, party in enumerate(crowd):
-                await party.start(nodes[count % len(nodes)])
-            await report("log in")
+        ann = await Party(cluster).start()
+        ann.patience = PATIENCE
+        await moderator(ann, ROOM, "ann")
+        await ann.open_lobby(ROOM)
+        for count in range(BREAKOUT_ROOMS):
+            ann.breakout("add", subject=f"Room {count}")
+        update = await ann.notice("breakout", lambda it: it["roomCounter"] == BREAKOUT_ROOMS)
+        rooms = [it for it in update["rooms"].values() if not it.get("isMainRoom")]
+        for count, party in enumerate(crowd):
+            await party.start(nodes[count % len(nodes)])
+        await report("log in")
 
-            await asyncio.gather(*(party.knock() for party in crowd))
-            assert condition(await ann.enter(crowd[0].lobby, "ann")) is None
-            await report("knock")
-            assert places() == {"main": 1, "lobby": SIZE}
+        await asyncio.gather(*(party.knock() for party in crowd))
+        assert condition(await ann.enter(crowd[0].lobby, "ann")) is None
+        await report("knock")
+        assert places() == {"main": 1, "lobby": SIZE}
 
-            invitations = "".join(f"<invite to='{party.jid}'/>" for party in crowd)
-            ann.send(f"<message to='{ROOM}'><x xmlns='{ROOMS}#user'>{invitations}</x></message>")
-            await asyncio.gather(*(party.come_in() for party in crowd))
-            await report("admit all")
-            assert places() == {"main": SIZE + 1}
+        invitations = "".join(f"<invite to='{party.jid}'/>" for party in crowd)
+        ann.send(f"<message to='{ROOM}'><x xmlns='{ROOMS}#user'>{invitations}</x></message>")
+        await asyncio.gather(*(party.come_in() for party in crowd))
+        await report("admit all")
+        assert places() == {"main": SIZE + 1}
 
-            wanted = [rooms[count % BREAKOUT_ROOMS] for count in range(SIZE)]
-            for party, room in zip(crowd, wanted, strict=True):
-                ann.breakout("move-to-room", participantJid=party.jid, roomJid=room["jid"])
-            await asyncio.gather(*(party.change_room() for party in crowd))
-            await report("move all")
-            assert [party.room for party in crowd] == [room["jid"] for room in wanted]
-            assert places() == Counter(["main", *(room["name"] for room in wanted)])
+        wanted = [rooms[count % BREAKOUT_ROOMS] for count in range(SIZE)]
+        for party, room in zip(crowd, wanted, strict=True):
+            ann.breakout("move-to-room", participantJid=party.jid, roomJid=room["jid"])
+        await asyncio.gather(*(party.change_room() for party in crowd))
+        await report("move all")
+        assert [party.room for party in crowd] == [room["jid"] for room in wanted]
+        assert places() == Counter(["main", *(room["name"] for room in wanted)])
 
-            ann.command("endconference", "<end_conference/>")
-            await asyncio.gather(ann.destroyed(ROOM), *(party.destroyed(party.room) for party in crowd))
-            await report("end for all")
-            assert [it["name"] for it in admin(cluster, "show_jitsi")["conferences"]] == ["other"]
-            assert sum(party.resumptions for party in (focus, ann, *crowd)) == 0, "nobody has lost its connection"
-        finally:
-            if other.returncode is None:
-                other.kill()
-            await other.wait()
+        ann.command("endconference", "<end_conference/>")
+        await asyncio.gather(ann.destroyed(ROOM), *(party.destroyed(party.room) for party in crowd))
+        await report("end for all")
+        assert [it["name"] for it in admin(cluster, "show_jitsi")["conferences"]] == ["other"]
+        assert sum(party.resumptions for party in (ann, *crowd)) == 0, "nobody has lost its connection"
+    finally:
+        hang_up()
+        other.stdin.close()
+        assert await other.wait() == 0
 
 
 async def measure(cluster: Cluster) -> None:
@@ -149,16 +148,19 @@ async def measure(cluster: Cluster) -> None:
         party.send(f"<presence to='{room}/{party.at}'><x xmlns='{ROOMS}'><history maxstanzas='0'/></x></presence>")
         await timed(party.take(lambda it: "110" in codes(it)))
 
-    parties = [await enter(node) for node in cluster.nodes]
-    print("ready", flush=True)
-    while True:
-        line = asyncio.create_task(asyncio.to_thread(sys.stdin.readline))
-        while not (await asyncio.wait([line], timeout=LOOK))[0] or not waits:
-            await asyncio.gather(*map(trip, parties))
-        if not line.result():
-            return hang_up()
-        print(round(1000 * max(waits)), len(waits), flush=True)
-        waits.clear()
+    async with installation(cluster) as focus:
+        parties = [await enter(node) for node in cluster.nodes]
+        print("ready", flush=True)
+        while True:
+            line = asyncio.create_task(asyncio.to_thread(sys.stdin.readline))
+            while not (await asyncio.wait([line], timeout=LOOK))[0] or not waits:
+                await asyncio.gather(*map(trip, parties))
+                focus.inbox.clear()
+            if not line.result():
+                break
+            print(round(1000 * max(waits)), len(waits), flush=True)
+            waits.clear()
+        assert sum(party.resumptions for party in (focus, *parties)) == 0
 
 
 if __name__ == "__main__":

@@ -87,6 +87,17 @@ impl<'a> Element<'a> {
         self.end()
     }
 
+    /// The same, but quotes stay as they are. JSON would otherwise take twice the bytes.
+    pub fn json(mut self, text: &str) -> Xml {
+        self.out.push('>');
+        for part in text.split_inclusive('"') {
+            let (text, quote) = part.split_at(part.len() - usize::from(part.ends_with('"')));
+            let _ = Escaping(&mut self.out).write_str(text);
+            self.out.push_str(quote);
+        }
+        self.end()
+    }
+
     /// Ends the element with a child.
     pub fn child(self, child: Xml) -> Xml {
         self.children([child])

@@ -6,9 +6,9 @@ use std::time::{Duration, SystemTime};
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 use tracing::debug;
-use xmpp_core::error::{StanzaCondition, StreamCondition, StreamError};
+use xmpp_core::error::{StanzaCondition, StreamError};
 use xmpp_core::jid::Jid;
-use xmpp_core::router::{Command, SessionId, StanzaPacker, User};
+use xmpp_core::router::{Command, SessionId, StanzaPacker};
 use xmpp_core::stanza::Stanza;
 use xmpp_core::stream::Input;
 use xmpp_core::stream::client_state::{ClientState, Next};
@@ -18,7 +18,7 @@ use super::context::rates;
 use super::delivery;
 use super::fan_out::{Share, Turn};
 use super::flood::Flood;
-use super::lost::why_ended;
+use super::lost::why_lost;
 use super::outgoing::Outgoing;
 
 use super::rate_limit::RateLimit;
@@ -101,20 +101,7 @@ impl Bound {
             .filter(|session| session.is_served_by(run, self.stream))
         else {
             self.ended = true;
-            let is_over = router.session(self.session).is_none();
-            let generation = router.user(self.name.bare_str()).map(User::generation);
-            let condition = match self.temporary && is_over {
-                // Its user has gone with it. The client can come back as another one.
-                true => StreamCondition::SystemShutdown,
-                // Another client has changed the password (RFC 6120, 4.9.3.16).
-                false if is_over && generation > self.generation => StreamCondition::Reset,
-                false => why_ended(
-                    &router,
-                    self.name.bare_str(),
-                    self.name.resource(),
-                    self.session,
-                ),
-            };
+            let condition = why_lost(&router, self);
             debug!(
                 name = self.name.as_str(),
                 session = shown(self.session),

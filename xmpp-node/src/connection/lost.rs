@@ -1,7 +1,23 @@
 //! The stream error for a peer whose session the router has taken from its stream.
 
 use xmpp_core::error::StreamCondition;
-use xmpp_core::router::{Bridge, Router, SessionId};
+use xmpp_core::router::{Bridge, Router, SessionId, User};
+
+use super::bound::Bound;
+
+/// Why a stream has lost the session that it had bound.
+pub(super) fn why_lost(router: &Router, bound: &Bound) -> StreamCondition {
+    let name = bound.name.bare_str();
+    match router.session(bound.session) {
+        // Its user has gone with it. The client can come back as another one.
+        None if bound.temporary => StreamCondition::SystemShutdown,
+        // Another client has changed the password (RFC 6120, 4.9.3.16).
+        None if router.user(name).map(User::generation) > bound.generation => {
+            StreamCondition::Reset
+        }
+        _ => why_ended(router, name, bound.name.resource(), bound.session),
+    }
+}
 
 /// Why a stream has lost its session. `name` is a bridge's domain, or a user's bare address.
 pub(super) fn why_ended(

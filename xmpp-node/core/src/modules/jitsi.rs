@@ -7,13 +7,13 @@
 //! | Module | Contents |
 //! |---|---|
 //! | `site` | the settings, and which domain has which service |
-//! | `state` | what is kept of conferences and participants, and its bounds |
+//! | `state`, `records` | what is kept of conferences and participants, and its bounds |
 //! | `notice` | notices and errors |
 //! | `proxy` | requests to the focus |
 //! | `join` | who may enter |
 //! | `rooms` | the other rules of rooms, and what follows from their events |
 //! | `lobby` | the lobby, also for guests who wait for a host |
-//! | `breakout` | breakout rooms |
+//! | `breakout`, `listing` | breakout rooms, and the notice of who is in which |
 //! | `permissions` | what moderators and owners of tokens may do |
 //! | `metadata` | values that moderators set for all |
 //! | `moderation` | who may switch on microphone and camera |
@@ -23,6 +23,7 @@
 mod breakout;
 mod files;
 mod join;
+mod listing;
 mod lobby;
 mod metadata;
 mod moderation;
@@ -31,6 +32,7 @@ mod overview;
 mod permissions;
 mod polls;
 mod proxy;
+mod records;
 mod rooms;
 mod site;
 mod speakers;

@@ -1,16 +1,12 @@
 //! Breakout rooms. A moderator reserves one, and it exists while the focus or anybody else is in it. It has the affiliations of its conference,
 //! which stays meanwhile, also if it is empty.
-//!
-//! Everybody is told who is in which room. That costs participants times participants in bytes, so changes share one notice, for longer in a
-//! large conference.
 
 use std::collections::BTreeMap;
 
-use serde::Serialize;
-
+use super::listing::{announce, update};
 use super::notice::notice;
 use super::site::Service;
-use super::state::{change_standing, check_budget, display_name, standing, uuid};
+use super::state::{change_standing, check_budget, standing, uuid};
 use super::{REFUSED, Request, Site, THIS, change, conference, join, main_room, rooms};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
@@ -23,40 +19,10 @@ const MOVE: &str = "features/breakout-rooms/move-to-room";
 /// The most breakout rooms of a conference, and the most bytes of a name.
 const ROOMS: usize = 200;
 const NAME_BYTES: usize = 256;
-/// How long a notice waits for further changes, and how much longer for each participant, in milliseconds.
-const DELAY: (u64, u64) = (300, 2);
 /// How long a conference with breakout rooms, and one whose guests wait for a host, outlasts its last participant, in milliseconds.
 const EMPTY: (u64, u64) = (5_000, 60_000);
 /// The stanzas after which one tick leaves the other conferences to the next.
 const AT_ONCE: usize = 4096;
-
-#[derive(Serialize)]
-#[serde(rename_all = "camelCase")]
-struct Update<'a> {
-    event: &'static str,
-    room_counter: u32,
-    rooms: BTreeMap<&'a str, Listed<'a>>,
-}
-
-#[derive(Serialize)]
-#[serde(rename_all = "camelCase")]
-struct Listed<'a> {
-    id: &'a str,
-    jid: &'a str,
-    name: &'a str,
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    is_main_room: bool,
-    participants: BTreeMap<String, Person<'a>>,
-}
-
-#[derive(Serialize)]
-#[serde(rename_all = "camelCase")]
-struct Person<'a> {
-    jid: &'a str,
-    role: &'static str,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    display_name: Option<String>,
-}
 
 pub(super) fn command(cx: &mut Effects<'_>, request: &Request<'_>) -> Result<(), StanzaCondition> {
     let (site, command) = (request.site, request.child("breakout_rooms")?);
@@ -235,22 +201,14 @@ pub(super) fn occupants<'a>(
     })
 }
 
-fn all_rooms<'a>(router: &'a Router, main: BareJid<'a>) -> impl Iterator<Item = BareJid<'a>> {
+pub(super) fn all_rooms<'a>(
+    router: &'a Router,
+    main: BareJid<'a>,
+) -> impl Iterator<Item = BareJid<'a>> {
     let breakouts = conference(router, main)
         .into_iter()
         .flat_map(|it| it.breakouts.keys());
     std::iter::once(main).chain(breakouts.filter_map(|it| BareJid::of(it)))
-}
-
-/// Tells everybody of the rooms soon, if the conference has ever had a breakout room.
-pub(super) fn announce(cx: &mut Effects<'_>, main: BareJid<'_>) {
-    let Some(found) =
-        conference(cx, main).filter(|it| it.head.room_counter > 0 && it.head.update_at.is_none())
-    else {
-        return;
-    };
-    let time = cx.now() + DELAY.0 + DELAY.1 * found.attendees.len() as u64;
-    change(cx, main, |it| it.head.update_at = Some(time));
 }
 
 /// Keeps the room of a conference while people are in its other rooms, and sets the time at which it ends without any.
@@ -306,69 +264,4 @@ pub(super) fn tick(cx: &mut Effects<'_>, site: &Site) {
         }
         settle(cx, site, main);
     }
-}
-
-fn update(cx: &mut Effects<'_>, site: &Site, main: BareJid<'_>) {
-    let Some(found) = conference(cx, main) else {
-        return;
-    };
-    let subject = muc::find_room(cx, main)
-        .and_then(|it| it.subject.as_ref()?.stanza.child_text("subject"))
-        .unwrap_or_default();
-    let listed = |room: BareJid<'_>| {
-        muc::find_room(cx, room)
-            .into_iter()
-            .flat_map(|it| it.occupants.iter())
-            .filter(|(_, it)| !site.is_admin(cx, &it.address))
-    };
-    let rooms = all_rooms(cx, main).map(|room| {
-        let people = listed(room).map(|(nick, it)| {
-            (
-                format!("{room}/{nick}"),
-                Person {
-                    jid: it.address.as_str(),
-                    role: it.role.as_str(),
-                    display_name: display_name(it),
-                },
-            )
-        });
-        let name = found
-            .breakouts
-            .get(room.as_str())
-            .map_or(&*subject, String::as_str);
-        (
-            room.local(),
-            Listed {
-                id: room.local(),
-                jid: room.as_str(),
-                name,
-                is_main_room: room == main,
-                participants: people.collect(),
-            },
-        )
-    });
-    let update = Update {
-        event: "features/breakout-rooms/update",
-        room_counter: found.head.room_counter,
-        rooms: rooms.collect(),
-    };
-    let (stanza, people) = (
-        notice(site, Service::Breakout, None, update),
-        found.attendees.len(),
-    );
-    let admins = cx
-        .room_service_at(&site.conferences)
-        .map(|it| it.owners.clone())
-        .unwrap_or_default();
-    for room in all_rooms(cx, main)
-        .map(BareJid::to_jid)
-        .collect::<Vec<_>>()
-        .iter()
-        .filter_map(Jid::entity)
-    {
-        muc::send_to_each(cx, room, &stanza, |_, it| {
-            !admins.iter().any(|admin| admin == it.address.bare_str())
-        });
-    }
-    cx.add_work(people * 8);
 }

@@ -39,7 +39,7 @@ pub(super) fn json_message(kind: &str, room: Option<&str>, content: impl Seriali
     element("json-message")
         .ns(NS)
         .attr_if("room", room)
-        .text(json(&Typed { kind, content }))
+        .json(&json(&Typed { kind, content }))
 }
 
 /// A notice of a service. It has no `type`, since jicofo would ignore it.

@@ -9,8 +9,8 @@ use super::notice::Refusal;
 use super::site::Service;
 use super::state::{Conference, uuid};
 use super::{
-    Request, Site, THIS, breakout, change, conference, files, join, lobby, main_room, metadata,
-    moderation, permissions, polls, speakers,
+    Request, Site, THIS, breakout, change, conference, files, join, listing, lobby, main_room,
+    metadata, moderation, permissions, polls, speakers,
 };
 use crate::data_form::{DataForm, Field};
 use crate::error::StanzaCondition;
@@ -241,7 +241,7 @@ pub(super) fn follow(cx: &mut Effects<'_>, site: &Site, room: BareJid<'_>, event
             kicked_by,
         } => {
             speakers::left(cx, room, nick, occupant);
-            breakout::announce(cx, main);
+            listing::announce(cx, main);
             if kicked_by.is_some() {
                 kicked(cx, site, main, occupant);
             }
@@ -275,7 +275,7 @@ fn joined(cx: &mut Effects<'_>, site: &Site, (main, room): (BareJid<'_>, BareJid
     ] {
         greet(cx, site, room, nick);
     }
-    breakout::announce(cx, main);
+    listing::announce(cx, main);
 }
 
 /// Who was kicked must pass the lobby again, and cannot hide in a breakout room.
@@ -304,7 +304,7 @@ fn ended(cx: &mut Effects<'_>, site: &Site, room: BareJid<'_>, main: BareJid<'_>
         children.for_each(|it| drop(all.parents.remove(it)));
     });
     if main != room {
-        breakout::announce(cx, main);
+        listing::announce(cx, main);
         breakout::settle(cx, site, main);
     }
 }

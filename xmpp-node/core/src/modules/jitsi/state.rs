@@ -6,7 +6,6 @@
 //! moderators add has bounds of its own, so that no participant can use its space up.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Deref;
 use std::sync::Arc;
 
 use ring::digest::{SHA256, digest};
@@ -14,20 +13,17 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::moderation::Moderation;
 use super::polls::Poll;
+use super::records::{OVERHEAD, Records, Tally};
 use super::speakers::Speaker;
 use super::{Site, THIS, conference};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid, JidMap};
 use crate::module::Stored;
-use crate::router::{
-    ChecksumHasher, ChecksumInput, Effects, Router, SessionId, Shared, checksum, checksum_numbers,
-};
+use crate::router::{Effects, Router, SessionId, Shared, checksum_numbers};
 
 /// Bytes for a room, and for each of its participants.
 const CONTENT: (u64, u64) = (256 << 10, 8 << 10);
 const SMALL: (u64, u64) = (64 << 10, 1 << 10);
-/// The bytes that a record counts for in addition to its encoding.
-const OVERHEAD: u64 = 64;
 /// The most characters of a display name that are kept or repeated.
 const NAME_CHARACTERS: usize = 100;
 
@@ -79,6 +75,10 @@ pub(super) struct Head {
     pub(super) room_counter: u32,
     /// When its participants are told of the breakout rooms next.
     pub(super) update_at: Option<u64>,
+    /// The last nick that has been told, while others have not.
+    pub(super) updated: Option<String>,
+    /// Whether something has changed since the first of them was told.
+    pub(super) is_outdated: bool,
     /// When it ends, unless somebody comes.
     pub(super) end_at: Option<u64>,
     /// The nick of the dominant speaker, and since when it is.
@@ -104,107 +104,6 @@ pub(super) struct Standing {
     pub(super) is_promoted: bool,
     /// The conference among whose attendees it is, and its nick there.
     pub(super) seat: Option<(Jid, String)>,
-}
-
-/// A map that knows its size and its checksum.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Records<V> {
-    map: BTreeMap<String, V>,
-    tally: Tally,
-}
-
-/// The size and the checksum of something.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-struct Tally {
-    bytes: u64,
-    checksum: u64,
-}
-
-impl Tally {
-    fn of(value: &impl Serialize) -> Self {
-        struct Encoded(Vec<u8>);
-        impl ChecksumInput for Encoded {
-            fn feed(&self, hasher: &mut ChecksumHasher) {
-                hasher.bytes(&self.0);
-            }
-        }
-        let encoded = Encoded(postcard::to_stdvec(value).unwrap_or_default());
-        Self {
-            bytes: encoded.0.len() as u64 + OVERHEAD,
-            checksum: checksum(&encoded),
-        }
-    }
-
-    fn add(&mut self, other: Self) {
-        (self.bytes, self.checksum) = (
-            self.bytes + other.bytes,
-            self.checksum.wrapping_add(other.checksum),
-        );
-    }
-
-    fn subtract(&mut self, other: Self) {
-        (self.bytes, self.checksum) = (
-            self.bytes - other.bytes,
-            self.checksum.wrapping_sub(other.checksum),
-        );
-    }
-}
-
-impl<V: Serialize> Records<V> {
-    pub(super) fn bytes(&self) -> u64 {
-        self.tally.bytes
-    }
-
-    pub(super) fn insert(&mut self, key: &str, value: V) {
-        self.remove(key);
-        self.tally.add(Tally::of(&(key, &value)));
-        self.map.insert(key.to_owned(), value);
-    }
-
-    pub(super) fn remove(&mut self, key: &str) -> Option<V> {
-        let old = self.map.remove(key)?;
-        self.tally.subtract(Tally::of(&(key, &old)));
-        Some(old)
-    }
-
-    /// The entries whose keys begin with `prefix`, by the rest of their keys.
-    pub(super) fn below(&self, prefix: String) -> impl Iterator<Item = (&str, &V)> {
-        let following = self.map.range(prefix.clone()..);
-        following.map_while(move |(key, value)| Some((key.strip_prefix(&prefix)?, value)))
-    }
-}
-
-impl<V> Default for Records<V> {
-    fn default() -> Self {
-        Self {
-            map: BTreeMap::new(),
-            tally: Tally::default(),
-        }
-    }
-}
-
-impl<V> Deref for Records<V> {
-    type Target = BTreeMap<String, V>;
-
-    fn deref(&self) -> &Self::Target {
-        &self.map
-    }
-}
-
-impl<V: Serialize> Serialize for Records<V> {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        self.map.serialize(serializer)
-    }
-}
-
-impl<'de, V: Serialize + Deserialize<'de>> Deserialize<'de> for Records<V> {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let mut records = Self::default();
-        for (key, value) in BTreeMap::<String, V>::deserialize(deserializer)? {
-            records.insert(&key, value);
-        }
-        Ok(records)
-    }
 }
 
 impl Conference {

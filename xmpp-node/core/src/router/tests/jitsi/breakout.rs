@@ -194,3 +194,30 @@ fn breakout_rooms_end_with_their_feature() {
     let update = meet.notices("ann").pop().expect("an update");
     assert_eq!(update["rooms"].as_object().expect("rooms").len(), 1);
 }
+
+#[test]
+fn a_large_conference_is_told_in_steps_and_again_if_it_changes_meanwhile() {
+    let names: Vec<String> = (0..150).map(|it| format!("p{it:03}")).collect();
+    let mut meet = Meet::with(&names.iter().map(String::as_str).collect::<Vec<_>>());
+    let step = |meet: &mut Meet| {
+        meet.wait(1);
+        ["p000", "p149"].map(|name| {
+            meet.notices(name)
+                .iter()
+                .map(|it| it["roomCounter"].as_u64().expect("a number"))
+                .collect::<Vec<_>>()
+        })
+    };
+    meet.command("ann", "breakout", &order("add", "subject='One'"));
+    assert_eq!(step(&mut meet), [vec![1], vec![]]);
+    meet.command("ann", "breakout", &order("add", "subject='Two'"));
+    let later: Vec<_> = (0..8).map(|_| step(&mut meet)).collect();
+    let got = |at: usize| {
+        later
+            .iter()
+            .flat_map(|it| it[at].clone())
+            .collect::<Vec<_>>()
+    };
+    assert_eq!([got(0), got(1)], [vec![2], vec![2, 2]]);
+    assert_eq!(meet.harness.router.deadline(), None);
+}
