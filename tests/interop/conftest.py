@@ -97,6 +97,8 @@ def demo(tmp_path_factory):
 
         asyncio.run(eventually(up, "the demo is up", within=30))
         yield running
+        # Without a user, the demo would take seconds for a last audit of its ledger, which no test reads.
+        running.user("last", "of the tests")
     finally:
         process.terminate()
         try:
