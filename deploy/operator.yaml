@@ -391,6 +391,14 @@ spec:
                       Default true.
                     nullable: true
                     type: boolean
+                  archiveDailySize:
+                    description: What one user may send in a day while messages are
+                      archived. Default `100Mi`.
+                    maxLength: 32
+                    minLength: 1
+                    nullable: true
+                    pattern: ^[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|k|M|G|T)?$
+                    type: string
                   archiveDays:
                     description: 'Days after which archived messages are erased. Default:
                       they stay.'
