@@ -11,6 +11,7 @@ import sys
 import time
 from collections import Counter
 from collections.abc import Awaitable
+from contextlib import suppress
 
 import pytest
 
@@ -61,10 +62,12 @@ class Listener(Party):
 async def test_a_large_conference_is_admitted_moved_and_ended_beside_another(cluster: Cluster, capsys: pytest.CaptureFixture[str]) -> None:
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     await cluster.whole()
-    nodes, pipe = cluster.nodes, asyncio.subprocess.PIPE
+    nodes, pipe, priority = cluster.nodes, asyncio.subprocess.PIPE, os.nice(0)
     other = await asyncio.create_subprocess_exec(sys.executable, __file__, cluster.directory, cluster.binaries, stdin=pipe, stdout=pipe)
     try:
         assert await other.stdout.readline() == b"ready\n"
+        # Real browsers take no CPU time from the nodes.
+        os.nice(19)
         crowd, began = [Listener(cluster, f"p{count}") for count in range(SIZE)], time.monotonic()
 
         async def report(phase: str) -> None:
@@ -118,6 +121,8 @@ async def test_a_large_conference_is_admitted_moved_and_ended_beside_another(clu
         assert [it["name"] for it in admin(cluster, "show_jitsi")["conferences"]] == ["other"]
         assert sum(party.resumptions for party in (ann, *crowd)) == 0, "nobody has lost its connection"
     finally:
+        with suppress(PermissionError):
+            os.setpriority(os.PRIO_PROCESS, 0, priority)
         hang_up()
         other.stdin.close()
         assert await other.wait() == 0
