@@ -13,5 +13,3 @@ from harness import Cluster
 def demo(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
     with contextmanager(conftest.demo.__wrapped__)(tmp_path_factory) as cluster:
         yield cluster
-        # A demo without users would wait for seconds until its ledgers count only the stanzas of its own bridges.
-        cluster.user("last", "correct horse")

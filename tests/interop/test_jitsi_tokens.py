@@ -127,7 +127,7 @@ async def test_claims_make_moderators_beside_guests_and_a_fresh_token_replaces_t
         guest.token = token(context={"features": {"file-upload": True}})
         await guest.move(one)
         share(guest, "notes")
-        assert (await guest.notice("filesharing"))["file"]["fileId"] == "notes", "a guest has logged in"
+        await ann.notice("filesharing", lambda it: it["file"]["fileId"] == "notes")
         late = await Party(cluster, GUESTS).start(one)
         await late.join(ROOM, "late")
         files = (await late.notice("filesharing"))["files"]

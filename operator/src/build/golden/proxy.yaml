@@ -237,7 +237,7 @@ spec:
   template:
     metadata:
       annotations:
-        xmppcluster.dev/configuration: c3c0d1f3cb7cd6e6bd6b4b8827415e15
+        xmppcluster.dev/configuration: b1ffd71fdc9fb143b066b09bf4aa4207
       labels:
         app.kubernetes.io/component: proxy
         app.kubernetes.io/instance: xmpp

@@ -54,7 +54,7 @@ fn the_proxy_finds_the_members_one_port_for_plain_http() {
         assert!(
             files
                 .to_string()
-                .contains(&format!("cluster.local:{port} track"))
+                .contains(&format!("cluster.local:{port} tcp-ut 4s track"))
         );
     }
 }

@@ -127,15 +127,17 @@ fn every_module_survives_a_snapshot_counts_its_size_and_forgets_a_removed_user()
             "{name}"
         );
 
+        // Only records count in the store, and a removal adds some. `archive::bounds` tests their size.
+        let is_charged = M::HAS_BUDGET && name != "store";
         assert_eq!(
             (entry.used, entry.used > 0),
-            (router.count::<M>(), M::HAS_BUDGET),
+            (router.count::<M>(), is_charged),
             "{name}"
         );
 
         let left = M::entry(&without_ann.modules);
         assert_eq!(left.used, without_ann.count::<M>(), "{name}");
-        assert!(left.used < entry.used || !M::HAS_BUDGET, "{name}");
+        assert!(left.used < entry.used || !is_charged, "{name}");
         let stored = postcard::to_stdvec(&left.state).expect("encodable");
         assert!(
             !String::from_utf8_lossy(&stored).contains(ANN),
