@@ -112,7 +112,7 @@ impl Module for Jitsi {
         };
         match event {
             Event::Authorized(session, claims) if site.has_participants_at(&claims.domain) => {
-                permissions::take_token(cx, session, claims)
+                permissions::take_token(cx, &site.clone(), session, claims)
             }
             Event::Unavailable(session, None) => breakout::forget(cx, session),
             Event::Room(room, event) => rooms::follow(cx, &site.clone(), room, event),

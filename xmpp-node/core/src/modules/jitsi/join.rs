@@ -68,7 +68,7 @@ fn admit(
     }
     let main = main_room(cx, room);
     let main = main.entity().unwrap_or(room);
-    if !fits_token(cx, request, main) {
+    if !fits_token(cx, site, (sender, from), main) {
         return Err(Refusal::not_allowed(
             "Room does not match the room from token",
             Some("room-mismatch"),
@@ -174,15 +174,19 @@ fn admit_to_conference(
 }
 
 /// Whether the claims `room` and `sub` of the sender's token, if it has one, name this conference.
-fn fits_token(router: &Router, request: &Request<'_>, room: BareJid<'_>) -> bool {
-    let site = request.site;
-    let subject = standing(router, request.sender)
+pub(super) fn fits_token(
+    router: &Router,
+    site: &Site,
+    (sender, from): (SessionId, &Jid),
+    room: BareJid<'_>,
+) -> bool {
+    let subject = standing(router, sender)
         .and_then(|it| it.token.as_ref())
         .filter(|_| site.features.verify_subject);
     let fits = |(subject, _): &(String, bool)| {
         subject == "*" || subject == site.tenant(router, room).unwrap_or(&site.domain)
     };
-    muc::may_know(router, request.from, room) && subject.is_none_or(fits)
+    muc::may_know(router, from, room) && subject.is_none_or(fits)
 }
 
 fn is_plain(nick: &str) -> bool {

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::state::{change_standing, standing};
-use super::{NS, Site, metadata};
+use super::{NS, Site, join, main_room, metadata};
 use crate::jid::BareJid;
 use crate::module::OwnPresence;
 use crate::modules::muc::{self, Role};
@@ -24,7 +24,12 @@ const DEFAULTS: [&str; 9] = [
     "live-translation-subscribe",
 ];
 
-pub(super) fn take_token(cx: &mut Effects<'_>, session: SessionId, claims: &TokenClaims) {
+pub(super) fn take_token(
+    cx: &mut Effects<'_>,
+    site: &Site,
+    session: SessionId,
+    claims: &TokenClaims,
+) {
     change_standing(cx, session, |it| {
         it.token = Some((claims.subject.clone(), claims.moderator));
         // A moderator keeps what it was given as one, unless the new token says otherwise.
@@ -33,6 +38,17 @@ pub(super) fn take_token(cx: &mut Effects<'_>, session: SessionId, claims: &Toke
             .clone()
             .or_else(|| it.features.take().filter(|_| it.is_moderator));
     });
+    // A client that resumes with the token for another conference stays in its room, where that token must allow nothing.
+    let is_elsewhere = cx.jid_of(session).is_some_and(|jid| {
+        let mut rooms = muc::places(cx, &jid).map(|(room, _)| main_room(cx, room));
+        rooms.any(|it| {
+            it.entity()
+                .is_some_and(|it| !join::fits_token(cx, site, (session, &jid), it))
+        })
+    });
+    if is_elsewhere {
+        change_standing(cx, session, |it| it.features = Some(BTreeMap::new()));
+    }
 }
 
 /// Follows the role of an occupant. Returns its features if it has just got them.

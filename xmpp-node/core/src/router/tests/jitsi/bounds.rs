@@ -1,4 +1,4 @@
-//! What participants can take of the space of their conference, and of all others.
+//! What participants can take of the space of their conference and of all others, and of its rights.
 
 use super::components::{metadata, moderation, new_poll, poll};
 use super::*;
@@ -57,4 +57,25 @@ fn a_participant_who_fills_its_conference_takes_no_tool_from_moderators() {
     );
     assert!(!meet.read("ann").contains("type='error'"));
     assert!(meet.notices("bob").iter().any(|it| it["approved"] == true));
+}
+
+#[test]
+fn a_token_for_another_conference_gives_no_features_in_this_one() {
+    let mut meet = Meet::with(&["eve"]);
+    meet.command(
+        "ann",
+        "metadata",
+        &metadata(r#"{"key": "permissions", "data": {"pollCreationRestricted": true}}"#),
+    );
+    let token = |room: &str| TokenClaims {
+        domain: "meet.test".to_owned(),
+        room: Some(room.to_owned()),
+        features: Some([("create-polls".to_owned(), true)].into()),
+        ..TokenClaims::default()
+    };
+    meet.authorize("eve", token("other"));
+    meet.refuses("eve", "polls", &new_poll("p"));
+    meet.authorize("eve", token("hall"));
+    meet.command("eve", "polls", &new_poll("p"));
+    assert_eq!(meet.notices("eve")[0]["pollId"], "p");
 }
