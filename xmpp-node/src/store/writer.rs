@@ -209,6 +209,7 @@ impl<'a> Writer<'a> {
             }
             Err(error) => return Err(error),
         }
+        self.store.lock().erased_ahead = None;
         self.store.written.send_replace(self.written);
         if erases {
             self.purge_at.get_or_insert(self.purged_at + PURGE_PERIOD);

@@ -122,6 +122,12 @@ fn damage_is_noticed_and_a_row_can_be_mended() {
         .replace(&sound.read(0, 1).expect("read"))
         .expect("replaced");
     assert_eq!(database.read(0, 1), sound.read(0, 1));
+    append(&database, [Change::EraseAll(collection(0))]);
+    purge(&database);
+    database
+        .replace(&sound.read(0, 1).expect("read"))
+        .expect("done");
+    assert_eq!(count(&database, 0), Some(0));
     drop(database);
     fs::write(&path, [7; 8192]).expect("written");
     assert!(matches!(

@@ -71,11 +71,12 @@ impl Writer {
         let transaction = self
             .connection
             .transaction_with_behavior(TransactionBehavior::Immediate)?;
-        transaction.execute(
+        let deleted = transaction.execute(
             "DELETE FROM rows WHERE number > ? AND number <= ?",
             [batch.after, batch.through].map(signed),
         )?;
-        for record in &batch.records {
+        // The row may have been erased here, but not yet where the batch comes from.
+        for record in batch.records.iter().filter(|_| deleted > 0) {
             if let Change::Put(collection, row) = &record.change {
                 insert(
                     &mut transaction.prepare(INSERT)?,
