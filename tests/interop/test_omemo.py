@@ -4,6 +4,7 @@ import asyncio
 import base64
 import json
 import os
+import re
 import struct
 import urllib.parse
 import xml.etree.ElementTree as ET
@@ -30,7 +31,7 @@ from uploads import Web
 from web import LOOPBACK_ONLY, browser
 
 PATIENCE = 3 * CEILING
-DEVICES = "eu.siacs.conversations.axolotl.devicelist"
+LEGACY, NEWER = "eu.siacs.conversations.axolotl", "urn:xmpp:omemo:2"
 
 
 def picture(width: int, height: int, colour: bytes) -> bytes:
@@ -111,8 +112,14 @@ class Bot(Client):
         message.send()
 
     async def devices(self, of: str) -> int:
-        answer = await self.plugin["xep_0060"].get_items(of, DEVICES)
-        return len(answer.xml.findall(".//{*}device"))
+        """How many devices are listed and have their bundles, in both versions of OMEMO. Converse.js lists a device first."""
+
+        async def ids(node: str, path: str) -> set[str]:
+            return {it.get("id") for it in (await self.plugin["xep_0060"].get_items(of, node)).xml.iterfind(path)}
+
+        listed = await ids(f"{LEGACY}.devicelist", ".//{*}device") & await ids(f"{NEWER}:devices", ".//{*}device")
+        listed &= await ids(f"{NEWER}:bundles", ".//{*}item")
+        return len([it for it in listed if await ids(f"{LEGACY}.bundles:{it}", ".//{*}item")])
 
     async def share(self, web: Web, to: str, content: bytes) -> None:
         """Sends a file as XEP-0454 says."""
@@ -165,6 +172,8 @@ async def test_strangers_exchange_secrets_and_pictures_while_a_node_dies(cluster
         # Messages are encrypted for known devices, so the tablet publishes its keys first. It resumes no session, which would bring copies.
         for_tablet = settings | {"websocket_url": f"wss://127.0.0.1:{two}/xmpp-websocket", "enable_smacks": False}
         tablet, laptop = Chat(await visit(SITE)), Chat(await visit(SITE))
+        frames = []
+        laptop.page.on("websocket", lambda socket: socket.on("framereceived", lambda text: frames.append(text)))
         await tablet.enter(package, for_tablet)
         await knows_devices(1)
         await tablet.page.goto("about:blank")
@@ -179,8 +188,11 @@ async def test_strangers_exchange_secrets_and_pictures_while_a_node_dies(cluster
         await laptop.shows(texts[1])
 
         assert fronts[0].at == leader.name
+        frames.clear()
         cluster.kill(leader)
         await eventually(lambda: bot.resumptions == 1, "bob is back", within=PATIENCE)
+        # Converse.js asks the archive after it has resumed, and cannot decrypt a message that comes on both ways at once.
+        await eventually(lambda: re.search("<resumed .*<fin ", "".join(frames), re.DOTALL), "ann has caught up", within=PATIENCE)
         await bot.write(ann, texts[2])
         await bot.share(web, ann, picture(200, 120, b"\x20\x70\xd0"))
         await laptop.shows(texts[2])
