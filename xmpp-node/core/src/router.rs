@@ -257,7 +257,7 @@ impl Router {
     #[must_use]
     pub fn queued(&self) -> u64 {
         let sessions = self.sessions.values().map(|session| &session.queue);
-        let offline = self.users.values().map(|user| &*user.offline);
+        let offline = self.users.unordered().map(|user| &*user.offline);
         sessions.chain(offline).map(Queue::originals).sum()
     }
 

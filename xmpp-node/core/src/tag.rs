@@ -196,7 +196,7 @@ pub(crate) fn first_tag(element: &str) -> &str {
 }
 
 /// The position after the tag at the start of `bytes`: after the first `>` outside quotes.
-fn end_of_tag(bytes: &[u8]) -> Option<usize> {
+pub(crate) fn end_of_tag(bytes: &[u8]) -> Option<usize> {
     let mut at = 0;
     loop {
         at += memchr3(b'>', b'\'', b'"', &bytes[at..])? + 1;
@@ -205,6 +205,24 @@ fn end_of_tag(bytes: &[u8]) -> Option<usize> {
             return Some(at);
         }
         at += memchr(byte, &bytes[at..])? + 1;
+    }
+}
+
+/// The value as written of the attribute with this name and no prefix, in a checked tag. Each node asks that several times of each
+/// stanza, so nothing is checked again.
+pub(crate) fn raw_attribute<'a>(mut tag: &'a [u8], name: &str) -> Option<&'a [u8]> {
+    loop {
+        let open = tag.iter().position(|it| matches!(it, b'\'' | b'"'))?;
+        let (before, value) = (&tag[..open], &tag[open + 1..]);
+        let length = memchr(tag[open], value)?;
+        let written = before.trim_ascii_end().strip_suffix(b"=")?.trim_ascii_end();
+        if written
+            .strip_suffix(name.as_bytes())
+            .is_some_and(|it| it.last().is_some_and(|it| is_space(*it)))
+        {
+            return Some(&value[..length]);
+        }
+        tag = &value[length + 1..];
     }
 }
 
@@ -264,6 +282,25 @@ mod tests {
             attributes.push((format!("{prefix}|{local}"), attribute.value().into_owned()));
         }
         Ok(attributes)
+    }
+
+    #[test]
+    fn an_attribute_is_found_as_the_reader_finds_it() {
+        for tag in [
+            "<message>",
+            "<to to='a'/>",
+            "<message auto='a' x:to='b' to=''>",
+            "<message id=\" to='a'\" to\n=\t\"it's > &lt;\">",
+            "<message id='to' type='='>",
+            "<message é='é' to='é' >",
+        ] {
+            let found = TagReader::new(tag).expect("a tag").find(|it| it.is("to"));
+            assert_eq!(
+                raw_attribute(tag.as_bytes(), "to"),
+                found.map(|it| it.raw().as_bytes()),
+                "{tag}"
+            );
+        }
     }
 
     #[test]

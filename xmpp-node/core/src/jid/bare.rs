@@ -151,15 +151,15 @@ impl<V> JidMap<V> {
         self.iter().map(|(_, value)| value)
     }
 
-    /// The entries of one domain, by their localparts.
+    /// The entries of one domain.
     pub(crate) fn at(
         &self,
         domain: &str,
-    ) -> impl ExactSizeIterator<Item = (&str, &V)> + use<'_, V> {
+    ) -> impl ExactSizeIterator<Item = (BareJid<'_>, &V)> + use<'_, V> {
         let entries = self.index(domain).map(|at| self.0[at].1.iter());
         entries
             .unwrap_or_default()
-            .map(|(key, value)| (key.jid().local(), value))
+            .map(|(key, value)| (key.jid(), value))
     }
 
     fn index(&self, domain: &str) -> Result<usize, usize> {

@@ -186,7 +186,7 @@ pub(super) fn has_blocked(router: &Router, owner: &str, other: &str) -> bool {
 
 /// Whether one of two JIDs belongs to a user who has blocked the other.
 pub(super) fn are_apart(router: &Router, one: &str, other: &str) -> bool {
-    has_blocked(router, one, other) || has_blocked(router, other, one)
+    is_used(router) && (has_blocked(router, one, other) || has_blocked(router, other, one))
 }
 
 fn list_of(router: &Router, user: BareJid<'_>) -> Blocklist {

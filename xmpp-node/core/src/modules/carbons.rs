@@ -84,7 +84,7 @@ pub(super) fn copy_sent(
     // An invitation comes from the room.
     let Some(client) = cx
         .jid_of(sender)
-        .filter(|it| message.from().as_deref() == Some(it.as_str()))
+        .filter(|it| has_other_clients(cx, it) && message.from().as_deref() == Some(it.as_str()))
     else {
         return;
     };
@@ -104,9 +104,16 @@ pub(super) fn copy_received(
     recipient: SessionId,
     message: &RoutedStanza,
 ) {
-    if let Some(client) = cx.jid_of(recipient) {
+    if let Some(client) = cx.jid_of(recipient).filter(|it| has_other_clients(cx, it)) {
         copy(cx, "received", &client, &[sender, recipient], message);
     }
+}
+
+fn has_other_clients(router: &Router, client: &Jid) -> bool {
+    client
+        .entity()
+        .and_then(|it| router.account(it))
+        .is_some_and(|it| it.sessions.len() > 1)
 }
 
 fn copy(

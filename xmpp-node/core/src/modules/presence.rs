@@ -130,20 +130,26 @@ pub(super) fn of_type(kind: &str, from: &str, to: &str) -> RoutedStanza {
 /// Sends a stanza of the server's own to a JID: to the client with that full JID, to all available clients of a user, or to a
 /// bridge. Only subscriptions pass between a user and a JID that the user has blocked.
 pub(super) fn send_to(cx: &mut Effects<'_>, to: &str, stanza: &RoutedStanza) {
-    let is_blocked = || blocking::are_apart(cx, &stanza.from().unwrap_or_default(), to);
-    let Ok(to) = Jid::from_normalized(to) else {
-        return;
-    };
-    if roster::Subscription::of(stanza).is_none() && is_blocked() {
+    if blocking::is_used(cx)
+        && roster::Subscription::of(stanza).is_none()
+        && blocking::are_apart(cx, &stanza.from().unwrap_or_default(), to)
+    {
         return;
     }
-    match local_user(cx, to.as_str()).filter(|_| to.is_bare()) {
+    match local_user(cx, to).filter(|it| it.as_str() == to) {
         Some(user) => {
-            for (session, _) in clients(cx, user) {
+            for session in resources(cx, user)
+                .map(|(session, _)| session)
+                .collect::<Vec<_>>()
+            {
                 cx.send(session, stanza.clone());
             }
         }
-        None => cx.send_to(&to, stanza),
+        None => {
+            if let Ok(to) = Jid::from_normalized(to) {
+                cx.send_to(&to, stanza);
+            }
+        }
     }
 }
 
@@ -339,7 +345,10 @@ fn probe(cx: &mut Effects<'_>, contact: &str, (session, client): Client<'_>) {
     let own = client.bare_str();
     match local_user(cx, contact) {
         Some(other) => {
-            if roster::is_subscribed(cx, own, other) && !blocking::are_apart(cx, own, contact) {
+            if is_available(cx, other)
+                && roster::is_subscribed(cx, own, other)
+                && !blocking::are_apart(cx, own, contact)
+            {
                 send_all(cx, other, (session, client), None);
             }
         }

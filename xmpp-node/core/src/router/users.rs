@@ -7,6 +7,7 @@
 //! in [`offline`].
 
 pub(super) mod anonymous;
+mod map;
 pub(super) mod offline;
 
 use std::ops::Deref;
@@ -17,11 +18,12 @@ use super::{
     Offline, Router, SealedSecret, SessionId, checksum, checksum_numbers, legacy,
 };
 use crate::error::StanzaCondition;
-use crate::jid::{BareJid, Jid, JidMap};
+use crate::jid::{BareJid, Jid};
 use crate::module::{Event, Listed, Module, Stored};
 use crate::modules::{UserSlots, each_module};
 use crate::stanza::RoutedStanza;
 use anonymous::{AnonymousUser, Origins};
+use map::UserMap;
 
 /// A user.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -82,7 +84,7 @@ impl ChecksumInput for SessionId {
 /// [`Self::change`], which keeps the checksums right.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Users {
-    map: JidMap<User>,
+    map: UserMap,
     checksums: Checksums,
     origins: Origins,
 }
@@ -176,7 +178,7 @@ impl Users {
 }
 
 impl Deref for Users {
-    type Target = JidMap<User>;
+    type Target = UserMap;
 
     fn deref(&self) -> &Self::Target {
         &self.map

@@ -10,10 +10,10 @@ use memchr::memmem;
 use super::{Kind, put_attribute};
 use crate::ns;
 use crate::tag::{
-    Child, Children, Name, Piece, Pieces, TagReader, checked, declares_prefix, is_empty_tag,
-    namespace_of,
+    Child, Children, Piece, Pieces, TagReader, checked, declares_prefix, end_of_tag, is_empty_tag,
+    namespace_of, raw_attribute,
 };
-use crate::text::unescape_text;
+use crate::text::{unescape_attribute, unescape_text};
 use crate::xml::Xml;
 
 /// A stanza in the log or in a queue: `bytes[..tag_len]` is the start tag, and the rest is content
@@ -59,12 +59,7 @@ impl RoutedStanza {
     /// The local name and namespace of the first child element. The namespace is `None` if it is
     /// that of the stream.
     pub fn payload(&self) -> Option<(&str, Option<Cow<'_, str>>)> {
-        let child = self.pieces().find_map(|piece| match piece {
-            Piece::Start(tag) => Some(Some(tag)),
-            // The first end tag is that of the stanza itself.
-            Piece::End => Some(None),
-            Piece::Text(_) | Piece::CData(_) => None,
-        })??;
+        let child = self.first_child_tag()?;
         let name = TagReader::new(child).ok()?.name();
         Some((
             name.local,
@@ -72,13 +67,25 @@ impl RoutedStanza {
         ))
     }
 
-    /// The value of an attribute of the first child element, unescaped.
-    pub fn payload_attribute(&self, name: &str) -> Option<Cow<'_, str>> {
-        let child = self.pieces().find_map(|piece| match piece {
+    fn first_child_tag(&self) -> Option<&str> {
+        // Mostly it comes at once, and a large stanza need not be read for it.
+        let content = self.parts().1;
+        if let [b'<', first, ..] = content
+            && first.is_ascii_alphabetic()
+        {
+            return str::from_utf8(content.get(..end_of_tag(content)?)?).ok();
+        }
+        self.pieces().find_map(|piece| match piece {
             Piece::Start(tag) => Some(Some(tag)),
+            // The first end tag is that of the stanza itself.
             Piece::End => Some(None),
             Piece::Text(_) | Piece::CData(_) => None,
-        })??;
+        })?
+    }
+
+    /// The value of an attribute of the first child element, unescaped.
+    pub fn payload_attribute(&self, name: &str) -> Option<Cow<'_, str>> {
+        let child = self.first_child_tag()?;
         let attribute = TagReader::new(child).ok()?.find(|found| found.is(name))?;
         Some(attribute.value())
     }
@@ -263,10 +270,8 @@ impl RoutedStanza {
     }
 
     fn attribute(&self, name: &str) -> Option<Cow<'_, str>> {
-        let attribute = TagReader::new(self.start_tag())
-            .ok()?
-            .find(|found: Name<'_>| found.is(name))?;
-        Some(attribute.value())
+        let raw = raw_attribute(self.parts().0, name)?;
+        Some(unescape_attribute(str::from_utf8(raw).ok()?))
     }
 
     /// The value of an attribute as written, with its quotes.

@@ -171,9 +171,9 @@ pub fn issuer<'a>(router: &Router, client: &'a Session, stanza: &RoutedStanza) -
     let user = client.name.bare_str();
     // Nodes remove the ids that senders have written in the name of a local JID.
     let has_id = || {
-        stanza.children().next().is_some_and(|it| {
-            it.is("stanza-id", ns::STANZA_ID) && it.value("by").as_deref() == Some(user)
-        })
+        stanza.payload().is_some_and(|(name, namespace)| {
+            name == "stanza-id" && namespace.as_deref() == Some(ns::STANZA_ID)
+        }) && stanza.payload_attribute("by").as_deref() == Some(user)
     };
     match store::is_on(router) {
         true if stanza.kind == Kind::Message && has_id() => None,
