@@ -37,8 +37,8 @@ use super::times::PIPELINE_PERIOD;
 use super::types::{Batch, Raft};
 use crate::trace::{self, Step};
 
-/// Bytes that an entry is filled up to.
-pub(super) const ENTRY_BYTES: usize = 64 * 1024;
+/// Bytes that an entry is filled up to. Several large stanzas must fit, or each would pay for the syncs.
+pub(super) const ENTRY_BYTES: usize = 192 * 1024;
 /// Entries proposed and not applied.
 pub(super) const ENTRIES_IN_FLIGHT: usize = 4;
 /// If so much waits, it becomes an entry though others are in flight.

@@ -17,6 +17,9 @@ const REPLY_BYTES: u64 = 16;
 /// Writing a user or a session into a snapshot takes about a third of the time that so many bytes of stanzas take.
 const RECORD_BYTES: u64 = 512;
 
+/// So many bytes in queues count like a record. Large stanzas that are under way are in each snapshot, and must be a small part of what is written.
+const QUEUED_BYTES: u64 = RECORD_BYTES / 16;
+
 /// Bytes of log after which the next snapshot is due.
 fn enough(configured: u64, snapshot: u64, records: u64) -> u64 {
     // Otherwise a busy node with many of them would do little else. A slow member may need as much log anyway.
@@ -40,7 +43,10 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
         let (replies, records) = {
             let router = consensus.applied.router();
             let records = router.user_count() + router.sessions().len();
-            (router.ledger().replies, records as u64)
+            (
+                router.ledger().replies,
+                records as u64 + router.queued_bytes() / QUEUED_BYTES,
+            )
         };
         let enough = enough(
             consensus.timing.snapshot_log_bytes,

@@ -16,6 +16,8 @@ const SLICES_AT_ONCE: usize = 1024;
 /// Zeros are written ahead for so many groups. The group that needs them waits for all of them, and a MiB takes
 /// milliseconds.
 const GROUPS_AHEAD: u64 = 256;
+/// No zeros are written for a group of this length.
+const LARGE_GROUP_BYTES: u64 = 48 << 10;
 /// The smallest piece in which zeros are written.
 const PAGE_BYTES: u64 = 4096;
 /// The largest one.
@@ -191,7 +193,8 @@ impl Segment {
         let written = write_all_vectored(&mut self.file, &mut group.slices());
         written.map_err(LogError::io("writing", &self.path))?;
         self.len += group.len();
-        if self.allocated < self.len {
+        // For a large group, writing it twice would cost more than the length of the file does.
+        if self.allocated < self.len && group.len() < LARGE_GROUP_BYTES {
             let zeros = self.fill(group.len());
             zeros.map_err(LogError::io("writing", &self.path))?;
         }
