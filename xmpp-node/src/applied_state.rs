@@ -1,7 +1,7 @@
 //! The applied state: this node's copy of the replicated state, and the local streams and requests that wait for its
 //! changes.
 //!
-//! Consensus applies entries under one lock. Streams read under the same lock, and copy out the stanzas that they
+//! Consensus applies entries under one lock. Streams on any thread share that lock, and copy out the stanzas that they
 //! write. It is held briefly, never across an await. The router bounds its own size; besides it there is one entry for
 //! each local stream and for each request that waits.
 
@@ -10,7 +10,7 @@ mod commit_interest;
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use bytes::Bytes;
 use tokio::sync::{Notify, oneshot, watch};
@@ -29,6 +29,7 @@ use commit_interest::CommitInterest;
 #[derive(Debug, Default)]
 pub struct Signal {
     notify: Notify,
+    change: AtomicBool,
     probe: AtomicBool,
     refusal: Mutex<Option<(u64, Refusal)>>,
 }
@@ -53,7 +54,13 @@ impl Signal {
 
     /// Wakes the stream.
     pub fn wake(&self) {
+        self.change.store(true, Ordering::Release);
         self.notify.notify_one();
+    }
+
+    /// Whether the stream was woken since the last call. Most of its steps are for its socket, and need no look at the router.
+    pub(crate) fn take_change(&self) -> bool {
+        self.change.swap(false, Ordering::AcqRel)
     }
 }
 
@@ -68,7 +75,7 @@ pub struct AppliedState {
     run: NodeRun,
     metrics: Arc<Metrics>,
     refusals: Arc<Refusals>,
-    router: Mutex<Router>,
+    router: RwLock<Router>,
     index: watch::Sender<u64>,
     journal_end: watch::Sender<Option<u64>>,
     lookups_begun: watch::Sender<u64>,
@@ -88,7 +95,7 @@ impl AppliedState {
             run,
             metrics,
             refusals,
-            router: Mutex::new(Router::new()),
+            router: RwLock::new(Router::new()),
             index: watch::Sender::new(0),
             journal_end: watch::Sender::new(None),
             lookups_begun: watch::Sender::new(0),
@@ -107,8 +114,13 @@ impl AppliedState {
     }
 
     /// The router, for reading. Hold it briefly and never across an await.
-    pub fn router(&self) -> MutexGuard<'_, Router> {
-        lock(&self.router)
+    pub fn router(&self) -> RwLockReadGuard<'_, Router> {
+        self.router.read().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The router, for changing it. All streams wait meanwhile.
+    pub(crate) fn router_mut(&self) -> RwLockWriteGuard<'_, Router> {
+        self.router.write().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Index of the last entry applied, and changes of it.
@@ -218,7 +230,7 @@ impl AppliedState {
         let mut events = Vec::new();
         let mut last = None;
         let seen = {
-            let mut router = self.router();
+            let mut router = self.router_mut();
             for (index, batch) in entries {
                 if let Some(batch) = batch {
                     let before = router.ledger().accepted;
@@ -263,9 +275,13 @@ impl AppliedState {
                 self.refusals.registered(domain);
             }
         }
-        *self.router() = router;
-        self.tell_store(&self.router());
-        self.last_request.store(seen, Ordering::Release);
+        let former = {
+            let mut present = self.router_mut();
+            self.tell_store(&router);
+            self.last_request.store(seen, Ordering::Release);
+            std::mem::replace(&mut *present, router)
+        };
+        drop(former);
         lock(&self.requests).retain(|request, _| *request > seen);
         self.wake_all();
         self.index.send_replace(index);

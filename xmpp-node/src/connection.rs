@@ -80,6 +80,8 @@ const CLOSING: Duration = Duration::from_secs(3);
 
 /// How long to wait, before our end of the stream, for the acceptance of what the peer sent before it closed.
 const ACCEPTANCE: Duration = Duration::from_secs(5);
+/// The timer of a stream follows a deadline that has moved so far, or each answer of an idle peer would be followed by a useless step.
+const POSTPONEMENT: Duration = Duration::from_secs(5);
 
 /// Serves a component until its stream is over. It must authenticate until `authenticate_by`; then it gives its place
 /// among the `unauthenticated` back. `certificate` is the one that it showed, verified.
@@ -172,8 +174,11 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
             connection.may_write()
         };
         let deadline = connection.deadline();
-        // Most steps postpone the deadline. It is cheaper to wake up too early now and then than to move the timer each time.
-        if deadline < alarm.deadline() || alarm.is_elapsed() {
+        // Most steps postpone the deadline a little. It is cheaper to wake up too early now and then than to move the timer each time.
+        if deadline < alarm.deadline()
+            || alarm.is_elapsed()
+            || deadline > alarm.deadline() + POSTPONEMENT
+        {
             alarm.as_mut().reset(deadline);
         }
         let Connection {
@@ -185,35 +190,36 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
             room,
             ..
         } = &mut *connection;
-        let mut answer = None;
+        let (mut answer, is_watched) = (None, session.is_watched());
         let heard = tokio::select! {
-            read = reader.read_buf(framer.buffer()), if reading => match read {
-                Ok(0) | Err(_) => break,
-                Ok(bytes) => {
-                    trace::passed(Step::Read, framer.buffer().rchunks(bytes).next());
-                    *room = if bytes < FEW_BYTES { FEW_BYTES } else { READ_BYTES };
-                    true
-                }
-            },
-            done = out.put(&mut writer), if writing => {
-                let Ok(all) = done else { break };
-                flushed = all;
-                session.taken_by_socket(out.position(), *start);
-                false
-            }
-            () = session.changed() => false,
-            done = pending.done() => {
-                answer = Some(done);
-                false
-            }
-            _ = welcome.changed() => false,
-            () = displaced(unauthenticated.as_ref()) => {
-                connection.context.displace(connection.source);
-                connection.close(StreamError::new(StreamCondition::ResourceConstraint));
-                false
-            }
-            () = &mut alarm => false,
-        };
+                    read = reader.read_buf(framer.buffer()), if reading => match read {
+                        Ok(0) | Err(_) => break,
+                        Ok(bytes) => {
+                            trace::passed(Step::Read, framer.buffer().rchunks(bytes).next());
+                            *room = if bytes < FEW_BYTES { FEW_BYTES } else { READ_BYTES };
+                            true
+                        }
+                    },
+                    done = out.put(&mut writer), if writing => {
+                        let Ok(all) = done else { break };
+                        flushed = all;
+                        session.taken_by_socket(out.position(), *start);
+                        false
+                    }
+                    () = session.changed() => false,
+                    done = pending.done() => {
+                        answer = Some(done);
+                        false
+                    }
+                    // All streams would share this list of waiters.
+        _ = welcome.changed(), if !is_watched => false,
+                    () = displaced(unauthenticated.as_ref()) => {
+                        connection.context.displace(connection.source);
+                        connection.close(StreamError::new(StreamCondition::ResourceConstraint));
+                        false
+                    }
+                    () = &mut alarm => false,
+                };
         if let Some(answer) = answer {
             connection.go_on(answer);
         }
@@ -544,10 +550,13 @@ impl Connection {
         if !self.machine.owes_answer() {
             self.session.answered_peer();
         }
-        let silent = now - self.heard_at;
-        let fault = self
-            .session
-            .tick(&self.context, self.start, silent, &mut self.out);
+
+        let fault = self.session.tick(
+            &self.context,
+            self.start,
+            (self.heard_at, now),
+            &mut self.out,
+        );
         if let Some(fault) = fault {
             self.close(fault);
         }

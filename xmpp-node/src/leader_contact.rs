@@ -127,8 +127,7 @@ impl LeaderContact {
         let unbroken = resumed <= asked && self.age() <= self.silence();
         if unbroken || asked.elapsed() < self.silence() {
             self.last.store(self.now(), Ordering::Release);
-            self.confirmed.store(true, Ordering::Release);
-            self.gate.send_replace(true);
+            self.set_gate(true);
         }
     }
 
@@ -169,10 +168,18 @@ impl LeaderContact {
     }
 
     fn judge(&self) -> bool {
-        if self.age() > self.silence() && self.confirmed.swap(false, Ordering::AcqRel) {
-            self.gate.send_replace(false);
+        if self.confirmed.load(Ordering::Acquire) && self.age() > self.silence() {
+            self.set_gate(false);
         }
         self.confirmed.load(Ordering::Acquire)
+    }
+
+    /// Sets both under one lock, since a stream on another thread may close the gate while it is opened.
+    fn set_gate(&self, is_open: bool) {
+        self.gate.send_modify(|gate| {
+            self.confirmed.store(is_open, Ordering::Release);
+            *gate = is_open;
+        });
     }
 
     fn now(&self) -> u64 {

@@ -30,6 +30,7 @@ mod ticks;
 
 pub mod admission;
 pub mod listener;
+pub mod stream_threads;
 pub mod throttle;
 mod upload;
 mod websocket;

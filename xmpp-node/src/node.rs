@@ -402,7 +402,7 @@ impl Node {
                 && self.consensus.divergence().is_none()
                 && unserved < self.consensus.times().grace;
             let now = if open { Welcome::Open } else { Welcome::Shut };
-            self.streams.welcome.send_if_modified(|known| {
+            let has_changed = self.streams.welcome.send_if_modified(|known| {
                 let changed = *known != now;
                 if changed {
                     self.welcome_event(now).tell();
@@ -410,6 +410,9 @@ impl Node {
                 *known = now;
                 changed
             });
+            if has_changed {
+                self.streams.applied.wake_all();
+            }
             tokio::select! {
                 () = self.consensus.next_tick(WELCOME_PERIOD) => {}
                 // The sender lives as long as this does.

@@ -13,7 +13,7 @@
 //! chunks become large. On a long way to the leader, more of them are under way ([`Proposals::pipeline`]).
 //!
 //! Nobody waits for the decision on an acknowledgement ([`Proposals::propose_lazily`]). So it makes no chunk, and no log
-//! entry, by itself: it travels with the next command, or alone after a few milliseconds. Under load this saves a good
+//! entry, by itself: it travels with the next command, or alone after 5 or 50 ms ([`Proposals::propose_idly`]). Under load this saves a good
 //! part of all entries.
 //!
 //! # Bounds
@@ -62,6 +62,8 @@ struct Inner {
     left: u64,
     /// Number of the last request whose decision somebody waits for.
     urgent: u64,
+    /// The same for [`Proposals::propose_lazily`].
+    lazy: u64,
     /// Last request number of each chunk on its way.
     in_flight: VecDeque<u64>,
     /// So many of them only fill a long way, and do not count towards the limits.
@@ -91,6 +93,7 @@ impl Proposals {
             sent: 0,
             left: 0,
             urgent: 0,
+            lazy: 0,
             in_flight: VecDeque::new(),
             pipelined: 0,
             of_term: VecDeque::new(),
@@ -112,6 +115,18 @@ impl Proposals {
     /// Queues a command whose decision nobody waits for.
     pub fn propose_lazily(&self, command: &Command<'_>) {
         let mut inner = self.lock();
+        let first = inner.is_idle();
+        inner.lazy = inner.next_request();
+        inner.push(command.encode(), Bytes::new());
+        drop(inner);
+        if first {
+            self.wake.notify_one();
+        }
+    }
+
+    /// The same for one that may wait longer for others.
+    pub fn propose_idly(&self, command: &Command<'_>) {
+        let mut inner = self.lock();
         let first = inner.sent == inner.queue.len();
         inner.push(command.encode(), Bytes::new());
         drop(inner);
@@ -125,6 +140,12 @@ impl Proposals {
     pub fn has_only_lazy(&self) -> bool {
         let inner = self.lock();
         inner.sent < inner.queue.len() && !inner.is_urgent()
+    }
+
+    /// Whether all commands that are to be sent may wait longer.
+    #[must_use]
+    pub fn has_only_idle(&self) -> bool {
+        self.lock().is_idle()
     }
 
     /// Queues a command, and calls `register` with its request number before it can be decided.
@@ -341,6 +362,10 @@ impl Inner {
         self.urgent >= self.first + self.sent as u64
     }
 
+    fn is_idle(&self) -> bool {
+        self.urgent.max(self.lazy) < self.first + self.sent as u64
+    }
+
     fn push(&mut self, command: Bytes, raw: Bytes) {
         self.bytes += command.len() + raw.len();
         self.unsent_bytes += command.len() + raw.len();
@@ -356,6 +381,22 @@ mod tests {
 
     fn proposals() -> Proposals {
         Proposals::new(NodeRun { node: 7, run: 3 })
+    }
+
+    #[test]
+    fn idle_commands_wait_only_as_long_as_no_other_does() {
+        let proposals = proposals();
+        proposals.next_chunk(false).expect("the first command");
+        proposals.propose_idly(&Command::Tick);
+        assert!(proposals.has_only_lazy() && proposals.has_only_idle());
+        proposals.propose_lazily(&Command::Tick);
+        assert!(proposals.has_only_lazy() && !proposals.has_only_idle());
+        assert!(proposals.next_chunk(false).is_none());
+        proposals.propose(&Command::Tick);
+        assert_eq!(
+            proposals.next_chunk(false).expect("a chunk").header.count,
+            3
+        );
     }
 
     #[test]

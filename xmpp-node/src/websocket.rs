@@ -48,9 +48,10 @@ use xmpp_core::scram::Channel;
 use xmpp_core::stream::websocket::{from_stream, to_stream};
 
 use crate::admission::{ConnectionPermit, Unauthenticated};
-use crate::connection::{self, Identification};
+use crate::connection::{self, Identification, StreamContext};
 use crate::listener::Shared;
 use crate::proxies::Proxies;
+use crate::stream_threads;
 use gauge::{Gauge, Most, TooLong};
 
 /// The path of the stream; also that of ejabberd and Prosody.
@@ -83,16 +84,27 @@ where
 {
     // In a box, since the stream does not need that memory.
     let upgraded = Box::pin(conversation::converse(socket, browser, &shared)).await;
-    let Some((upgraded, token, (_place, unauthenticated))) = upgraded else {
-        return;
-    };
-    let context = Arc::clone(&shared.context);
+    if let Some((upgraded, token, admitted)) = upgraded {
+        stream_threads::spawn(
+            &shared.tasks,
+            serve_stream(upgraded, token, admitted, shared.context, shared.handshake),
+        );
+    }
+}
+
+async fn serve_stream(
+    upgraded: Upgraded,
+    token: Option<String>,
+    (_place, unauthenticated): (ConnectionPermit, Unauthenticated),
+    context: Arc<StreamContext>,
+    handshake: Duration,
+) {
     tokio::select! {
         () = unauthenticated.placed() => {}
         () = unauthenticated.displaced() => return context.displace(unauthenticated.source()),
     }
     // A proxy may have opened the connection long before a browser needed it.
-    let authenticate_by = Instant::now() + shared.handshake;
+    let authenticate_by = Instant::now() + handshake;
     let most = context.limits.framer.max_stanza_bytes + SLACK;
     let at_first = context.limits.before_authentication().max_stanza_bytes + SLACK;
     let now: Most = Arc::new(AtomicUsize::new(at_first));

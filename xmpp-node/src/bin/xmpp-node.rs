@@ -38,6 +38,10 @@ struct Arguments {
     /// the node ends with it.
     #[arg(long)]
     exit_with_parent: bool,
+    /// The threads that always serve streams, beside the one for consensus; 0 for none [default: one for each core but one while
+    /// the node is busy, and none with two cores].
+    #[arg(long, value_name = "N", env = "XMPP_NODE_THREADS", value_parser = clap::value_parser!(u8))]
+    threads: Option<u8>,
     /// What to log, such as `info` or `warn,xmpp_node=debug`.
     #[arg(long, value_name = "FILTER", env = "XMPP_LOG", default_value = "info,openraft=error,rustls::common_state=error", value_parser = filter)]
     log_filter: String,
@@ -132,8 +136,7 @@ fn main() -> ExitCode {
     for skipped in settings.tokens.iter().flat_map(|tokens| tokens.skipped()) {
         tracing::warn!("clients.token.jwks: {skipped}");
     }
-    // One thread is enough: handing a stanza to another thread would cost more than the work for it. The log has its
-    // own thread.
+    // The serving thread. Streams get further ones when they need them, and the log has its own.
     let runtime = match tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
@@ -145,6 +148,7 @@ fn main() -> ExitCode {
         if let Some(file) = arguments.log_file {
             tokio::spawn(xmpp_node::log_file::keep(file));
         }
+        xmpp_node::stream_threads::start(arguments.threads.map(usize::from))?;
         serve(settings, arguments.exit_with_parent).await
     };
     match runtime.block_on(served) {

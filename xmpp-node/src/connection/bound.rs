@@ -27,10 +27,15 @@ use super::{StreamContext, Welcome};
 use crate::applied_state::Signal;
 use crate::metrics::Paced;
 use crate::proposals::Proposals;
+use crate::ticks;
 use crate::trace::{self, Step};
 
 /// A stanza is longer in the log than on the stream. Growth beyond this counts for the rate limit.
 const FREE_BYTES: usize = 512;
+/// An acknowledgement of fewer stanzas frees no space that a sender needs soon.
+const FEW_STANZAS: u64 = 16;
+/// A multiple of the period of heartbeats, for which the node is awake anyway.
+const IDLE_PERIOD: Duration = Duration::from_millis(200);
 
 /// The state that a stream keeps for its session.
 pub(super) struct Bound {
@@ -56,6 +61,10 @@ pub(super) struct Bound {
     pub(super) question_end: Option<u64>,
     /// Position up to which the peer confirmed delivery, if that is not proposed yet.
     pub(super) acknowledge: Option<u64>,
+    /// The position up to which it is proposed.
+    pub(super) acknowledged: u64,
+    /// The limits of the session's queue leave room for what a peer has got, and is asked about only later.
+    pub(super) has_long_queue: bool,
     /// The session's queue has more than was written.
     pub(super) more: bool,
     /// Since when the peer waits for the answer to its `<r/>`.
@@ -91,7 +100,7 @@ impl Bound {
         start: Instant,
         out: &mut Outgoing,
     ) -> Option<Input> {
-        if self.ended {
+        if self.ended || !self.signal.take_change() {
             return None;
         }
         let router = context.applied.router();
@@ -148,7 +157,7 @@ impl Bound {
         to: &str,
         mut reject: Option<StanzaCondition>,
     ) {
-        let changes_password = self.take_password(context, &mut stanza, &mut reject);
+        let derivation = self.take_password(context, &mut stanza, &mut reject);
         let router = context.applied.router();
         // An invalid recipient has no domain yet.
         let has_rooms = |domain: &str| router.room_service_at(domain).is_some();
@@ -212,8 +221,9 @@ impl Bound {
         let grown = (self.packer.len() - before).saturating_sub(stanza.sent_len() + FREE_BYTES);
         self.rate_limit.read(grown);
         self.rate_limit.took_stanza();
-        if changes_password {
+        if let Some(derivation) = derivation {
             self.submit(&context.proposals);
+            self.deriving = Some(tokio::spawn(derivation));
         }
     }
 
@@ -235,11 +245,20 @@ impl Bound {
             });
         }
         if let Some(upto) = self.acknowledge.take() {
-            proposals.propose_lazily(&Command::Acknowledge {
+            let acknowledge = Command::Acknowledge {
                 session: self.session,
                 stream: self.stream,
                 upto,
-            });
+            };
+            let stanzas = upto - std::mem::replace(&mut self.acknowledged, upto).min(upto);
+            // A peer that resumes its session says again what it has, so it sees nothing twice if this node fails meanwhile.
+            match self.has_long_queue
+                && self.confirmation.mode() == Mode::Managed
+                && stanzas < FEW_STANZAS
+            {
+                true => proposals.propose_idly(&acknowledge),
+                false => proposals.propose_lazily(&acknowledge),
+            }
         }
     }
 
@@ -304,6 +323,12 @@ impl Bound {
     pub(super) fn writes(&self, context: &StreamContext) -> bool {
         let condensed = context.applied.last_request() >= self.condensing;
         !self.ended && !self.enabling && condensed && context.contact.is_open()
+    }
+
+    /// When a peer that was last heard at this time is asked whether it is alive. It may be a little early, so that thousands of idle
+    /// streams wake the node a few times a second.
+    pub(super) fn idle_at(&self, context: &StreamContext, heard_at: Instant) -> Instant {
+        ticks::last_before(heard_at + self.idle(context), IDLE_PERIOD)
     }
 
     /// How long the peer may be silent before it is asked whether it is alive.

@@ -4,8 +4,9 @@
 
 use std::sync::Arc;
 
+use futures::future::BoxFuture;
 use secrecy::{ExposeSecret as _, SecretString};
-use tokio::task::JoinHandle;
+
 use xmpp_core::error::StanzaCondition;
 use xmpp_core::modules::password::{self, Command};
 use xmpp_core::scram::{Credentials, DEFAULT_ITERATIONS, Password};
@@ -26,28 +27,24 @@ fn ticket() -> String {
 }
 
 impl Bound {
-    /// Takes the password out of a request to change it, and returns whether it had one. The caller must then propose the request before
-    /// it awaits anything, so that it precedes the keys in the log.
+    /// Takes the password out of a request to change it. The caller must propose the request before it starts the returned derivation,
+    /// so that it precedes the keys in the log.
     pub(super) fn take_password(
-        &mut self,
+        &self,
         context: &StreamContext,
         stanza: &mut Stanza,
         reject: &mut Option<StanzaCondition>,
-    ) -> bool {
-        let Some((ticket, password)) = self
+    ) -> Option<BoxFuture<'static, ()>> {
+        let (ticket, password) = self
             .name
             .local()
-            .and_then(|_| stanza.take_password(&self.name, ticket))
-        else {
-            return false;
-        };
-        if reject.is_none() {
-            match self.derive(context, ticket, &password) {
-                Ok(task) => self.deriving = Some(task),
-                Err(condition) => *reject = Some(condition),
-            }
-        }
-        true
+            .and_then(|_| stanza.take_password(&self.name, ticket))?;
+        let derivation = reject
+            .is_none()
+            .then(|| self.derive(context, ticket, &password))?;
+        derivation
+            .map_err(|condition| *reject = Some(condition))
+            .ok()
     }
 
     fn derive(
@@ -55,7 +52,7 @@ impl Bound {
         context: &StreamContext,
         ticket: String,
         password: &Password,
-    ) -> Result<JoinHandle<()>, StanzaCondition> {
+    ) -> Result<BoxFuture<'static, ()>, StanzaCondition> {
         if self.temporary || !password::is_on(&context.applied.router()) {
             return Err(StanzaCondition::ServiceUnavailable);
         }
@@ -82,7 +79,7 @@ impl Bound {
             self.name.bare_str().to_owned(),
             Arc::clone(&context.proposals),
         );
-        Ok(tokio::spawn(async move {
+        Ok(Box::pin(async move {
             let derive = move || {
                 Credentials::derive(
                     prepared.expose_secret(),

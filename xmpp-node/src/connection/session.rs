@@ -34,6 +34,8 @@ use crate::sealing::{self, SealingError};
 /// How long a peer may take to answer when it was asked whether it is alive. It is asked after `timing.idle_timeout`, so
 /// by default a stream ends 40 s after its peer, which answered before, has sent its last byte.
 const SIGN_OF_LIFE: Duration = Duration::from_secs(10);
+/// See [`Bound::has_long_queue`]: stanzas and bytes.
+const LONG_QUEUE: (u64, u64) = (1000, 4 << 20);
 
 /// The session of a stream.
 pub(super) enum ServedSession {
@@ -269,6 +271,11 @@ impl ServedSession {
                 if mode == Mode::Plain && name.local().is_some() {
                     confirmation = confirmation.with_patience(start.elapsed());
                 }
+                let (stanzas, bytes) = session.queue_limits(&router.limits());
+                let has_long_queue = stanzas >= LONG_QUEUE.0 && bytes >= LONG_QUEUE.1;
+                if has_long_queue && name.local().is_some() {
+                    confirmation = confirmation.with_allowance();
+                }
                 let bound = Bound {
                     deriving: None,
                     session: asked.session,
@@ -286,6 +293,8 @@ impl ServedSession {
                     scratch: String::new(),
                     question_end: None,
                     acknowledge: None,
+                    acknowledged: session.queue.confirmed(),
+                    has_long_queue,
                     more: true,
                     owed: None,
                     probed: false,
@@ -327,6 +336,11 @@ impl ServedSession {
                 .unwatch_session(asked.session, &asked.signal);
         }
         Input::Refused(refusal)
+    }
+
+    /// Whether [`Self::changed`] ends when the node wakes all streams.
+    pub(super) fn is_watched(&self) -> bool {
+        !matches!(self, Self::Nothing)
     }
 
     /// Whether more may be read now.
@@ -457,7 +471,7 @@ impl ServedSession {
         &mut self,
         context: &StreamContext,
         start: Instant,
-        silent: Duration,
+        (heard_at, now): (Instant, Instant),
         out: &mut Outgoing,
     ) -> Option<StreamError> {
         let Self::Bound(bound) = self else {
@@ -465,7 +479,7 @@ impl ServedSession {
         };
         // While we do not read, the peer may have answered.
         let deaf = !out.is_empty() || bound.is_paced();
-        if bound.confirmation.tick(start.elapsed(), deaf) == Verdict::Unconfirmed {
+        if bound.confirmation.tick(now - start, deaf) == Verdict::Unconfirmed {
             info!(
                 name = bound.name.as_str(),
                 "answers no pings: delivery counts when written"
@@ -478,12 +492,12 @@ impl ServedSession {
             });
             bound.acknowledge = Some(bound.confirmation.written());
         }
-        let idle = bound.idle(context);
-        if silent >= idle && !bound.idle_asked {
+        if !bound.idle_asked && now >= bound.idle_at(context, heard_at) {
             bound.idle_asked = true;
             bound.ask_for_life(context, start, out);
         }
-        let dead = bound.confirmation.answers() && silent >= idle + SIGN_OF_LIFE;
+        let dead =
+            bound.confirmation.answers() && now >= heard_at + bound.idle(context) + SIGN_OF_LIFE;
         dead.then(|| StreamError::new(StreamCondition::ConnectionTimeout))
     }
 
@@ -496,13 +510,10 @@ impl ServedSession {
         let Self::Bound(bound) = self else {
             return None;
         };
-        let idle = heard_at
-            + bound.idle(context)
-            + if bound.idle_asked {
-                SIGN_OF_LIFE
-            } else {
-                Duration::ZERO
-            };
+        let idle = match bound.idle_asked {
+            true => heard_at + bound.idle(context) + SIGN_OF_LIFE,
+            false => bound.idle_at(context, heard_at),
+        };
         let idle = (!bound.idle_asked || bound.confirmation.answers()).then_some(idle);
         // If the stream may not be written to now, no timer is needed: it is woken when it may.
         let question = bound

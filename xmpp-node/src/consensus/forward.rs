@@ -23,6 +23,8 @@ const PERIOD: Duration = Duration::from_millis(50);
 /// A command that nobody waits for is held back for so long, to share a chunk with others: a chunk costs its syncs,
 /// whatever it holds.
 const LINGER: Duration = Duration::from_millis(5);
+/// The same for one that frees nothing which others need. From 20 commands a second on, it needs no entry of its own.
+const IDLE_LINGER: Duration = Duration::from_millis(50);
 
 /// The log adds at most so many bytes to a stanza: escaped addresses, domain, language, header.
 const GROWTH_BYTES: usize = 32 * 1024;
@@ -38,7 +40,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
     let mut tick = ticks::every(PERIOD);
     let (mut applied, mut moved) = (0, Instant::now());
     let mut pipeline = ticks::every(PIPELINE_PERIOD);
-    let mut linger = None;
+    let mut linger: Option<Instant> = None;
     let mut known = *leadership.borrow();
     loop {
         let now = *leadership.borrow_and_update();
@@ -61,11 +63,17 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
         {
             send(&consensus, leader, over).await;
         }
-        linger = match consensus.proposals.has_only_lazy() {
-            true if over || linger.is_none() => Some(Instant::now() + LINGER),
-            true => linger,
-            false => None,
-        };
+        linger = consensus.proposals.has_only_lazy().then(|| {
+            let until = Instant::now()
+                + if consensus.proposals.has_only_idle() {
+                    IDLE_LINGER
+                } else {
+                    LINGER
+                };
+            linger
+                .filter(|_| !over)
+                .map_or(until, |earlier| earlier.min(until))
+        });
         let far = consensus.contact.round_trip() >= PIPELINE_PERIOD;
         tokio::select! {
             () = consensus.proposals.changed() => {}

@@ -203,7 +203,7 @@ impl RaftSnapshotBuilder<TypeConfig> for Builder {
                 // As long as this clone shares the queues, changing one would copy it.
                 drop(router);
                 for session in sessions {
-                    applied.router().unpin(session, log_id.index);
+                    applied.router_mut().unpin(session, log_id.index);
                 }
             }
             Ok(snapshot)

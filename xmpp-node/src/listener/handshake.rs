@@ -18,6 +18,7 @@ use xmpp_node_api::status::ClientRefusalCause;
 use super::{Listening, Port, Shared, protocols};
 use crate::admission::{ConnectionPermit, Source, Unauthenticated};
 use crate::connection::{self, Identification, StreamContext, Welcome};
+use crate::stream_threads;
 use crate::tls::Shown;
 use crate::websocket::{self, Browser};
 
@@ -123,7 +124,7 @@ pub(super) async fn secure(listening: Arc<Listening>, newcomer: Accepted, mut so
     let (stream, of_domain) = match secured {
         Secured::Tls(stream, of_domain) => (*stream, of_domain),
         Secured::Plain(socket) => {
-            tasks.spawn(async move {
+            stream_threads::spawn(tasks, async move {
                 connection::serve_component(
                     socket,
                     None,
@@ -139,7 +140,7 @@ pub(super) async fn secure(listening: Arc<Listening>, newcomer: Accepted, mut so
     };
     let (tls, certificate) = (stream.get_ref().1, certificate(stream.get_ref().1));
     if matches!(port, Port::Component(_)) {
-        tasks.spawn(async move {
+        stream_threads::spawn(tasks, async move {
             connection::serve_component(
                 stream,
                 certificate,
@@ -169,7 +170,7 @@ pub(super) async fn secure(listening: Arc<Listening>, newcomer: Accepted, mut so
             .filter(|_| offered),
         exporter,
     };
-    tasks.spawn(async move {
+    stream_threads::spawn(tasks, async move {
         connection::serve_client(
             stream,
             channel,

@@ -15,6 +15,7 @@ impl Node {
     pub(super) fn send_elsewhere(&self) {
         self.draining.send_replace(true);
         self.streams.welcome.send_replace(Welcome::Shut);
+        self.streams.applied.wake_all();
     }
 
     /// Hands leadership over, closes all streams, and waits until the commands that were under way are applied.
