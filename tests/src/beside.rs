@@ -5,7 +5,11 @@
 //! as the part has ended.
 
 mod chat;
+mod conference;
+mod crowds;
 mod history;
+mod morning;
+mod tally;
 mod turns;
 
 use std::path::{Path, PathBuf};
@@ -39,6 +43,12 @@ pub struct Plan {
     pub modes: Vec<Mode>,
     /// Modes of load in [`Part::Archive`].
     pub archive_modes: Vec<Mode>,
+    /// Modes of load in the parts of [`Part::CROWDS`] that have one; without any, each has its usual one.
+    pub crowd_modes: Vec<Mode>,
+    /// Clients in each of these parts, at least 2; without it, each has its usual number.
+    pub crowd: Option<usize>,
+    /// Duration of each measurement of [`Part::Idle`].
+    pub idle_measure: Duration,
     /// The messages in the stores of [`Part::History`].
     pub messages: Vec<u64>,
     /// Whether [`Part::Builds`] also has this build with the services for chat.
@@ -69,6 +79,24 @@ pub struct Plan {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Part {
+    /// 5000 clients, each of which sends a message every five seconds.
+    Chatter,
+    /// 2000 clients, each with one message under way.
+    Busy,
+    /// One bridge writes to 5000 clients.
+    Feed,
+    /// 5000 users with 50 contacts log in and send presence.
+    Morning,
+    /// 500 people enter one conference.
+    Conference,
+    /// 100 conferences of 8 begin, with Jingle.
+    Calls,
+    /// Stanzas of 30 kB between bridges.
+    Large,
+    /// The node of 10 000 clients dies, and they resume their sessions.
+    Resume,
+    /// A node with 15 000 idle clients.
+    Idle,
     /// Servers without connections.
     Rest,
     /// Logins, and the memory of idle clients.
@@ -107,6 +135,19 @@ impl Part {
         Self::Archive,
     ];
 
+    /// The parts that measure both peers and other builds, on servers of their own.
+    pub const CROWDS: [Self; 9] = [
+        Self::Chatter,
+        Self::Busy,
+        Self::Feed,
+        Self::Morning,
+        Self::Conference,
+        Self::Calls,
+        Self::Large,
+        Self::Resume,
+        Self::Idle,
+    ];
+
     fn suits(self, server: &Server) -> bool {
         let is_floor = [Peer::Relay, Peer::BareLog]
             .iter()
@@ -136,6 +177,10 @@ pub async fn run(plan: &Plan, say: &dyn Fn(&str)) -> Result<Records> {
         .iter()
         .filter(|part| plan.parts.contains(part))
     {
+        if Part::CROWDS.contains(&part) {
+            records.add(crowds::run(part, (&binary, &builds), plan, say).await?)?;
+            continue;
+        }
         if part == Part::Archive || !Part::WITH_PEERS.contains(&part) {
             servers.clear();
         } else if servers.is_empty() {
@@ -168,8 +213,7 @@ pub async fn run(plan: &Plan, say: &dyn Fn(&str)) -> Result<Records> {
             }
             for (build, number) in builds.iter().zip(1..) {
                 let mut server = Server::ours(build, 3, plan.pairs).await?;
-                let folder = build.parent().and_then(Path::file_name).unwrap_or_default();
-                server.name = format!("build {number} ({})", folder.display());
+                server.name = build_name(build, number);
                 servers.push(server);
             }
         }
@@ -199,10 +243,16 @@ pub async fn run(plan: &Plan, say: &dyn Fn(&str)) -> Result<Records> {
                     records.add(scale::run(&binary, series, plan, say).await?)?;
                 }
             }
+            _ => unreachable!("the parts with crowds have ended above"),
         }
         records.add(turns.record)?;
     }
     Ok(records)
+}
+
+fn build_name(build: &Path, number: usize) -> String {
+    let folder = build.parent().and_then(Path::file_name).unwrap_or_default();
+    format!("build {number} ({})", folder.display())
 }
 
 fn program(path: &Path) -> Result<PathBuf> {

@@ -4,6 +4,7 @@
 
 mod chat;
 mod scram;
+mod serving;
 
 use std::collections::HashMap;
 use std::net::{IpAddr, SocketAddr};
@@ -14,14 +15,13 @@ use std::sync::{Arc, Mutex, PoisonError};
 use anyhow::{Context as _, Result, bail, ensure};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use bytes::{Bytes, BytesMut};
+use bytes::BytesMut;
 use ring::pbkdf2;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConfig, RootCertStore};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpSocket, TcpStream};
-use tokio::sync::mpsc;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 use xmpp_core::framer::{Element, Frame, Framer, Limits};
@@ -33,16 +33,16 @@ use scram::proof;
 
 /// Buffer space for one read, in bytes.
 const READ: usize = 4096;
-/// The most stanzas that wait to be written by a client.
-const WAITING: usize = 256;
 
 /// The TLS configuration and password of all clients in a process.
 pub struct Clients {
     tls: TlsConnector,
     password: String,
-    /// Salted passwords by user, since PBKDF2 in each client would distort the measurement.
-    salted: Mutex<HashMap<String, [u8; 32]>>,
+    /// Salted passwords by salt, since PBKDF2 in each client would distort the measurement.
+    salted: Mutex<HashMap<Vec<u8>, [u8; 32]>>,
     numbers: AtomicUsize,
+    /// The users over whom sessions are spread.
+    pub(crate) users: usize,
     /// Their address, unless the system chooses it.
     from: Option<IpAddr>,
 }
@@ -67,6 +67,7 @@ impl Clients {
             password: password.to_owned(),
             salted: Mutex::default(),
             numbers: AtomicUsize::new(0),
+            users: USERS,
             from: None,
         })
     }
@@ -80,6 +81,12 @@ impl Clients {
         }
     }
 
+    /// Spreads sessions over so many users, at least one.
+    pub(crate) fn of_users(self, users: usize) -> Self {
+        let users = users.max(1);
+        Self { users, ..self }
+    }
+
     /// A new client with a session, and its address. The number decides its user and resource.
     ///
     /// # Errors
@@ -89,7 +96,7 @@ impl Clients {
         to: SocketAddr,
         number: usize,
     ) -> Result<(String, Client)> {
-        let (user, resource) = (user(number % USERS), format!("r{number}"));
+        let (user, resource) = (user(number % self.users), format!("r{number}"));
         let mut client = self.connect(to).await?;
         client.log_in(&user).await?;
         client.bind(&resource).await?;
@@ -130,14 +137,21 @@ impl Clients {
         Ok(client)
     }
 
+    /// Makes a TLS handshake, and closes the connection.
+    pub(crate) async fn handshake(&self, to: SocketAddr) -> Result<()> {
+        let (name, socket) = (ServerName::try_from(DOMAIN)?, TcpStream::connect(to).await?);
+        socket.set_nodelay(true)?;
+        Ok(self.tls.connect(name, socket).await?.shutdown().await?)
+    }
+
     /// A number that no other client has.
     pub fn next_number(&self) -> usize {
         self.numbers.fetch_add(1, Ordering::Relaxed)
     }
 
-    fn salted(&self, user: &str, salt: &[u8], iterations: u32) -> Result<[u8; 32]> {
+    fn salted(&self, salt: &[u8], iterations: u32) -> Result<[u8; 32]> {
         let known = || self.salted.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(salted) = known().get(user) {
+        if let Some(salted) = known().get(salt) {
             return Ok(*salted);
         }
         let iterations = iterations.try_into().context("no iterations")?;
@@ -149,7 +163,7 @@ impl Clients {
             self.password.as_bytes(),
             &mut salted,
         );
-        known().insert(user.to_owned(), salted);
+        known().insert(salt.to_vec(), salted);
         Ok(salted)
     }
 }
@@ -217,7 +231,7 @@ impl Client {
         };
         let [nonce, salt, iterations] = [0, 1, 2].map(|at| field(at).context("a field"));
         let salt = BASE64_STANDARD.decode(salt?)?;
-        let salted = self.all.salted(user, &salt, iterations?.parse()?)?;
+        let salted = self.all.salted(&salt, iterations?.parse()?)?;
         let without = format!("c=biws,r={}", nonce?);
         let proof = proof(&salted, &format!("{bare},{challenge},{without}"));
         let last = BASE64_STANDARD.encode(format!("{without},p={proof}"));
@@ -323,37 +337,6 @@ impl Client {
                 _ => {}
             }
         }
-    }
-
-    /// Hands the client to a task, which calls `heard` with each stanza and writes what is sent to it. Dropping the sender
-    /// ends the session. If the stream fails, the sender is closed.
-    pub fn serve(
-        mut self,
-        mut heard: impl FnMut(&Element) + Send + 'static,
-    ) -> mpsc::Sender<Bytes> {
-        let (sender, mut waiting) = mpsc::channel::<Bytes>(WAITING);
-        tokio::spawn(async move {
-            let mut batch = Vec::new();
-            loop {
-                tokio::select! {
-                    count = waiting.recv_many(&mut batch, WAITING) => match count {
-                        0 => break,
-                        _ => {
-                            self.unwritten.extend(batch.drain(..));
-                            self.write().await?;
-                        }
-                    },
-                    stanza = self.stanza() => heard(&stanza?),
-                }
-            }
-            let (sm, h) = (ns::SM, self.handled);
-            self.send(&format!("<a xmlns='{sm}' h='{h}'/></stream:stream>"))
-                .await?;
-            // A socket that is closed with unread bytes is reset, and the server would keep the session.
-            while self.element().await.is_ok() {}
-            anyhow::Ok(())
-        });
-        sender
     }
 
     /// Writes a text.

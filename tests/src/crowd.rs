@@ -23,6 +23,7 @@ use crate::lab::Lab;
 use crate::measure::Threads;
 use crate::report::milliseconds;
 use crate::server::Server;
+pub(crate) use returning::back_as;
 pub use returning::{Return, back};
 
 /// The most resources of one user.
@@ -144,6 +145,15 @@ pub async fn idle(
         },
         all_in,
     ))
+}
+
+/// The CPU time of the server for the TLS handshakes of so many clients with one node, without a stream.
+pub(crate) async fn handshakes(server: &Server, clients: usize) -> Result<Duration> {
+    let (all, to) = (server.clients().await?, server.nodes[0].client);
+    let before = Threads::of(server.pids());
+    crowd(clients, async |_| all.handshake(to).await).await?;
+    server.calm().await;
+    Ok(before.since())
 }
 
 /// Runs `make` `count` times, a few at once, and returns the results in order.

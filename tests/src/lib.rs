@@ -6,6 +6,7 @@
 //! - [`measure`]: CPU time and memory of processes.
 //! - [`load`], [`mod@bench`]: pairs of bridges whose throughput and latency are measured; `xmpp-bench`.
 //! - [`peers`], [`beside`]: other XMPP servers, and how this one compares with them; `xmpp-bench --beside`.
+//! - `population`: thousands of users with their rosters, made in seconds.
 //! - [`server`]: what a load needs of a server, be it ours or another one.
 //! - [`scale`]: cost against size; `xmpp-bench --scale`.
 //! - [`trace`]: what the latency of a stanza is made of; `xmpp-bench --trace`.
@@ -28,6 +29,7 @@ pub mod links;
 pub mod load;
 pub mod measure;
 pub mod peers;
+mod population;
 pub mod proxy;
 pub mod record;
 pub mod report;

@@ -17,7 +17,7 @@ use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 use xmpp_demo::delivery_log::latencies;
 
-use self::direction::Direction;
+use self::direction::{Direction, Latency};
 pub use self::end::Ends;
 pub(crate) use self::sending::ticks;
 use crate::lab::PATIENCE;
@@ -115,18 +115,12 @@ pub(crate) async fn run_and<T, U>(
     } else {
         GIVEN_UP
     };
-    let (addresses, partner) = (ends.addresses(), |end: usize| end ^ 1);
-    let direction = |from: usize| {
-        Arc::new(Direction::new(
-            &addresses[from],
-            &addresses[partner(from)],
-            load.bytes,
-        ))
+    let latency = Latency::default();
+    let direction = |(from, to): (String, String)| {
+        Arc::new(Direction::new(&from, &to, load.bytes, Arc::clone(&latency)))
     };
-    let directions: Vec<_> = (0..addresses.len()).map(direction).collect();
-    let ends = ends
-        .open((0..addresses.len()).map(|to| Arc::clone(&directions[partner(to)])))
-        .await?;
+    let directions: Vec<_> = ends.routes().into_iter().map(direction).collect();
+    let ends = ends.open(&directions).await?;
     let arrivals = || directions.iter().map(|one| lock(&one.arrivals));
     // The nodes of ejabberd learn of a bridge only after its handshake was answered.
     sleep(warm_up / 4).await;
@@ -137,25 +131,23 @@ pub(crate) async fn run_and<T, U>(
 
     sleep(warm_up).await;
     for mut one in arrivals() {
-        (one.latency, one.gap) = (Some(latencies()), Duration::ZERO);
+        one.gap = Duration::ZERO;
     }
+    *lock(&latency) = Some(latencies());
     let start = Instant::now();
     let result = during.await;
     let seconds = start.elapsed().as_secs_f64();
-    let histograms: Vec<_> = arrivals()
-        .filter_map(|mut one| one.latency.take())
-        .collect();
+    let latency = lock(&latency).take().context("the latencies")?;
     let silence = directions.iter().map(|one| one.silence()).max();
 
     stop.cancel();
     sending.join_all().await;
-    while directions
-        .iter()
-        .any(|one| one.lost() > 0 && one.silence() < patience)
+    // Among thousands of directions, each is silent most of the time.
+    while directions.iter().any(|one| one.lost() > 0)
+        && directions.iter().any(|one| one.silence() < patience)
     {
         sleep(Duration::from_millis(5)).await;
     }
-    let latency: hdrhistogram::Histogram<u64> = histograms.into_iter().sum();
     let gap = arrivals().map(|one| one.gap).max().max(silence);
     let measured = Measured {
         received: latency.len(),

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 use std::io::{Seek as _, Write as _};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::LazyLock;
 use std::time::{Duration, Instant};
@@ -61,10 +61,10 @@ impl Threads {
         let folders = pids
             .iter()
             .flat_map(|pid| std::fs::read_dir(format!("/proc/{pid}/task")));
-        let nanos = folders.flatten().flatten().filter_map(|thread| {
-            let text = std::fs::read_to_string(thread.path().join("schedstat")).ok()?;
-            Some((thread.path(), text.split(' ').next()?.parse().ok()?))
-        });
+        let nanos = folders
+            .flatten()
+            .flatten()
+            .filter_map(|thread| Some((thread.path(), nanos_of(&thread.path())?)));
         Self {
             nanos: nanos.collect(),
             ticks: pids.iter().filter_map(|pid| cpu(*pid)).sum(),
@@ -89,12 +89,27 @@ impl Threads {
             exact
         }
     }
+
+    /// The part of that which their main threads have spent.
+    fn of_main_threads(&self) -> Duration {
+        let more = |pid: &u32| {
+            let thread = PathBuf::from(format!("/proc/{pid}/task/{pid}"));
+            nanos_of(&thread)?.checked_sub(*self.nanos.get(&thread)?)
+        };
+        Duration::from_nanos(self.pids.iter().filter_map(more).sum())
+    }
+}
+
+fn nanos_of(thread: &Path) -> Option<u64> {
+    let text = std::fs::read_to_string(thread.join("schedstat")).ok()?;
+    text.split(' ').next()?.parse().ok()
 }
 
 /// Measures what some processes spend.
 pub struct Meter {
     perf: Option<Child>,
-    theirs: Threads,
+    /// One for each process.
+    theirs: Vec<Threads>,
     own: Threads,
     machine: Option<(f64, f64)>,
 }
@@ -104,7 +119,15 @@ pub struct Meter {
 pub struct Spent {
     /// CPU time of the processes, in microseconds.
     pub cpu_us: f64,
-    /// The same for this process, which makes the load.
+    /// The same for the busiest of them.
+    pub busiest_cpu_us: f64,
+    /// The part of that in its main thread, where a node of ours runs consensus and `apply`.
+    pub serial_percent: f64,
+    /// Memory of the largest process at the end, in bytes.
+    pub largest_bytes: u64,
+    /// The same of the smallest one.
+    pub smallest_bytes: u64,
+    /// CPU time of this process, which makes the load.
     pub own_cpu_us: f64,
     /// Instructions of the processes, where `perf` counts them.
     pub instructions: Option<f64>,
@@ -123,21 +146,34 @@ impl Meter {
                 .then(|| perf(&["-p", &list.join(","), "cat"]))
                 .flatten(),
             machine: time_and_steal(),
-            theirs: Threads::of(pids),
+            theirs: pids.iter().map(|pid| Threads::of(vec![*pid])).collect(),
             own: Threads::of(vec![std::process::id()]),
         }
     }
 
     /// Ends the measurement. The returned function waits for `perf`, so it is called once time no longer matters.
     pub fn stop(mut self) -> impl FnOnce() -> Spent {
-        let [cpu_us, own_cpu_us] =
-            [self.theirs, self.own].map(|threads| threads.since().as_secs_f64() * 1e6);
+        let micros = |time: Duration| time.as_secs_f64() * 1e6;
+        let times = |one: &Threads| {
+            let main = one.of_main_threads();
+            (one.since(), main)
+        };
+        let each: Vec<_> = self.theirs.iter().map(times).collect();
+        let cpu_us = micros(each.iter().map(|(all, _)| *all).sum());
+        let (busiest, main) = each.into_iter().max().unwrap_or_default();
+        let own_cpu_us = micros(self.own.since());
+        let pids = self.theirs.iter().flat_map(|one| &one.pids);
+        let memory: Vec<u64> = pids.filter_map(|pid| resident(*pid)).collect();
         drop(self.perf.as_mut().and_then(|perf| perf.stdin.take()));
         let times = self.machine.zip(time_and_steal());
         let steal = times.map(|(then, now)| (now.1 - then.1) / (now.0 - then.0).max(1.0));
         move || Spent {
             steal_percent: steal.map(|part| 100.0 * part),
             cpu_us,
+            busiest_cpu_us: micros(busiest),
+            serial_percent: 100.0 * micros(main) / micros(busiest).max(1.0),
+            largest_bytes: memory.iter().copied().max().unwrap_or_default(),
+            smallest_bytes: memory.iter().copied().min().unwrap_or_default(),
             own_cpu_us,
             instructions: self.perf.and_then(counted).map(|rate| rate * cpu_us),
         }
@@ -151,6 +187,7 @@ impl Spent {
         let share = |all| all / messages.max(1) as f64;
         Self {
             cpu_us: share(self.cpu_us),
+            busiest_cpu_us: share(self.busiest_cpu_us),
             own_cpu_us: share(self.own_cpu_us),
             instructions: self.instructions.map(share),
             ..self

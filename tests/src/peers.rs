@@ -25,6 +25,7 @@ use xmpp_demo::pki::Pki;
 use xmpp_demo::site::DOMAIN;
 
 use self::postgresql::Postgresql;
+use crate::population::Population;
 use crate::server::Ports;
 
 /// A server to compare with.
@@ -64,7 +65,12 @@ impl Peer {
     }
 
     /// With `archives`, ejabberd keeps every message in PostgreSQL, and Prosody in SQLite.
-    pub(crate) async fn start(self, bridges: &[String], archives: bool) -> Result<Running> {
+    pub(crate) async fn start(
+        self,
+        bridges: &[String],
+        archives: bool,
+        population: Population,
+    ) -> Result<Running> {
         let dir = tempfile::tempdir()?;
         let pki = Pki::create(&dir.path().join("pki"))?;
         pki.issue_component(&[DOMAIN.to_owned()], &[])?;
@@ -95,6 +101,7 @@ impl Peer {
                 ca: &pki.public_ca(),
                 bridges,
                 archives,
+                population,
                 database: database.as_ref(),
             };
             fs::create_dir(site.dir)?;
@@ -137,6 +144,7 @@ struct Site<'a> {
     ca: &'a Path,
     bridges: &'a [String],
     archives: bool,
+    population: Population,
     database: Option<&'a Postgresql>,
 }
 

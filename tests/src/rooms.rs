@@ -279,7 +279,7 @@ impl Heard {
 
 impl Client {
     /// Enters a room, and waits until everybody knows it.
-    async fn enter(&mut self, room: &str, nick: &str) -> Result<()> {
+    pub(crate) async fn enter(&mut self, room: &str, nick: &str) -> Result<()> {
         let x = ns::MUC;
         self.send(&format!(
             "<presence to='{room}/{nick}'><x xmlns='{x}'/></presence>"
@@ -296,7 +296,7 @@ impl Client {
     }
 
     /// Opens a new room to everybody.
-    async fn configure(&mut self, room: &str) -> Result<()> {
+    pub(crate) async fn configure(&mut self, room: &str) -> Result<()> {
         let (owner, form) = (ns::MUC_OWNER, ns::FORM);
         self.send(&format!(
             "<iq to='{room}' type='set' id='c'><query xmlns='{owner}'><x xmlns='{form}' type='submit'/></query></iq>"

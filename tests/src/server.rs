@@ -1,6 +1,8 @@
 //! A server under measurement: a cluster of ours, or a peer. Loads see no difference between them.
 //!
-//! Each has the bridges `cb1`, `cb2` and so on, [`USERS`] users, and chat rooms. No limit of a server slows a load down.
+//! Each has the bridges `cb1`, `cb2` and so on, [`USERS`] users or a crowd of them, and chat rooms. No limit of a server slows a load down.
+
+mod populated;
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -21,7 +23,7 @@ use crate::crowd::{self, PASSWORD, crowd, put_user};
 use crate::lab::{Lab, until};
 use crate::load::{self, Ends, Load, Measured};
 use crate::measure::{COUNTS, Meter, Spent, Threads, resident};
-use crate::peers::{Peer, Running};
+use crate::peers::Running;
 
 /// A running server. Dropping it ends its processes and removes its files.
 pub struct Server {
@@ -117,27 +119,6 @@ impl Server {
             ca: lab.cluster.pki().public_ca(),
             clients: OnceCell::new(),
             kind: Kind::Ours(Box::new(lab)),
-        })
-    }
-
-    /// Starts a peer for so many pairs of bridges, with or without an archive of messages.
-    ///
-    /// # Errors
-    /// If it is not installed, or does not start.
-    pub async fn peer(peer: Peer, pairs: u8, archives: bool) -> Result<Self> {
-        let pairs = usize::from(pairs);
-        let running = peer.start(&bridges(pairs), archives).await?;
-        let version = |package| {
-            printed(Command::new("dpkg-query").args(["-Wf", "${Package} ${Version}", package]))
-        };
-        Ok(Self {
-            name: peer.name().to_owned(),
-            version: peer.package().map(version).unwrap_or_default(),
-            nodes: running.ports(),
-            pairs,
-            ca: running.ca.clone(),
-            clients: OnceCell::new(),
-            kind: Kind::Peer(running),
         })
     }
 
@@ -258,11 +239,11 @@ impl Server {
         all.session(to, all.next_number()).await
     }
 
-    /// The same for the user with this number, which is below [`USERS`].
+    /// The same for the user with this number.
     pub(crate) async fn client_of(&self, user: usize, node: usize) -> Result<(String, Client)> {
         let all = self.clients().await?;
         let to = self.nodes[node % self.nodes.len()].client;
-        all.session(to, all.next_number() * USERS + user).await
+        all.session(to, all.next_number() * all.users + user).await
     }
 
     /// Whether each store has synced all records. The peers store a message before they deliver it.

@@ -120,6 +120,37 @@ fn archives_uploads_and_a_filled_store_are_measured() -> Result<()> {
     cases.into_iter().try_for_each(measure)
 }
 
+/// The other parts with crowds differ from these only in their sizes. Most of the time is spent waiting, so all run at once.
+#[test]
+fn crowds_are_measured_with_their_serial_share_and_nothing_is_lost() -> Result<()> {
+    let measure = |part: &str, figure: &str| {
+        // A busy disk may delay everything for a second.
+        let words = "--crowd 16 --for 2s --rounds 1 -o json --part";
+        let arguments: Vec<&str> = words.split(' ').chain([part]).collect();
+        // The benchmark itself fails if a stanza is missing, or a roster is not full.
+        let report = report(env!("CARGO_BIN_EXE_xmpp-bench"), &arguments)?;
+        let run = &report["parts"][0]["runs"][0];
+        for figure in [figure, "serial_percent", "node_mib"] {
+            ensure!(run[figure].as_f64() > Some(0.0), "{figure}: {report}");
+        }
+        ensure!(run["serial_percent"].as_f64() <= Some(100.0), "{run}");
+        Ok(())
+    };
+    let cases = [
+        ("feed", "per_second"),
+        ("morning", "cpu_s"),
+        ("calls", "cpu_s"),
+        ("resume", "times_handshakes"),
+        ("idle", "rest_percent"),
+    ];
+    std::thread::scope(|scope| {
+        let threads = cases.map(|(part, figure)| scope.spawn(move || measure(part, figure)));
+        threads
+            .into_iter()
+            .try_for_each(|thread| thread.join().ok().context("a panic")?)
+    })
+}
+
 #[test]
 fn clients_for_which_the_leader_has_no_files_go_to_other_nodes() -> Result<()> {
     let limited = "ulimit -n 600; exec \"$0\" --scale clients:150 --for 2s --rounds 1 -o json";
@@ -169,6 +200,7 @@ fn what_makes_no_sense_is_refused_by_name() -> Result<()> {
             "1 to 7",
         ),
         (env!("CARGO_BIN_EXE_xmpp-bench"), "--part builds", "--build"),
+        (env!("CARGO_BIN_EXE_xmpp-bench"), "--crowd 16", "--part"),
         (
             env!("CARGO_BIN_EXE_xmpp-bench"),
             "--rooms 1x1@1",

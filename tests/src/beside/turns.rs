@@ -9,6 +9,7 @@ use super::{Part, Plan, case, chat};
 use crate::crowd;
 use crate::failover::STOOD;
 use crate::load::{self, Ends, Load, Measured, Mode};
+use crate::measure::Spent;
 use crate::record::{Figure, Figures, Record};
 use crate::report::mebibytes;
 use crate::rooms::Audience;
@@ -46,7 +47,7 @@ impl<'a> Turns<'a> {
     }
 
     /// Measures each case on each server in each round. Each round begins with another server.
-    async fn take<T: Copy>(
+    pub(super) async fn take<T: Copy>(
         &mut self,
         cases: &[(String, T)],
         mut measure: impl AsyncFnMut(&Server, T) -> Result<Figures>,
@@ -73,7 +74,8 @@ impl<'a> Turns<'a> {
                     if let Ok(figures) = &mut measured
                         && self.record.part != Part::Archive
                     {
-                        figures.insert(Figure::MemoryMib, mebibytes(server.memory().sum()));
+                        let memory = mebibytes(server.memory().sum());
+                        figures.entry(Figure::MemoryMib).or_insert(memory);
                     }
                     self.record.note(name, &server.name, measured);
                     server.calm().await;
@@ -137,7 +139,8 @@ impl<'a> Turns<'a> {
             );
         }
         self.take(&cases, async |server, (mode, transport)| {
-            exchange(server, server.bridge_pairs(transport).await?, mode, plan).await
+            let (ends, bytes) = (server.bridge_pairs(transport).await?, plan.bytes);
+            exchange(server, ends, Load { mode, bytes }, plan.measure).await
         })
         .await;
     }
@@ -150,7 +153,8 @@ impl<'a> Turns<'a> {
             .map(|&mode| (case(mode, Transport::Tls), mode))
             .collect();
         self.take(&cases, async |server, mode| {
-            exchange(server, server.client_pairs().await?, mode, plan).await
+            let (ends, bytes) = (server.client_pairs().await?, plan.bytes);
+            exchange(server, ends, Load { mode, bytes }, plan.measure).await
         })
         .await;
     }
@@ -244,19 +248,32 @@ async fn warm_up(server: &Server) -> Result<()> {
     server.carry(ends, load, WARM_UP).await.map(drop)
 }
 
-async fn exchange(server: &Server, ends: Ends, mode: Mode, plan: &Plan) -> Result<Figures> {
-    let load = Load {
-        mode,
-        bytes: plan.bytes,
-    };
-    let (measured, spent) = server.carry(ends, load, plan.measure).await?;
+/// Measures a load for so long.
+pub(super) async fn exchange(
+    server: &Server,
+    ends: Ends,
+    load: Load,
+    during: Duration,
+) -> Result<Figures> {
+    let (measured, spent) = server.carry(ends, load, during).await?;
     ensure!(measured.received > 0, "no message arrived in time");
     let each = spent.each(measured.received);
     let mut figures = deliveries(&measured);
+    figures.extend(usage(server, spent));
     figures.insert(Figure::CpuUs, each.cpu_us);
     figures.extend(each.steal_percent.map(|part| (Figure::StealPercent, part)));
     figures.extend(each.instructions.map(|each| (Figure::Instructions, each)));
     Ok(figures)
+}
+
+/// The serial share and the memory of our nodes; nothing for a peer.
+pub(super) fn usage(server: &Server, spent: Spent) -> Figures {
+    let figures = [
+        (Figure::SerialPercent, spent.serial_percent),
+        (Figure::NodeMib, mebibytes(spent.largest_bytes)),
+        (Figure::SmallestMib, mebibytes(spent.smallest_bytes)),
+    ];
+    server.lab().map(|_| figures.into()).unwrap_or_default()
 }
 
 /// What the ends of a load have seen.
@@ -274,5 +291,5 @@ pub(super) fn deliveries(measured: &Measured) -> Figures {
 const WARM_UP: Duration = Duration::from_millis(500);
 /// ejabberd still works for a while after it has opened its ports.
 const STARTED: Duration = Duration::from_secs(3);
-/// A turn that takes so much longer than planned has failed.
-const OVERDUE: Duration = Duration::from_secs(180);
+/// A turn that takes so much longer than planned has failed. A peer needs minutes for a large conference.
+const OVERDUE: Duration = Duration::from_secs(400);

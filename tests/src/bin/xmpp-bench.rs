@@ -32,12 +32,13 @@ struct Arguments {
     nodes: Vec<u8>,
     /// `window:N` keeps N messages on their way in each direction of each pair. `rate:N` sends N messages per second in
     /// total [default: window:64, rate:1000 and rate:5000; beside other servers also rate:100 and rate:20000; in
-    /// the part `archive` rate:100, rate:500 and window:4].
+    /// the part `archive` rate:100, rate:500 and window:4; the parts `chatter`, `busy`, `feed` and `large` have one each].
     #[arg(long, value_name = "MODE", value_delimiter = ',')]
     mode: Vec<Mode>,
-    /// Duration of the measurement of each mode.
-    #[arg(long = "for", value_name = "TIME", default_value = "10s", value_parser = time)]
-    measure: Duration,
+    /// Duration of the measurement of each mode, and the time within which people enter conferences [default: 10s; in the
+    /// part `idle` 30s, in which each client is pinged once].
+    #[arg(long = "for", value_name = "TIME", value_parser = time)]
+    measure: Option<Duration>,
     /// Number of pairs of bridges, each on two nodes.
     #[arg(long, value_name = "N", default_value = "1", value_parser = clap::value_parser!(u8).range(1..=100))]
     pairs: u8,
@@ -47,6 +48,9 @@ struct Arguments {
     /// Number of idle clients on one node [default: 10000; in a comparison 3000 on each server].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(0..=100_000))]
     clients: Option<u32>,
+    /// Number of clients in each of the parts from `chatter` to `idle` [default: as `--part` says].
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(2..=100_000), requires = "part")]
+    crowd: Option<u32>,
     /// Number of clients whose node is killed while they receive messages.
     #[arg(long, value_name = "N", default_value = "200", value_parser = clap::value_parser!(u32).range(0..=10_000))]
     returning: u32,
@@ -56,7 +60,8 @@ struct Arguments {
     /// Compare three nodes with these servers, which Debian has as packages; without a name, with all.
     #[arg(long, value_name = "SERVER", value_delimiter = ',', num_args = 0.., group = "comparison")]
     beside: Option<Vec<Peer>>,
-    /// Compare with this other build of `xmpp-node`, or the one in this folder; can be given several times.
+    /// Compare with this other build of `xmpp-node`, or the one in this folder; can be given several times. Unless a part from
+    /// `chatter` to `idle` is given, this adds the part `builds`.
     #[arg(
         long,
         value_name = "PATH",
@@ -95,7 +100,7 @@ struct Arguments {
     trace: bool,
     #[arg(long, hide = true, num_args = 5..=6)]
     as_relay: Option<Vec<String>>,
-    #[arg(long, hide = true, num_args = 5)]
+    #[arg(long, hide = true, num_args = 6)]
     as_crowd: Option<Vec<String>>,
     /// How often each server gets each load in a comparison; medians are shown.
     #[arg(long, value_name = "N", default_value = "3", value_parser = clap::value_parser!(u8).range(1..=100))]
@@ -167,12 +172,14 @@ async fn main() -> ExitCode {
         Some(_) => &[Rate(100), Rate(1000), Rate(5000), Rate(20_000), Window(64)],
         None => &[Window(64), Rate(1000), Rate(5000)],
     };
+    let measure = arguments.measure.unwrap_or(Duration::from_secs(10));
+    let crowd_modes = arguments.mode.clone();
     let archive_modes = given_or(arguments.mode.clone(), &[Rate(100), Rate(500), Window(4)]);
     let modes = given_or(arguments.mode, usual);
     if arguments.trace {
         let traces = async {
             set_log_filter()?;
-            trace::run(&modes, arguments.bytes as usize, arguments.measure).await
+            trace::run(&modes, arguments.bytes as usize, measure).await
         };
         return conclude(traces, arguments.output).await;
     }
@@ -184,7 +191,9 @@ async fn main() -> ExitCode {
         ),
         None => (arguments.part, Vec::new()),
     };
-    parts.extend(arguments.build.first().map(|_| Part::Builds));
+    if !parts.iter().any(|part| Part::CROWDS.contains(part)) {
+        parts.extend(arguments.build.first().map(|_| Part::Builds));
+    }
     parts.extend(arguments.scale.first().map(|_| Part::Scale));
     if !parts.is_empty() {
         let plan = beside::Plan {
@@ -193,10 +202,13 @@ async fn main() -> ExitCode {
             builds: arguments.build,
             modes,
             archive_modes,
+            crowd_modes,
+            crowd: arguments.crowd.map(|clients| clients as usize),
+            idle_measure: arguments.measure.unwrap_or(Duration::from_secs(30)),
             messages: arguments.messages,
             chat: arguments.chat,
             transports: arguments.transport,
-            measure: arguments.measure,
+            measure,
             rounds: arguments.rounds,
             pairs: arguments.pairs,
             bytes: arguments.bytes as usize,
@@ -211,7 +223,7 @@ async fn main() -> ExitCode {
     let plan = Plan {
         nodes: arguments.nodes,
         modes,
-        measure: arguments.measure,
+        measure,
         pairs: arguments.pairs,
         bytes: arguments.bytes as usize,
         clients: arguments.clients.unwrap_or(10_000) as usize,

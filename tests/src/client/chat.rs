@@ -1,4 +1,4 @@
-//! What the benchmarks ask of the services for chat: pages and counts of the archive (XEP-0313), and uploads (XEP-0363).
+//! What the benchmarks ask of the services for chat: the roster, pages and counts of the archive (XEP-0313), and uploads (XEP-0363).
 
 use std::net::SocketAddr;
 
@@ -13,6 +13,14 @@ use xmpp_demo::site::DOMAIN;
 use super::Client;
 
 impl Client {
+    /// Fetches the roster, and counts the contacts with subscriptions in both directions.
+    pub(crate) async fn mutual_contacts(&mut self) -> Result<usize> {
+        let query = format!("<query xmlns='{}'/>", ns::ROSTER);
+        let (_, roster) = self.ask("type='get'", &query).await?;
+        let roster = std::str::from_utf8(roster.bytes())?;
+        Ok(roster.matches("subscription='both'").count())
+    }
+
     /// The number of messages in the archive of the user.
     pub(crate) async fn archived(&mut self) -> Result<u64> {
         let (_, end) = self.query("<max>0</max>").await?;

@@ -5,6 +5,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
 use std::process::Stdio;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU8, Ordering};
 
 use anyhow::{Context as _, Result, bail, ensure};
 use futures::StreamExt as _;
@@ -24,6 +25,9 @@ const MOST: usize = 10_000;
 const OTHER_FILES: u64 = 500;
 /// What a process prints when all its clients have a session.
 const READY: &str = "ready";
+
+/// Counts the processes, so that those of different servers have different addresses too.
+static STARTED: AtomicU8 = AtomicU8::new(0);
 
 /// Idle clients. Dropping this ends their processes.
 pub struct Processes {
@@ -45,16 +49,17 @@ impl Processes {
             nodes <= server.nodes.len(),
             "{clients} clients need more than {files} open files for each node: raise `ulimit -Hn`"
         );
+        let users = server.clients().await?.users;
         let (leader, mut children, mut first) = (server.first().await?, Vec::new(), 0);
         while first < clients {
             let node = server.nodes[(leader + first / of_node) % server.nodes.len()];
             let count = MOST.min(clients - first).min(of_node - first % of_node);
-            let from = Ipv4Addr::new(127, 0, 1, u8::try_from(children.len() + 1)?);
+            let from = Ipv4Addr::new(127, 0, 1, STARTED.fetch_add(1, Ordering::Relaxed) % 250 + 1);
             let mut child = Command::new(std::env::current_exe()?)
                 .arg("--as-crowd")
                 .arg(server.ca())
                 .args([from.to_string(), node.client.to_string()])
-                .args([first, count].map(|number| number.to_string()))
+                .args([first, count, users].map(|number| number.to_string()))
                 .stdin(Stdio::piped())
                 .stdout(Stdio::piped())
                 .kill_on_drop(true)
@@ -83,10 +88,13 @@ impl Processes {
 /// # Errors
 /// If the arguments are not those that [`Processes::connect`] gives, or a client is refused.
 pub async fn serve(arguments: &[String]) -> Result<()> {
-    let [ca, from, to, first, count] = arguments else {
-        bail!("a crowd needs a CA, two addresses, the number of its first client, and their count");
+    let [ca, from, to, first, count, users] = arguments else {
+        bail!(
+            "a crowd needs a CA, two addresses, the number of its first client, their count, and that of the users"
+        );
     };
-    let all = Arc::new(Clients::new(Path::new(ca), PASSWORD)?.coming_from(from.parse()?));
+    let all = Clients::new(Path::new(ca), PASSWORD)?.of_users(users.parse()?);
+    let all = Arc::new(all.coming_from(from.parse()?));
     let (to, first): (SocketAddr, usize) = (to.parse()?, first.parse()?);
     let clients = crowd(count.parse()?, async |number| {
         Ok(all.session(to, first + number).await?.1.serve(|_| ()))

@@ -5,8 +5,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
+use bytes::Bytes;
 use futures::future::try_join_all;
 use serde::Serialize;
+use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use xmpp_demo::site::DOMAIN;
@@ -14,7 +16,9 @@ use xmpp_demo::site::DOMAIN;
 use super::{RESOURCES, crowd, put_user, trusting};
 use crate::client::{Client, Clients, Expired};
 use crate::lab::Lab;
+use crate::measure::{Meter, Spent};
 use crate::report::{milliseconds, quantile};
+use crate::server::user;
 
 /// Recovery of clients after the end of their node.
 #[derive(Debug, Clone, Serialize)]
@@ -44,11 +48,23 @@ pub struct Return {
 /// # Errors
 /// If a session is not resumed.
 pub async fn back(lab: &Lab, clients: usize, messages: usize) -> Result<Return> {
-    let user = |number: usize| format!("user{}", number / RESOURCES);
-    for number in (0..clients).step_by(RESOURCES) {
+    for number in 0..clients.div_ceil(RESOURCES) {
         put_user(lab, &user(number)).await?;
     }
-    let all = trusting(lab)?;
+    Ok(back_as(lab, &trusting(lab)?, RESOURCES, clients, messages)
+        .await?
+        .0)
+}
+
+/// The same for users who exist, each with so many `resources`. Also returns what the other nodes spend from the kill on.
+pub(crate) async fn back_as(
+    lab: &Lab,
+    all: &Arc<Clients>,
+    resources: usize,
+    clients: usize,
+    messages: usize,
+) -> Result<(Return, Spent)> {
+    let user = |number: usize| user(number / resources);
     let victim = lab.leader().await?;
     let other = (victim + 1) % lab.cluster.sites().len();
     let at = |node: usize| lab.cluster.sites()[node].addresses.client_direct;
@@ -57,7 +73,7 @@ pub async fn back(lab: &Lab, clients: usize, messages: usize) -> Result<Return> 
         client.log_in(&user(number)).await?;
         let session = Session {
             id: client.bind(&format!("r{number}")).await?,
-            all: Arc::clone(&all),
+            all: Arc::clone(all),
             user: user(number),
             next: at(other),
         };
@@ -85,6 +101,11 @@ pub async fn back(lab: &Lab, clients: usize, messages: usize) -> Result<Return> 
     };
     send(0..messages / 2).await?;
     let term = lab.status(other).await?.term;
+    let left = (0..lab.cluster.sites().len()).filter(|node| *node != victim);
+    let meter = Meter::start(
+        left.filter_map(|node| Some(lab.cluster.process(node)?.pid()))
+            .collect(),
+    );
     lab.cluster.kill(victim).await;
     let over = CancellationToken::new();
     let resuming = async {
@@ -93,10 +114,11 @@ pub async fn back(lab: &Lab, clients: usize, messages: usize) -> Result<Return> 
     };
     let ((outcomes, ()), (not_ready, longest)) =
         tokio::try_join!(resuming, probe(lab, victim, &over))?;
+    let spent = meter.stop()();
     sender.stop().await;
     let mut times: Vec<_> = outcomes.iter().map(|outcome| outcome.took).collect();
     times.sort_unstable();
-    Ok(Return {
+    let returned = Return {
         clients,
         p50_ms: milliseconds(quantile(&times, 0.5)),
         max_ms: milliseconds(quantile(&times, 1.0)),
@@ -106,7 +128,8 @@ pub async fn back(lab: &Lab, clients: usize, messages: usize) -> Result<Return> 
         elections: lab.status(other).await?.term - term,
         not_ready,
         probe_ms: milliseconds(longest),
-    })
+    };
+    Ok((returned, spent))
 }
 
 /// Asks the nodes that are left whether they are ready, until it is `over`. Returns how often they were not, and the
@@ -136,6 +159,8 @@ struct Outcome {
     wrong: bool,
     took: Duration,
     retries: u32,
+    /// Keeps the stream open until all clients are back.
+    _stream: Option<mpsc::Sender<Bytes>>,
 }
 
 impl Session {
@@ -154,7 +179,10 @@ impl Session {
                 outcome.took += began.elapsed();
             }
         }
-        Ok(outcome)
+        Ok(Outcome {
+            _stream: Some(client.serve(|_| ())),
+            ..outcome
+        })
     }
 
     /// Tries until the session is resumed. The pauses grow, as those of real clients do: thousands that tried again at

@@ -1,8 +1,8 @@
 //! One direction of a pair. It sends numbered messages with their planned time, and counts the received ones.
 
 use std::fmt::Write as _;
-use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
@@ -12,11 +12,15 @@ use xmpp_core::framer::Element;
 
 use super::lock;
 
+/// The latencies of all directions in microseconds, while they are measured.
+pub(super) type Latency = Arc<Mutex<Option<Histogram<u64>>>>;
+
 /// The traffic from one end to its partner.
 pub(super) struct Direction {
     /// Gets a permit for each received message. Only window mode uses them.
     pub(super) room: Semaphore,
     pub(super) arrivals: Mutex<Arrivals>,
+    latency: Latency,
     /// `<message from='…' to='…' id='`
     head: String,
     bytes: usize,
@@ -30,8 +34,6 @@ pub(super) struct Arrivals {
     pub(super) count: u64,
     /// Messages that came twice, or after a later one.
     pub(super) disorder: u64,
-    /// Latencies in microseconds, while they are measured.
-    pub(super) latency: Option<Histogram<u64>>,
     /// The longest time without a message.
     pub(super) gap: Duration,
     last: Duration,
@@ -39,10 +41,11 @@ pub(super) struct Arrivals {
 }
 
 impl Direction {
-    pub(super) fn new(from: &str, to: &str, bytes: usize) -> Self {
+    pub(super) fn new(from: &str, to: &str, bytes: usize, latency: Latency) -> Self {
         Self {
             room: Semaphore::new(0),
             arrivals: Mutex::default(),
+            latency,
             head: format!("<message from='{from}' to='{to}' id='"),
             bytes,
             clock: Instant::now(),
@@ -85,6 +88,7 @@ impl Direction {
     /// Counts the messages among stanzas that have just arrived.
     pub(super) fn receive<'a>(&self, stanzas: impl IntoIterator<Item = &'a Element>) {
         let (now, mut arrivals) = (self.clock.elapsed(), lock(&self.arrivals));
+        let mut latency = lock(&self.latency);
         // An error may quote a message of the other direction.
         let messages = stanzas
             .into_iter()
@@ -96,7 +100,7 @@ impl Direction {
             arrivals.gap = arrivals.gap.max(now - arrivals.last);
             arrivals.last = now;
             self.room.add_permits(1);
-            if let Some(histogram) = &mut arrivals.latency {
+            if let Some(histogram) = &mut *latency {
                 let micros = now.as_nanos().saturating_sub(due) / 1000;
                 histogram.saturating_record(u64::try_from(micros).unwrap_or(u64::MAX));
             }

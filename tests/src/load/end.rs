@@ -20,41 +20,53 @@ pub enum Ends {
     Bridges(Vec<Config>),
     /// Clients with sessions, and their addresses.
     Clients(Vec<(String, Client)>),
+    /// No pairs, but one bridge that writes to each of these clients.
+    Feed(Box<Config>, Vec<(String, Client)>),
 }
 
 impl Ends {
-    pub(super) fn addresses(&self) -> Vec<String> {
-        match self {
+    /// The addresses of sender and recipient of each direction.
+    pub(super) fn routes(&self) -> Vec<(String, String)> {
+        let addresses: Vec<String> = match self {
             Self::Bridges(configs) => configs.iter().map(Config::jid).collect(),
-            Self::Clients(clients) => clients.iter().map(|(address, _)| address.clone()).collect(),
-        }
+            Self::Clients(clients) | Self::Feed(_, clients) => {
+                clients.iter().map(|(address, _)| address.clone()).collect()
+            }
+        };
+        let route = |end: usize| match self {
+            Self::Feed(config, _) => (config.jid(), addresses[end].clone()),
+            _ => (addresses[end].clone(), addresses[partner(end)].clone()),
+        };
+        (0..addresses.len()).map(route).collect()
     }
 
     /// Whether the server confirms stanzas (XEP-0198), so that a missing one is worth waiting for.
     pub(super) fn are_managed(&self) -> bool {
         match self {
             Self::Bridges(configs) => configs.iter().all(|config| config.management),
-            Self::Clients(_) => true,
+            Self::Clients(_) | Self::Feed(..) => true,
         }
     }
 
-    /// Connects each end, and lets its direction among `incoming` count what it receives.
-    pub(super) async fn open(
-        self,
-        incoming: impl Iterator<Item = Arc<Direction>>,
-    ) -> Result<Vec<End>> {
+    /// Connects each end, and lets the directions count what arrives. Returns the sender of each direction, then all other ends.
+    pub(super) async fn open(self, directions: &[Arc<Direction>]) -> Result<Vec<End>> {
+        let incoming = (0..directions.len()).map(|end| Arc::clone(&directions[partner(end)]));
         let mut ends = Vec::new();
         match self {
             Self::Bridges(configs) => {
                 for (config, direction) in configs.iter().zip(incoming) {
-                    ends.push(bridge(config, direction).await?);
+                    ends.push(bridge(config, Some(direction)).await?);
                 }
             }
             Self::Clients(clients) => {
                 for ((_, client), direction) in clients.into_iter().zip(incoming) {
-                    ends.push(End::Client(
-                        client.serve(move |stanza| direction.receive([stanza])),
-                    ));
+                    ends.push(receiving(client, direction));
+                }
+            }
+            Self::Feed(config, clients) => {
+                ends.resize(clients.len(), bridge(&config, None).await?);
+                for ((_, client), direction) in clients.into_iter().zip(directions) {
+                    ends.push(receiving(client, Arc::clone(direction)));
                 }
             }
         }
@@ -88,7 +100,15 @@ impl End {
     }
 }
 
-async fn bridge(config: &Config, direction: Arc<Direction>) -> Result<End> {
+const fn partner(end: usize) -> usize {
+    end ^ 1
+}
+
+fn receiving(client: Client, direction: Arc<Direction>) -> End {
+    End::Client(client.serve(move |stanza| direction.receive([stanza])))
+}
+
+async fn bridge(config: &Config, direction: Option<Arc<Direction>>) -> Result<End> {
     let (bridge, mut receiver) = Bridge::start(config.clone())?;
     let registered = timeout(PATIENCE, bridge.registered()).await;
     let reason = || explain(&bridge.status().borrow());
@@ -97,7 +117,9 @@ async fn bridge(config: &Config, direction: Arc<Direction>) -> Result<End> {
     let receiving = tokio::spawn(async move {
         let mut batch = Vec::new();
         while receiver.recv_many(&mut batch, BATCH).await > 0 {
-            direction.receive(batch.iter().map(Incoming::element));
+            if let Some(direction) = &direction {
+                direction.receive(batch.iter().map(Incoming::element));
+            }
             // Real components answer pings.
             for answer in batch
                 .drain(..)

@@ -7,12 +7,14 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use anyhow::{Context as _, Result};
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
 use serde_json::{Map, Value, json};
 use xmpp_demo::site::DOMAIN;
 
 use super::{Site, postgresql};
 use crate::crowd::PASSWORD;
-use crate::server::{USERS, user};
+use crate::population::{ITERATIONS, Population, SALT, keys};
 
 /// Writes the configuration, and returns the command that runs a node. The nodes of a cluster talk to each other at the
 /// port `distribution`.
@@ -35,16 +37,13 @@ pub(super) fn command(site: &Site<'_>, distribution: Option<u16>) -> Result<Comm
             .args(["-start_epmd", "false", "-erl_epmd_port", &port.to_string()])
             .args(["-kernel", "inet_dist_use_interface", &interface]);
     }
-    let users: Vec<String> = (0..USERS).map(user).collect();
     let prepare = match address == Ipv4Addr::LOCALHOST {
-        true => format!(
-            "[ejabberd_auth:try_register(list_to_binary(U), <<{DOMAIN:?}>>, <<{PASSWORD:?}>>) || U <- {users:?}]"
-        ),
+        true => populate(site.population),
         false => "ok = ejabberd_cluster:join('ejabberd@127.0.0.1')".to_owned(),
     };
     command
         .arg("-eval")
-        .arg(format!("{{ok, _}} = application:ensure_all_started(ejabberd), {prepare}, io:put_chars({READY:?})."))
+        .arg(format!("{{ok, _}} = application:ensure_all_started(ejabberd), (fun() -> {prepare}, ok end)(), io:put_chars({READY:?})."))
         .env("EJABBERD_CONFIG_PATH", config)
         .env("EJABBERD_LOG_PATH", dir.join("ejabberd.log"))
         .env("SPOOL_DIR", dir)
@@ -53,6 +52,29 @@ pub(super) fn command(site: &Site<'_>, distribution: Option<u16>) -> Result<Comm
         .env("ERL_LIBS", library().context("ejabberd is not installed")?)
         .env("ERL_CRASH_DUMP", "/dev/null");
     Ok(command)
+}
+
+/// Expressions of Erlang that write users and rosters into the tables of Mnesia. Rosters are held in memory, as ours are; by default
+/// each is read from a file.
+fn populate(population: Population) -> String {
+    let [stored, server] = keys().map(|key| BASE64_STANDARD.encode(key));
+    let (salt, users) = (BASE64_STANDARD.encode(SALT), population.users);
+    let distances: Vec<usize> = population.distances().collect();
+    let move_roster = match population.contacts {
+        0 => "",
+        _ => {
+            "mnesia:change_table_copy_type(roster, node(), ram_copies), ram_copies = mnesia:table_info(roster, storage_type),"
+        }
+    };
+    format!(
+        r#"{move_roster} Host = <<{DOMAIN:?}>>,
+        Names = list_to_tuple([<<"user", (integer_to_binary(N))/binary>> || N <- lists:seq(0, {users} - 1)]),
+        Keys = {{scram, <<{stored:?}>>, <<{server:?}>>, <<{salt:?}>>, sha256, {ITERATIONS}}},
+        [mnesia:dirty_write({{passwd, {{U, Host}}, Keys}}) || U <- tuple_to_list(Names)],
+        [mnesia:dirty_write({{roster, {{U, Host, J}}, {{U, Host}}, J, <<>>, both, none, [], <<>>, []}})
+            || N <- lists:seq(0, {users} - 1), U <- [element(N + 1, Names)], D <- {distances:?},
+            J <- [{{element((N + D) rem {users} + 1, Names), Host, <<>>}}]]"#
+    )
 }
 
 /// The configuration as JSON, which is YAML too.
@@ -94,10 +116,15 @@ fn configuration(site: &Site<'_>) -> Result<Value> {
         "modules": {
             "mod_disco": {},
             "mod_ping": {},
-            "mod_stream_mgmt": { "max_ack_queue": PLENTY },
-            "mod_muc": { "max_users": PLENTY, "default_room_options": { "max_users": PLENTY } },
+            "mod_stream_mgmt": { "max_ack_queue": PLENTY, "ack_timeout": 3600 },
+            "mod_muc": {
+                "max_users": PLENTY, "max_user_conferences": PLENTY, "default_room_options": { "max_users": PLENTY },
+            },
         },
     });
+    if site.population.contacts > 0 {
+        all["modules"]["mod_roster"] = json!({});
+    }
     if let Some(database) = site.database {
         all["sql_type"] = "pgsql".into();
         all["sql_server"] = "127.0.0.1".into();

@@ -2,14 +2,16 @@
 
 use std::fmt::Write as _;
 use std::fs;
+use std::path::Path;
 use std::process::Command;
 
-use anyhow::Result;
+use anyhow::{Context as _, Result, ensure};
 use xmpp_demo::site::DOMAIN;
 
 use super::Site;
 use crate::crowd::PASSWORD;
-use crate::server::{USERS, user};
+use crate::population::{ITERATIONS, Population, SALT, hex, keys};
+use crate::server::user;
 
 /// Writes configuration and users, and returns the command that runs the server.
 pub(super) fn command(site: &Site<'_>) -> Result<Command> {
@@ -25,6 +27,10 @@ pub(super) fn command(site: &Site<'_>) -> Result<Command> {
     let (mam, storage) = match site.archives {
         true => (r#", "mam""#, ARCHIVE),
         false => ("", ""),
+    };
+    let roster = match site.population.contacts {
+        0 => "",
+        _ => r#", "roster""#,
     };
     let mut text = format!(
         r#"run_as_root = true
@@ -43,7 +49,7 @@ component_ports = {{ {plain} }}
 -- Components get TLS only on a port of net_multiplex.
 ssl_ports = {{ {tls} }}
 ssl = {{ certificate = {certificate:?}, key = {key:?} }}
-modules_enabled = {{ "disco", "ping", "saslauth", "smacks", "net_multiplex"{mam} }}
+modules_enabled = {{ "disco", "ping", "saslauth", "smacks", "net_multiplex"{mam}{roster} }}
 modules_disabled = {{ "s2s", "s2s_auth_certs", "offline" }}
 authentication = "internal_hashed"
 password_hash = "SHA-256"
@@ -63,18 +69,56 @@ muc_room_cache_size = 10000
     let config = dir.join("prosody.cfg.lua");
     fs::write(&config, text)?;
 
-    // Prosody replaces a password by its keys at the first login.
-    let accounts = dir.join(DOMAIN.replace('.', "%2e")).join("accounts");
-    fs::create_dir_all(&accounts)?;
-    for name in (0..USERS).map(user) {
-        fs::write(
-            accounts.join(name + ".dat"),
-            format!("return {{ password = {PASSWORD:?} }}"),
-        )?;
+    populate(&dir.join(DOMAIN.replace('.', "%2e")), site.population)?;
+    if site.archives {
+        create_archive(dir)?;
     }
     let mut command = Command::new("prosody");
     command.arg("-F").arg("--config").arg(config);
     Ok(command)
+}
+
+/// Writes the files of accounts and rosters into the folder of the host.
+fn populate(host: &Path, population: Population) -> Result<()> {
+    let ([stored, server], salt) = (keys().map(|key| hex(&key)), str::from_utf8(SALT)?);
+    let account = format!(
+        "return {{ stored_key = {stored:?}, server_key = {server:?}, salt = {salt:?}, iteration_count = {ITERATIONS} }}"
+    );
+    let (accounts, rosters) = (host.join("accounts"), host.join("roster"));
+    fs::create_dir_all(&accounts)?;
+    fs::create_dir_all(&rosters)?;
+    for number in 0..population.users {
+        let file = user(number) + ".dat";
+        fs::write(accounts.join(&file), &account)?;
+        let item = |contact| {
+            format!(
+                r#"["{}@{DOMAIN}"] = {{ subscription = "both", groups = {{}} }};"#,
+                user(contact)
+            )
+        };
+        let items: String = population.contacts_of(number).map(item).collect();
+        if !items.is_empty() {
+            let roster =
+                format!("return {{ [false] = {{ version = 1, pending = {{}} }}; {items} }}");
+            fs::write(rosters.join(file), roster)?;
+        }
+    }
+    Ok(())
+}
+
+/// Prosody commits twice for each message. With SQLite's default journal, each commit creates a file, syncs four times and deletes the
+/// file. With a write-ahead log it syncs once, and is as durable. Prosody 0.12 has no setting for that, but the database remembers it.
+fn create_archive(dir: &Path) -> Result<()> {
+    let script = "local db = assert(require('DBI').Connect('SQLite3', 'prosody.sqlite')); db:autocommit(true); \
+        local set = assert(db:prepare('PRAGMA journal_mode = WAL')); assert(set:execute()); assert(set:fetch()[1] == 'wal')";
+    let ran = Command::new("lua5.4")
+        .args(["-e", script])
+        .current_dir(dir)
+        .output();
+    let ran = ran.context("lua5.4 is not installed")?;
+    let said = String::from_utf8_lossy(&ran.stderr);
+    ensure!(ran.status.success(), "the archive of Prosody: {said}");
+    Ok(())
 }
 
 /// Only the archive is in SQLite, and nothing leaves it.

@@ -8,8 +8,18 @@ use serde::{Deserialize, Serialize};
 pub enum Figure {
     /// Kills of the leader.
     Kills,
+    /// CPU time of all nodes for the whole load.
+    CpuS,
+    /// The same for as many bare TLS handshakes as there are clients.
+    HandshakesS,
+    /// The former, divided by the latter.
+    TimesHandshakes,
+    /// Time until the whole load had arrived.
+    DoneS,
     /// CPU time of all nodes for each received message.
     CpuUs,
+    /// The part of the busiest node's CPU time in its thread for consensus and `apply`.
+    SerialPercent,
     /// Instructions of all nodes for each received message.
     Instructions,
     /// Received messages a second.
@@ -50,12 +60,18 @@ pub enum Figure {
     MemoryMib,
     /// Resident memory of the largest node.
     NodeMib,
+    /// The same of the smallest one.
+    SmallestMib,
     /// Size of a snapshot.
     SnapshotMib,
     /// Time to write and sync it.
     SnapshotMs,
     /// Time from the start of a node until it is ready.
     StartMs,
+    /// Attempts to reconnect that failed and were repeated.
+    Retries,
+    /// By how much the term rose.
+    Elections,
     /// Messages that did not arrive, with or without an error to their sender.
     Lost,
     /// Messages that arrived twice, or after a later one.
@@ -68,6 +84,14 @@ impl Figure {
     pub(super) const fn label(self) -> &'static str {
         match self {
             Self::Kills => "kills",
+            Self::CpuS => "CPU s",
+            Self::HandshakesS => "CPU s of handshakes",
+            Self::TimesHandshakes => "times the handshakes",
+            Self::DoneS => "all done s",
+            Self::SerialPercent => "% serial",
+            Self::SmallestMib => "MiB of the smallest",
+            Self::Retries => "retries",
+            Self::Elections => "elections",
             Self::CpuUs => "CPU µs a delivery",
             Self::Instructions => "instructions a delivery",
             Self::PerSecond => "deliveries/s",
@@ -103,7 +127,7 @@ impl Figure {
     }
 
     pub(super) fn text(self, value: f64) -> String {
-        match self.is_fault() || self == Self::Kills {
+        match self.is_fault() || matches!(self, Self::Kills | Self::Retries | Self::Elections) {
             true => value.to_string(),
             false => number(value),
         }

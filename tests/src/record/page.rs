@@ -75,8 +75,13 @@ pub(super) fn circumstances(record: &Record) -> String {
         ..
     } = record;
     let mut facts: Vec<String> = record.programs.iter().cloned().collect();
-    if record.part != Part::Failover {
-        facts.push(format!("{rounds} x {seconds} s"));
+    match record.part {
+        Part::Failover => {}
+        Part::Morning | Part::Resume => facts.push(format!("{rounds} round(s)")),
+        _ => facts.push(format!("{rounds} x {seconds} s")),
+    }
+    if matches!(record.part, Part::Chatter | Part::Busy | Part::Feed) {
+        facts.push(format!("messages of {bytes} bytes"));
     }
     if matches!(
         record.part,
@@ -92,6 +97,57 @@ pub(super) fn circumstances(record: &Record) -> String {
 const fn section(part: Part) -> (&'static str, &'static str, &'static [Figure]) {
     const COST: &[Figure] = &[Figure::CpuUs, Figure::P50Ms, Figure::P99Ms];
     match part {
+        Part::Chatter => (
+            "Many clients that chat a little",
+            "Each client sends its partner on another node a message every five seconds.",
+            &[],
+        ),
+        Part::Busy => (
+            "Many busy clients",
+            "Each client sends its partner on another node the next message as soon as the last one has arrived.",
+            &[],
+        ),
+        Part::Feed => (
+            "One bridge writes to many clients",
+            "A bridge on the leader sends each client the next message as soon as the last one has arrived. The clients are on all nodes.",
+            &[],
+        ),
+        Part::Morning => (
+            "The morning's login",
+            "Users log in at all nodes, 32 at a time. Each fetches the roster and sends presence with capabilities (XEP-0115), for which no\n\
+             server asks, since none has PEP. The load ends when all have the presence of all their contacts; each of these is a delivery.\n\
+             The latency is the time from connecting until the roster has come.",
+            &[],
+        ),
+        Part::Conference => (
+            "A large conference",
+            "People on all nodes enter one room at an even pace, with presences of 2 kB. The load ends when each has the presence of all; each\n\
+             of these is a delivery. The latency is the time until a participant has the own presence. Logins do not count.",
+            &[],
+        ),
+        Part::Calls => (
+            "Many small conferences",
+            "People enter rooms of 8 in the same way. One focus sends each a Jingle `session-initiate` of 30 kB, gets a `session-accept` of\n\
+             10 kB, and sends a `source-add` of 3 kB to each who was there before. Each presence, request and result is a delivery.",
+            &[],
+        ),
+        Part::Large => (
+            "Large stanzas",
+            "Two bridges on different nodes send each other messages with a text of 30 kB.",
+            &[],
+        ),
+        Part::Resume => (
+            "The node of many clients dies",
+            "All clients are on the leader, which is killed. They all connect to one other node at once, log in, and resume their sessions.\n\
+             A bridge sends each a message before the kill and one after it. The CPU time is that of the two other nodes until all have both.\n\
+             Beside it stands that for as many TLS handshakes without a stream. The latency is the time until a session is resumed.",
+            &[],
+        ),
+        Part::Idle => (
+            "Many idle clients",
+            "All clients are on the leader, and only answer its pings. The share of a core is that of the busiest node.",
+            &[],
+        ),
         Part::Rest => (
             "At rest",
             "Nobody is connected. The CPU time is that of one node, the memory that of all.",
@@ -127,7 +183,7 @@ const fn section(part: Part) -> (&'static str, &'static str, &'static [Figure]) 
         Part::Archive => (
             "With an archive",
             "Twenty users on all nodes chat in pairs, and each message is archived for both. Each of our three nodes writes it to SQLite,\n\
-             ejabberd to PostgreSQL, and Prosody to SQLite, all with their default durability. The CPU time includes that of the database,\n\
+             ejabberd to PostgreSQL, and Prosody to SQLite with a write-ahead log, all with their default durability. The CPU time includes that of the database,\n\
              and runs until all our stores have synced the last message, at least 1.3 s after it on every server. Queries then check that\n\
              the archives have grown by two messages for each delivery.",
             &[],

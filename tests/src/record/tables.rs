@@ -18,7 +18,13 @@ pub(super) fn ratios(record: &Record) -> Option<Rows> {
         Part::Login => &[Figure::LoginMs, Figure::KibEach],
         Part::Killed | Part::Failover => &[Figure::GapMs],
         Part::Builds => &[Figure::CpuUs, Figure::P50Ms],
-        Part::Archive => &[Figure::CpuUs, Figure::PerSecond],
+        Part::Archive | Part::Chatter | Part::Busy | Part::Feed | Part::Large => {
+            &[Figure::CpuUs, Figure::PerSecond]
+        }
+        Part::Morning | Part::Conference | Part::Calls | Part::Resume => {
+            &[Figure::CpuS, Figure::DoneS]
+        }
+        Part::Idle => &[Figure::RestPercent],
         Part::Uploads | Part::History => &[],
         Part::Bridges | Part::Clients | Part::Rooms | Part::Scale => &[Figure::CpuUs],
     };
