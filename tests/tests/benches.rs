@@ -9,7 +9,11 @@ use xmpp_tests::lab::PATIENCE;
 
 /// The JSON object of a successful benchmark.
 fn report(program: &str, arguments: &[&str]) -> Result<Value> {
-    let ran = Command::new(program).args(arguments).output()?;
+    // Nodes have threads for their streams here, also on a small machine. The tests of `cluster` leave the default.
+    let ran = Command::new(program)
+        .args(arguments)
+        .env("XMPP_NODE_THREADS", "2")
+        .output()?;
     let told = String::from_utf8_lossy(&ran.stderr).into_owned();
     ensure!(ran.status.success(), "{}:\n{told}", ran.status);
     serde_json::from_slice(&ran.stdout).with_context(|| told)
@@ -133,7 +137,7 @@ fn crowds_are_measured_with_their_serial_share_and_nothing_is_lost() -> Result<(
         for figure in [figure, "serial_percent", "node_mib"] {
             ensure!(run[figure].as_f64() > Some(0.0), "{figure}: {report}");
         }
-        ensure!(run["serial_percent"].as_f64() <= Some(100.0), "{run}");
+        ensure!(run["serial_percent"].as_f64() < Some(100.0), "{run}");
         Ok(())
     };
     let cases = [
