@@ -10,25 +10,28 @@
 mod chat;
 mod check;
 mod cluster;
+mod directory;
 mod domains;
 mod error;
+mod invitation;
 mod jitsi;
 mod rooms;
 mod survivors;
+pub mod transfer;
 
 use std::collections::BTreeSet;
 use std::fmt;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize};
 
 pub use self::chat::{Chat, Upload, UploadBucket};
 pub use self::check::{MAX_SECRET_BYTES, MAX_USER_BYTES, MAX_VOTERS};
 pub use self::cluster::{Budget, ClusterLimits, Contacts, LimitChange};
-pub use self::domains::{
-    Certificate, Domain, DomainPart, DomainStatus, Relay, RelayLogin, RoomService, TokenKeys,
-    Tokens,
-};
+pub use self::directory::*;
+pub use self::domains::*;
 pub use self::error::{AdminError, ErrorCode};
+pub use self::invitation::*;
 pub use self::jitsi::{
     Conference, Jitsi, JitsiAccount, JitsiDetails, JitsiDomains, JitsiFeatures, JitsiLogin,
     JitsiProgram, JitsiStatus, Participant, Videobridge,
@@ -38,12 +41,13 @@ pub use self::rooms::{
     RoomSettings, Rooms,
 };
 pub use self::survivors::{Place, Survivor, Survivors};
+use self::transfer::{Exported, Import, Imported};
 use crate::address::HostPort;
 use crate::dns_name;
 use crate::status::{NodeId, NodeStatus};
 
 /// A request to a node. Externally tagged: the tag is the last part of the path.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Request {
     /// Asks for the status of the node and its cluster. Answers [`Response::Status`].
@@ -295,6 +299,20 @@ pub enum Request {
     },
     /// Lets a store that has a gap go on without the records that no reachable member has. Answers [`Response::Done`].
     AcceptStoreGap {},
+    /// Takes over users and rooms from another server. Answers [`Response::Imported`].
+    Import(Box<Import>),
+    /// Reads a page of all that a user or a room has, with the keys of its password. Answers [`Response::Exported`].
+    Export {
+        /// The bare address of the user or the room.
+        owner: String,
+        /// The value of `next` in the page before.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        after: Option<String>,
+    },
+    /// Tries the directory of a domain from this node. Answers [`Response::DirectoryReport`].
+    TryDirectory(Box<TryDirectory>),
+    /// Makes an invitation, by which further hosts join. Answers [`Response::Invitation`].
+    Invite(Box<Invite>),
     /// Reads certificates and keys again. Answers [`Response::Done`] if all are good, or [`Response::Reloaded`] if
     /// the configuration file has changed too.
     Reload {},
@@ -363,6 +381,10 @@ names! {
     ShowChat = "show_chat",
     MoveStore = "move_store",
     AcceptStoreGap = "accept_store_gap",
+    Import = "import",
+    Export = "export",
+    TryDirectory = "try_directory",
+    Invite = "invite",
     Reload = "reload",
 }
 
@@ -417,6 +439,10 @@ impl Request {
             Self::ListDomains {} => Vec::deserialize(answer).map(Response::Domains),
             Self::ShowJitsi {} => Box::deserialize(answer).map(Response::Jitsi),
             Self::ShowChat {} => Box::deserialize(answer).map(Response::Chat),
+            Self::Import(_) => Box::deserialize(answer).map(Response::Imported),
+            Self::Export { .. } => Box::deserialize(answer).map(Response::Exported),
+            Self::TryDirectory(_) => Box::deserialize(answer).map(Response::DirectoryReport),
+            Self::Invite(_) => Box::deserialize(answer).map(Response::Invitation),
             Self::Reload {} => Reloaded::deserialize(answer).map(Response::from),
             Self::Initialize { .. }
             | Self::Join { .. }
@@ -455,7 +481,7 @@ impl Request {
 }
 
 /// A member, named or identified.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Member {
     /// By its name.
@@ -465,7 +491,7 @@ pub enum Member {
 }
 
 /// The answer to a request. On the wire it is the inner value alone.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(untagged)]
 pub enum Response {
     /// The request is done; a change of the cluster is committed and applied. `{}` on the wire.
@@ -496,12 +522,20 @@ pub enum Response {
     Jitsi(Box<JitsiDetails>),
     /// The services for chat.
     Chat(Box<Chat>),
+    /// What has become of an import.
+    Imported(Box<Imported>),
+    /// A page of an export.
+    Exported(Box<Exported>),
+    /// What is right and wrong with a directory.
+    DirectoryReport(Box<DirectoryReport>),
+    /// An invitation.
+    Invitation(Box<Invitation>),
     /// Certificates were reloaded, but changed settings were not.
     Reloaded(Reloaded),
 }
 
 /// What a reload has left as it was.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Reloaded {
     /// The keys that have changed in the configuration file since the node started, sorted.
     #[serde(default)]
@@ -521,7 +555,7 @@ impl From<Reloaded> for Response {
 }
 
 /// Whether something is allowed, and why.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Decision {
     /// Whether it is allowed.
     pub allowed: bool,
@@ -530,7 +564,7 @@ pub struct Decision {
 }
 
 /// A bridge with its secrets.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Bridge {
     /// Name of the bridge.
     pub name: String,
@@ -547,7 +581,7 @@ pub struct Bridge {
 }
 
 /// Limits of one bridge; the configuration of the cluster applies where one is absent.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct BridgeLimits {
     /// Stanzas that a node reads from it per second; more must wait, and none is refused. 1 to 1 000 000.
@@ -573,7 +607,7 @@ impl BridgeLimits {
 }
 
 /// A user.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct User {
     /// Name of the user: the part of the address before `@`, or outside the first domain the whole address.
     pub name: String,
@@ -586,7 +620,7 @@ pub struct User {
 }
 
 /// A bridge that a joining node knows already.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct KnownBridge {
     /// Name of the bridge.
@@ -597,7 +631,7 @@ pub struct KnownBridge {
 }
 
 /// One secret of a bridge.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct BridgeSecret {
     /// Counts up with each new secret of this bridge, from 1.
     pub generation: u64,
@@ -607,7 +641,7 @@ pub struct BridgeSecret {
 }
 
 /// A secret in plain text, for a caller that may know it. `Debug` never prints it.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(transparent)]
 pub struct Secret(String);
 

@@ -10,6 +10,7 @@ pub mod admin;
 pub mod backup;
 pub mod config;
 pub mod dns_name;
+mod schema;
 pub mod status;
 #[cfg(feature = "testing")]
 pub mod testing;

@@ -20,6 +20,7 @@ use std::fmt;
 use std::net::SocketAddr;
 use std::str::FromStr;
 
+use schemars::JsonSchema;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
@@ -90,7 +91,7 @@ impl fmt::Display for NodeIdError {
 impl std::error::Error for NodeIdError {}
 
 /// The status of a node.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct NodeStatus {
     /// Configured name of the node.
     pub name: String,
@@ -180,7 +181,7 @@ pub struct NodeStatus {
 }
 
 /// The domain that a node serves, and the addresses that it listens on; an absent address is switched off.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ServiceStatus {
     /// The XMPP domain.
     pub domain: String,
@@ -206,7 +207,7 @@ pub struct ServiceStatus {
 }
 
 /// Role of a node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum NodeRole {
     /// The leader, as confirmed by a quorum.
@@ -236,7 +237,7 @@ impl NodeRole {
 }
 
 /// The leader.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Leader {
     /// Identity of the leader.
     pub id: NodeId,
@@ -248,7 +249,7 @@ pub struct Leader {
 }
 
 /// Whether a node accepts stanzas now.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Readiness {
     /// Whether it does.
     pub ok: bool,
@@ -260,7 +261,7 @@ pub struct Readiness {
 pub const OUTDATED: &str = "its state is older than what it had confirmed to the others";
 
 /// A bridge in the replicated state.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct BridgeStatus {
     /// Name of the bridge.
     pub name: String,
@@ -295,7 +296,7 @@ pub struct BridgeStatus {
 }
 
 /// One of the sessions that serve a shared bridge.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ConnectionStatus {
     /// The node that serves its stream; none while the session waits to be resumed.
     pub attached: Option<Attachment>,
@@ -306,7 +307,7 @@ pub struct ConnectionStatus {
 }
 
 /// The node that serves the stream of a session.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Attachment {
     /// Name of the node.
     pub node: String,
@@ -315,7 +316,7 @@ pub struct Attachment {
 }
 
 /// State of a bridge's session.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum BridgeState {
     /// The bridge never registered, or its session expired. Stanzas for it are answered with an error.
@@ -327,7 +328,7 @@ pub enum BridgeState {
 }
 
 /// Stanzas that wait for a session.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct QueueStatus {
     /// Number of stanzas, including those written but not confirmed.
     pub stanzas: u64,
@@ -337,7 +338,7 @@ pub struct QueueStatus {
 
 /// What happened to the accepted stanzas: `accepted = delivered + bounced + expired + discarded + queued +
 /// unaccounted`.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Ledger {
     /// Stanzas that were committed and applied.
     pub accepted: u64,
@@ -356,7 +357,7 @@ pub struct Ledger {
 }
 
 /// A certificate in use, and the files it came from.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CertificateStatus {
     /// Serial number in hexadecimal.
     pub serial: String,

@@ -23,6 +23,7 @@ mod backup;
 mod callbridge;
 mod chat;
 mod cluster;
+mod data;
 mod demo;
 mod doctor;
 mod domain;
@@ -67,6 +68,7 @@ use self::backup::restore::RestoreCommand;
 use self::callbridge::CallbridgeCommand;
 use self::chat::ChatCommand;
 use self::cluster::ClusterCommand;
+use self::data::DataCommand;
 use self::doctor::DoctorCommand;
 use self::domain::DomainCommand;
 pub(crate) use self::home::give;
@@ -143,6 +145,9 @@ enum Command {
     /// Show the store of messages and files, or move it to another database.
     #[command(subcommand)]
     Store(StoreCommand),
+    /// Import users and rooms from Prosody or ejabberd with all that they have, or export them.
+    #[command(subcommand)]
+    Data(DataCommand),
     /// Serve Jitsi Meet in the place of its Prosody.
     #[command(subcommand)]
     Jitsi(JitsiCommand),
@@ -285,6 +290,7 @@ impl Cli {
             Command::Room(command) => command.execute(&self.target.client()?, output).await,
             Command::Chat(command) => command.execute(target, output).await,
             Command::Store(command) => command.execute(&target.client()?, output).await,
+            Command::Data(command) => command.execute(&target.client()?, output).await,
             Command::Jitsi(command) => command.execute(target, output).await,
             Command::Backup(command) => command.execute(target, output).await,
             Command::Restore(command) => command.execute(target, output).await,

@@ -284,6 +284,8 @@ pub(crate) enum Event<'a> {
     Deliverable(SessionId),
     /// A client has sent this unavailable presence or, without one, its session is about to end.
     Unavailable(SessionId, Option<&'a RoutedStanza>),
+    /// A user who existed has got a new password.
+    PasswordChanged(BareJid<'a>),
     /// The last session of the bridge with this domain has ended.
     BridgeGone(&'a str),
     /// An anonymous user has shown a token, after it has bound or resumed its session.

@@ -31,6 +31,9 @@ modules! {
     version::Version,
     time::EntityTime,
     contact_addresses::ContactAddresses,
+    accounts::Accounts,
+    shared_roster::SharedRoster,
+    transfer::Transfer,
     store::Store,
 }
 

@@ -5,7 +5,7 @@
 //! | connections of one listener | 256; past it, see [`xmpp_web::server`] |
 //! | TLS handshake | 10 s |
 //! | header of a request, including the wait for it | 5 s, 64 KiB |
-//! | body of a request | 64 KiB, 10 s |
+//! | body of a request | 64 KiB, or 4 MiB for `import`; 10 s |
 //! | a request | 60 s, then `timeout` |
 //! | requests under way at a stop | 5 s |
 

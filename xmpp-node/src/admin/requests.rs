@@ -7,8 +7,12 @@ mod bridges;
 mod chat;
 mod cluster;
 mod database;
+mod directory;
 mod domains;
+mod export;
 pub(crate) mod forwarding;
+mod import;
+mod invitation;
 mod jitsi;
 mod majority;
 mod rooms;
@@ -77,6 +81,9 @@ const fn reads_state(request: &Request) -> bool {
             | Request::SetChat(_)
             | Request::ShowChat {}
             | Request::MoveStore { .. }
+            | Request::Import(_)
+            | Request::Export { .. }
+            | Request::TryDirectory(_)
     )
 }
 
@@ -159,6 +166,34 @@ impl Node {
             Request::MoveStore { postgresql, ca } => self.move_store(postgresql, ca).await?,
             Request::AcceptStoreGap {} => self.accept_store_gap()?,
             Request::ShowChat {} => return Ok(Response::Chat(Box::new(self.chat()))),
+            Request::Import(import) => {
+                return self
+                    .import(*import)
+                    .await
+                    .map(Box::new)
+                    .map(Response::Imported);
+            }
+            Request::Export { owner, after } => {
+                return self
+                    .export(&owner, after.as_deref())
+                    .await
+                    .map(Box::new)
+                    .map(Response::Exported);
+            }
+            Request::TryDirectory(wanted) => {
+                return self
+                    .try_directory(*wanted)
+                    .await
+                    .map(Box::new)
+                    .map(Response::DirectoryReport);
+            }
+            Request::Invite(wanted) => {
+                return self
+                    .invite(*wanted)
+                    .await
+                    .map(Box::new)
+                    .map(Response::Invitation);
+            }
             Request::RemoveJitsi {} => self.remove_jitsi().await?,
             Request::ShowJitsi {} => return Ok(Response::Jitsi(Box::new(self.jitsi_details()))),
             Request::ShowLimits {} => return self.cluster_limits().map(Response::Limits),

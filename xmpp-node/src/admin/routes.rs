@@ -11,6 +11,7 @@ use axum::routing::{get, post};
 use axum::{Extension, Json, Router};
 use serde::de::IgnoredAny;
 use tokio::time::timeout;
+use xmpp_node_api::admin::transfer::MAX_IMPORT_BYTES;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response};
 
 use super::http::{BODY_TIMEOUT, Caller, MAX_BODY_BYTES, REQUEST_TIMEOUT};
@@ -118,7 +119,12 @@ async fn read(name: &str, body: Body) -> Result<Request, AdminError> {
         );
         return Err(error.with_fix(format!("one of: {}", Request::NAMES.join(", "))));
     }
-    let body = timeout(BODY_TIMEOUT, to_bytes(body, MAX_BODY_BYTES))
+    let most = if name == "import" {
+        MAX_IMPORT_BYTES
+    } else {
+        MAX_BODY_BYTES
+    };
+    let body = timeout(BODY_TIMEOUT, to_bytes(body, most))
         .await
         .map_err(|_| {
             AdminError::new(
@@ -128,7 +134,7 @@ async fn read(name: &str, body: Body) -> Result<Request, AdminError> {
         })?
         .map_err(|_| {
             invalid(format!(
-                "the body cannot be read, or is larger than {MAX_BODY_BYTES} bytes"
+                "the body cannot be read, or is larger than {most} bytes"
             ))
         })?;
     parse(name, &body)

@@ -1,11 +1,12 @@
 //! What people who chat expect beside text: history, PEP, files, push, and their own passwords.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::Secret;
 
 /// The services for chat. A cluster has none of them until they are set; then each is on by default.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Chat {
     /// Whether messages of users and rooms are archived (XEP-0313).
@@ -39,7 +40,7 @@ impl Default for Chat {
 }
 
 /// The upload of files.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Upload {
     /// The URL at which clients reach the port for browsers of any node, such as `https://chat.example.test`. Files are below `/upload`.
@@ -97,7 +98,7 @@ impl Upload {
 }
 
 /// A bucket of S3 for uploaded files.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct UploadBucket {
     /// The URL of the service, which clients must reach too.

@@ -136,6 +136,10 @@ impl Request {
             | Self::ShowChat {}
             | Self::RemoveJitsi {}
             | Self::AcceptStoreGap {}
+            | Self::Import(_)
+            | Self::Export { .. }
+            | Self::TryDirectory(_)
+            | Self::Invite(_)
             | Self::Reload {} => None,
         }
     }
@@ -187,6 +191,14 @@ fn uris_fault(uris: &[String]) -> Option<&'static str> {
             && rest.bytes().all(|it| it.is_ascii_graphic())
     };
     (uris.len() > 8 || !uris.iter().all(is_uri)).then_some("must be at most 8 URIs, such as mailto:admin@example.test, each in ASCII, without blanks and with at most 255 bytes after the scheme")
+}
+
+impl RoomSettings {
+    /// The first field that is out of bounds, with the rule that it breaks.
+    #[must_use]
+    pub fn fault(&self) -> Option<Fault> {
+        room_fault(self)
+    }
 }
 
 fn room_fault(settings: &RoomSettings) -> Option<Fault> {

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// The limits of queues, and the budgets of modules. The limits mean what the keys of `[limits]` with these names mean.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ClusterLimits {
     /// Stanzas that may wait for one session.
     pub session_queue_stanzas: u64,
@@ -18,7 +19,7 @@ pub struct ClusterLimits {
 }
 
 /// The bytes that a module stores, and may store.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Budget {
     /// The bytes in use.
     pub used: u64,
@@ -27,7 +28,7 @@ pub struct Budget {
 }
 
 /// New values for [`ClusterLimits`]. Those that are absent stay.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct LimitChange {
     /// Stanzas that may wait for one session.

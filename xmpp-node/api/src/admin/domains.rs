@@ -1,5 +1,6 @@
 //! Domains of users and room services, which are added and removed while the cluster runs.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{RoomSettings, Secret};
@@ -7,7 +8,7 @@ use crate::config::{RelayKind, Transport};
 use crate::time::Timestamp;
 
 /// A domain of users. Settings for the first domain replace `clients.anonymous` and `[clients.token]` of the nodes' files.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Domain {
     /// Its name, such as `other.example.test`.
@@ -31,7 +32,7 @@ pub struct Domain {
 }
 
 /// A part of a [`Domain`] that has secrets, which no answer shows.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum DomainPart {
     /// [`Domain::tokens`].
@@ -43,7 +44,7 @@ pub enum DomainPart {
 }
 
 /// The JSON Web Tokens that a domain accepts.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Tokens {
     /// Where the keys come from.
@@ -63,7 +64,7 @@ pub struct Tokens {
 }
 
 /// The keys that tokens are signed with.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum TokenKeys {
     /// A secret for HS256, HS384 and HS512, or a public key or certificate in PEM.
@@ -77,7 +78,7 @@ pub enum TokenKeys {
 }
 
 /// A certificate with its key.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Certificate {
     /// The certificate in PEM, followed by intermediates if there are any.
@@ -87,7 +88,7 @@ pub struct Certificate {
 }
 
 /// A server for STUN or TURN. The fields mean what the keys of `[[relay]]` mean.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Relay {
     /// `stun`, `turn` or `turns`.
@@ -105,7 +106,7 @@ pub struct Relay {
 }
 
 /// How clients log in at a TURN server.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum RelayLogin {
     /// Each gets a password that is made of a secret, which the TURN server has too.
@@ -125,7 +126,7 @@ pub enum RelayLogin {
 }
 
 /// A domain of users without its secrets.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DomainStatus {
     /// Its name.
@@ -155,7 +156,7 @@ pub struct DomainStatus {
 }
 
 /// A domain of chat rooms, and the rules for all rooms there.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct RoomService {
     /// The domain of the rooms.

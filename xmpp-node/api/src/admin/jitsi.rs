@@ -1,12 +1,13 @@
 //! Jitsi Meet: its settings, and its conferences and videobridges as an administrator sees them.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{Relay, Secret, Tokens};
 use crate::time::Timestamp;
 
 /// An installation of Jitsi Meet. The defaults are those of docker-jitsi-meet.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Jitsi {
     /// The domain of participants, from which all other names follow. Default `meet.jitsi`.
@@ -89,7 +90,7 @@ pub struct JitsiDomains {
 }
 
 /// The account of one of Jitsi's programs.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct JitsiAccount {
     /// The program.
@@ -102,7 +103,7 @@ pub struct JitsiAccount {
 }
 
 /// A program of Jitsi that logs in.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum JitsiProgram {
     /// The focus of conferences.
@@ -141,7 +142,7 @@ impl JitsiProgram {
 }
 
 /// How participants log in.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum JitsiLogin {
     /// Everybody may.
@@ -162,7 +163,7 @@ pub enum JitsiLogin {
 macro_rules! features {
     ($($(#[$text:meta])* $name:ident = $default:literal,)*) => {
         /// The rules of conferences.
-        #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+        #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
         #[serde(default, deny_unknown_fields)]
         pub struct JitsiFeatures {
             $($(#[$text])* pub $name: bool,)*
@@ -210,7 +211,7 @@ features! {
 }
 
 /// How Jitsi is doing.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct JitsiStatus {
     /// The domain of participants.
@@ -232,7 +233,7 @@ pub struct JitsiStatus {
 }
 
 /// A videobridge.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Videobridge {
     /// Its nick in the room where it announces itself.
@@ -248,7 +249,7 @@ pub struct Videobridge {
 }
 
 /// Jitsi with all its conferences.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct JitsiDetails {
     /// How it is doing; absent if it is not set up.
@@ -260,7 +261,7 @@ pub struct JitsiDetails {
 }
 
 /// A conference.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Conference {
     /// The address of its room.
     pub jid: String,
@@ -279,7 +280,7 @@ pub struct Conference {
 }
 
 /// Somebody in a conference.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Participant {
     /// The nick, which Jitsi calls its id.
     pub id: String,

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{RoomService, Secret};
 use crate::time::Timestamp;
 
 /// Where the chat rooms are, and all of them.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Rooms {
     /// The domain of the default service; absent if there is none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -27,7 +28,7 @@ pub struct Rooms {
 }
 
 /// A chat room.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Room {
     /// Its name: the part of the address before `@`, or outside the default service the whole address.
     pub name: String,
@@ -57,7 +58,7 @@ pub struct Room {
 }
 
 /// Settings of a room. In a request, those that are absent stay as they are.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct RoomSettings {
     /// Its name for people.
@@ -105,7 +106,7 @@ pub struct RoomSettings {
 }
 
 /// A role in a room (XEP-0045, 5.1).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum RoleName {
     /// No role.
@@ -119,7 +120,7 @@ pub enum RoleName {
 }
 
 /// An affiliation with a room (XEP-0045, 5.2).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum AffiliationName {
     /// Banned.
@@ -138,7 +139,7 @@ pub enum AffiliationName {
 pub type Affiliations = BTreeMap<String, AffiliationName>;
 
 /// A chat room, and who is in it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RoomDetails {
     /// The room.
     pub room: Room,
@@ -152,7 +153,7 @@ pub struct RoomDetails {
 }
 
 /// Somebody who is in a room.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Occupant {
     /// The nick in this room.
     pub nick: String,
@@ -163,7 +164,7 @@ pub struct Occupant {
 }
 
 /// The lasting relation of an address to a room.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Affiliation {
     /// The address, without a resource.
     pub jid: String,

@@ -1,11 +1,12 @@
 //! What is left of a cluster that has lost its majority.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::time::Timestamp;
 
 /// What the members have that can be reached, as one of them sees it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Survivors {
     /// Name of the member that was asked.
     pub name: String,
@@ -41,7 +42,7 @@ fn is_zero(number: &u64) -> bool {
 }
 
 /// A member.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Survivor {
     /// Its name.
     pub name: String,
@@ -51,7 +52,9 @@ pub struct Survivor {
 }
 
 /// A place in the log. The greater of two logs knows more.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
 pub struct Place {
     /// The term in which the entry was written.
     pub term: u64,

@@ -1,12 +1,13 @@
 //! Whether a member can be relied on. A member that answers may still be of no use to a majority: its disk may hang, or
 //! it may not be ready. All programs that count members use this module.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{NodeStatus, PeerStatus, PendingWrite, Readiness};
 
 /// What a member tells the others about itself.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Health {
     /// Whether it accepts stanzas now.
     pub ready: Readiness,

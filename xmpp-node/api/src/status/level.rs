@@ -1,10 +1,11 @@
 //! The level of the cluster, and the builds of its members.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// The level of the cluster: which rules and formats are in force. It can rise when all members run builds that support
 /// the next one.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct LevelStatus {
     /// The level in force.
     pub current: u16,
@@ -25,7 +26,7 @@ impl LevelStatus {
 }
 
 /// The build that a member runs.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct BuildStatus {
     /// Its version, such as `0.2.0 (1a2b3c4)`; none if it is older than 0.2.0, which does not tell it.
     #[serde(default, skip_serializing_if = "Option::is_none")]

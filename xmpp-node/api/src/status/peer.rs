@@ -1,5 +1,6 @@
 //! Another member as a node sees it: whether it is reachable, and why not.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{BuildStatus, Health, NodeId};
@@ -7,7 +8,7 @@ use crate::address::HostPort;
 use crate::time::Timestamp;
 
 /// Another member, as this node sees it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PeerStatus {
     /// Name of the member.
     pub name: String,
@@ -47,7 +48,7 @@ pub struct PeerStatus {
 }
 
 /// Whether a member votes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum MemberRole {
     /// It votes and counts for the quorum.
@@ -57,7 +58,7 @@ pub enum MemberRole {
 }
 
 /// Why a node does not reach another one.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct LinkFailure {
     /// What kind of failure it is.
     pub cause: LinkCause,
@@ -66,7 +67,7 @@ pub struct LinkFailure {
 }
 
 /// Kinds of failed connections between two nodes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum LinkCause {
     /// Its name has no address.

@@ -1,11 +1,12 @@
 //! Why a node has refused bridges and clients.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::time::Timestamp;
 
 /// Refused attempts to register a bridge that failed in the same way.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RefusalStatus {
     /// Why they were refused.
     pub reason: RefusalReason,
@@ -23,7 +24,7 @@ pub struct RefusalStatus {
 }
 
 /// Why an attempt to register a bridge was refused.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum RefusalReason {
     /// The secret is wrong.
@@ -39,7 +40,7 @@ pub enum RefusalReason {
 }
 
 /// A refused name that no bridge has.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct StrangerStatus {
     /// The name.
     pub name: String,
@@ -48,7 +49,7 @@ pub struct StrangerStatus {
 }
 
 /// Connections that a node has refused for one cause. Wrong passwords are no such cause.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ClientRefusal {
     /// The cause.
     pub cause: ClientRefusalCause,
@@ -72,7 +73,9 @@ impl ClientRefusal {
 }
 
 /// Why a connection was refused.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema,
+)]
 #[serde(rename_all = "snake_case")]
 pub enum ClientRefusalCause {
     /// Its stream was for another domain.

@@ -1,9 +1,10 @@
 //! The store of messages, items of PEP and files, as a node uses it.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// The store of a node.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct StoreStatus {
     /// The database that answers.
     pub backend: StoreBackend,
@@ -24,7 +25,7 @@ pub struct StoreStatus {
 }
 
 /// A kind of database.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum StoreBackend {
     /// A file on each node.
@@ -35,7 +36,7 @@ pub enum StoreBackend {
 }
 
 /// How a store is.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum StoreState {
     /// It has each record that the journal has dropped, and takes new ones.

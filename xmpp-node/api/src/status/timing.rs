@@ -1,11 +1,12 @@
 //! The times of a node, which follow the round trips between the members.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{NodeStatus, PeerStatus};
 
 /// The times in force. Each is its configured value, or more where the round trips need that.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct TimingStatus {
     /// Between two heartbeats, in milliseconds.
     pub heartbeat_ms: u64,

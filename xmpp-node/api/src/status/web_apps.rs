@@ -2,10 +2,11 @@
 
 use std::net::SocketAddr;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// What a node offers to web apps, and how many people without a password and rooms there are in the cluster.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct WebAppStatus {
     /// Browsers, by WebSocket.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -34,7 +35,7 @@ pub struct WebAppStatus {
 }
 
 /// How much of a limit is used.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct LimitUsage {
     /// `anonymous_users`, `rooms`, `room_occupants` (of the largest room) or `kept_bytes`.
     pub name: String,
@@ -45,7 +46,7 @@ pub struct LimitUsage {
 }
 
 /// A relay that clients are told of.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 pub struct RelayStatus {
     /// `stun`, `turn` or `turns`.
     #[serde(rename = "type")]

@@ -10,6 +10,7 @@
 //! | `preferences` | what users say about that (XEP-0441) |
 //! | `query` | reads a request |
 //! | `results` | answers it |
+//! | `transfer` | imports and exports messages, under the ids that other servers gave them |
 //! | `moderation` | moderators retract messages of a room (XEP-0425) |
 //!
 //! While the journal is full, or its sender has exceeded the quota of the day, a message that would be archived is refused.
@@ -21,6 +22,7 @@ mod preferences;
 mod query;
 mod results;
 mod rules;
+pub(super) mod transfer;
 
 use serde::{Deserialize, Serialize};
 
@@ -28,6 +30,7 @@ pub use self::entry::issuer;
 pub(super) use self::entry::{Entry, id_of_sent, receive};
 pub(super) use self::moderation::claims_moderation;
 use self::preferences::Preferences;
+pub use self::transfer::id_of;
 use super::jitsi;
 use super::muc::{self, RoomEvent};
 use super::store::{self, Change, Collection, Content};

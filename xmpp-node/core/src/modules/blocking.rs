@@ -18,6 +18,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::roster::{self, LIST_BYTES, OVERHEAD};
+use super::transfer::Tally;
 use super::{muc, presence};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
@@ -189,7 +190,39 @@ pub(super) fn are_apart(router: &Router, one: &str, other: &str) -> bool {
     has_blocked(router, one, other) || has_blocked(router, other, one)
 }
 
-fn list_of(router: &Router, user: BareJid<'_>) -> Blocklist {
+impl Tally {
+    /// Counts a JID of one blocklist.
+    ///
+    /// # Errors
+    /// The bound that it would exceed.
+    pub fn blocked(&mut self, jid: &str) -> Result<(), &'static str> {
+        let fits = self.add(
+            element("item").attr("jid", jid).empty().len() as u64,
+            (BLOCKED, LIST_BYTES),
+        );
+        fits.then_some(())
+            .ok_or("a user may block 1000 addresses of 128 KiB together")
+    }
+}
+
+/// Blocks the JIDs that another server has blocked.
+pub(super) fn import(
+    cx: &mut Effects<'_>,
+    user: BareJid<'_>,
+    jids: Vec<String>,
+) -> Result<(), StanzaCondition> {
+    let new = jids
+        .into_iter()
+        .collect::<Blocklist>()
+        .without(&list_of(cx, user));
+    if new.0.is_empty() {
+        Ok(())
+    } else {
+        block(cx, user, &new).map(drop)
+    }
+}
+
+pub(super) fn list_of(router: &Router, user: BareJid<'_>) -> Blocklist {
     router.user_state(THIS, user).cloned().unwrap_or_default()
 }
 

@@ -122,6 +122,7 @@ impl Module for Jitsi {
             | Event::Bound(_)
             | Event::Answered(..)
             | Event::Deliverable(_)
+            | Event::PasswordChanged(_)
             | Event::BridgeGone(_) => {}
         }
     }

@@ -28,6 +28,7 @@
 //! | `registration` | users become members, and reserve their nicks |
 //! | `owner` | rooms are configured and destroyed |
 //! | `commands` | an administrator creates and changes rooms |
+//! | `transfer` | imports and exports |
 //! | `discovery` | what a room, and the domain of the rooms, say of themselves |
 //! | `guards` | what is refused to protect occupants and owners |
 //! | `refusals`, `errors` | errors that a room sends, and those that it gets |
@@ -75,6 +76,7 @@ mod settings;
 pub(crate) mod shared_nicks;
 pub(crate) mod snapshot;
 pub(crate) mod state;
+pub(super) mod transfer;
 
 use std::borrow::Cow;
 
@@ -164,6 +166,7 @@ impl Module for Muc {
             Event::BridgeGone(domain) => departures::leave_rooms_as_bridge(cx, domain),
             Event::Bound(_)
             | Event::Deliverable(_)
+            | Event::PasswordChanged(_)
             | Event::Authorized(..)
             | Event::Room(..)
             | Event::Answered(..)

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::accounts;
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::module::{Entity, Event, Iq, Module, Outcome, Stored, Target};
@@ -186,7 +187,9 @@ fn begin(cx: &mut Effects<'_>, iq: &Iq<'_>, user: BareJid<'_>) -> Result<(), Sta
         .next()
         .filter(|_| iq.stanza.bytes.len() <= BYTES)
         .ok_or(StanzaCondition::NotAcceptable)?;
-    if query.child("remove").is_some()
+    // The password of a directory is changed there.
+    if accounts::account(cx, user.as_str()).is_some_and(|it| it.subject.is_some())
+        || query.child("remove").is_some()
         || query
             .text_of("username")
             .is_some_and(|name| name != user.local())

@@ -15,6 +15,7 @@
 //! | `notifications` | events, and last items |
 //! | `discovery` | what a bare JID says of itself |
 //! | `bookmarks` | one list behind XEP-0402, XEP-0411 and private storage |
+//! | `transfer` | imports and exports |
 //! | `vcard`, `avatar`, `rooms` | vCards of users, their photos as avatars, and both in rooms |
 //!
 //! While it is switched off, it keeps what users have published. Anonymous users may read, but store nothing.
@@ -32,6 +33,7 @@ mod reading;
 mod refusal;
 mod rooms;
 mod subscriptions;
+pub(super) mod transfer;
 mod vcard;
 
 use serde::{Deserialize, Serialize};

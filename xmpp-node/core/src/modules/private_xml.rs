@@ -149,6 +149,50 @@ pub(super) fn put<'a>(
     Ok(())
 }
 
+/// Why an element of another server cannot be stored, whatever else its user has.
+pub(super) fn import_fault(element: &Child<'_>) -> Option<&'static str> {
+    match key(element) {
+        None => Some("an element of private storage needs a namespace of its own"),
+        Some(key)
+            if key != bookmarks::KEY && element.whole.len() as u64 + OVERHEAD > STORED_BYTES =>
+        {
+            Some("private storage may have 128 KiB")
+        }
+        Some(_) => None,
+    }
+}
+
+/// Stores an element of another server, and `replaces` that of the same name.
+pub(super) fn import(
+    cx: &mut Effects<'_>,
+    user: BareJid<'_>,
+    element: Child<'_>,
+    replaces: bool,
+) -> Result<(), StanzaCondition> {
+    let key = key(&element).ok_or(StanzaCondition::BadRequest)?;
+    if replaces {
+        put(cx, user, [element])
+    } else if key == bookmarks::KEY && bookmarks::as_storage(cx, user).is_some() {
+        bookmarks::add_missing(cx, user, &element)
+    } else if get(cx, user, &key).is_none() {
+        put(cx, user, [element])
+    } else {
+        Ok(())
+    }
+}
+
+/// All elements of a user, with the whole list of bookmarks.
+pub(super) fn export(router: &Router, user: BareJid<'_>) -> Vec<String> {
+    let list = bookmarks::as_storage(router, user).map(String::from);
+    let all = router
+        .user_state(THIS, user)
+        .into_iter()
+        .flat_map(|it| it.0.iter());
+    let others = all.filter(|(key, _)| list.is_none() || *key != bookmarks::KEY);
+    let others: Vec<String> = others.map(|(_, element)| element.clone()).collect();
+    others.into_iter().chain(list).collect()
+}
+
 /// Replaces an element by a part of it.
 pub(super) fn shorten(cx: &mut Effects<'_>, user: BareJid<'_>, key: &str, part: String) {
     cx.change_user(THIS, user, |it| it.0.to_mut().insert(key.to_owned(), part));

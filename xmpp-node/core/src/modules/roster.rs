@@ -7,6 +7,7 @@
 //! | `items` | the roster itself, its bounds, and how subscriptions change it; no side effects |
 //! | `requests` | roster sets |
 //! | `versions` | roster gets and pushes, and versioning |
+//! | `transfer` | imports and exports |
 //! | `subscriptions` | users subscribe to the presence of others, and approve or cancel subscriptions |
 //!
 //! If a change by the user would exceed a bound or the budget, the client gets `resource-constraint`. Subscription requests of others
@@ -15,12 +16,15 @@
 pub(crate) mod items;
 mod requests;
 mod subscriptions;
+mod transfer;
 pub(crate) mod versions;
 
 use self::items::{CONTACTS, Contact, Effect, Roster, RosterSet};
 pub(super) use self::items::{LIST_BYTES, OVERHEAD, Subscription};
 pub(super) use self::subscriptions::pending_requests;
-pub(super) use self::versions::send_push;
+pub(super) use self::transfer::{export, import};
+pub(super) use self::versions::{push_shared, send_push};
+use super::{pep, presence, shared_roster};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Envelope, Iq, Module, NoCommand, Outcome, Target};
@@ -93,8 +97,18 @@ impl Module for Rosters {
 
 /// Whether the owner of the bare JID `contact` may see the presence of a user.
 pub(super) fn is_subscribed(router: &Router, contact: &str, user: BareJid<'_>) -> bool {
-    let contact = router.user_state(THIS, user).and_then(|it| it.get(contact));
-    contact.is_some_and(|it| it.from)
+    let stored = router.user_state(THIS, user).and_then(|it| it.get(contact));
+    stored.is_some_and(|it| it.from) || shared_roster::are_colleagues(router, user, contact)
+}
+
+/// Shows or hides the presence of a user after another one has become its colleague, or has ceased to be one.
+pub(super) fn reveal(cx: &mut Effects<'_>, user: BareJid<'_>, to: BareJid<'_>) {
+    if is_subscribed(cx, to.as_str(), user) {
+        presence::show(cx, user, to.as_str());
+        pep::show_to_contact(cx, user, to.as_str());
+    } else {
+        presence::hide(cx, user, to.as_str());
+    }
 }
 
 /// Whether a bare JID is in the roster of a user.
@@ -102,6 +116,7 @@ pub(super) fn has_contact(router: &Router, user: BareJid<'_>, contact: &str) -> 
     router
         .user_state(THIS, user)
         .is_some_and(|it| it.get(contact).is_some())
+        || shared_roster::are_colleagues(router, user, contact)
 }
 
 /// The groups into which a user has put a contact.
@@ -120,9 +135,28 @@ pub(super) fn contacts(
         .user_state(THIS, user)
         .into_iter()
         .flat_map(|it| it.iter());
-    all.filter(|(jid, contact)| chosen(jid, contact))
+    let colleagues = shared_roster::colleagues(router, user);
+    let mutual = Contact {
+        listed: true,
+        to: true,
+        from: true,
+        ..Contact::default()
+    };
+    let mut found: Vec<String> = all
+        .filter(|(jid, contact)| chosen(jid, contact))
         .map(|(jid, _)| jid.clone())
-        .collect()
+        .collect();
+    if !colleagues.is_empty() {
+        found.extend(
+            colleagues
+                .into_iter()
+                .filter(|jid| chosen(jid, &mutual))
+                .map(str::to_owned),
+        );
+        found.sort_unstable();
+        found.dedup();
+    }
+    found
 }
 
 /// Changes a contact. The contact is added if it did not exist, and removed if there is nothing left to store.

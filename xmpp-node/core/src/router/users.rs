@@ -210,6 +210,12 @@ impl Router {
         self.users.len()
     }
 
+    /// The number of users that `clients.users` counts.
+    #[must_use]
+    pub fn lasting_users(&self) -> usize {
+        self.users.lasting()
+    }
+
     /// The user with a bare JID.
     pub(crate) fn account(&self, jid: BareJid<'_>) -> Option<&User> {
         self.users.get(jid)
@@ -246,7 +252,7 @@ impl Router {
         expected: u32,
         sealed: &[u8],
         most: u32,
-        context: &Context,
+        context: &mut Context,
     ) -> Result<(), ConfigureError> {
         let jid = self.jid_named(name);
         let name = jid
@@ -279,6 +285,7 @@ impl Router {
         if present > 0 {
             self.users
                 .change(name, |user| user.credentials = credentials.into());
+            self.emit(Event::PasswordChanged(name), context);
             return Ok(());
         }
         self.users.insert(name, User::new(credentials, context));
@@ -339,5 +346,34 @@ impl Effects<'_> {
         {
             self.router.end_client(other, self.context);
         }
+        self.emit(Event::PasswordChanged(user));
+    }
+
+    /// Adds a user while there are fewer than `most`, or replaces its credentials. Its sessions go on.
+    pub(crate) fn put_user(
+        &mut self,
+        user: BareJid<'_>,
+        sealed: &[u8],
+        most: u32,
+    ) -> Result<(), ConfigureError> {
+        let expected = self.account(user).map_or(0, User::generation);
+        self.router
+            .put_user(user.as_str(), expected, sealed, most, self.context)
+    }
+
+    /// Ends all sessions of a user, and voids the proofs of clients that have no session yet.
+    pub(crate) fn revoke(&mut self, user: BareJid<'_>) {
+        self.router.users.change(user, |user| {
+            let (generation, sealed) = (user.generation() + 1, user.credentials.sealed.clone());
+            user.credentials = SealedSecret { generation, sealed }.into();
+        });
+        for session in self.sessions_of(user) {
+            self.end_client(session);
+        }
+    }
+
+    /// Ends the session of a client.
+    pub(crate) fn end_client(&mut self, session: SessionId) {
+        self.router.end_client(session, self.context);
     }
 }

@@ -22,7 +22,7 @@ const VERSION: u8 = 1;
 const SALT: usize = 16;
 
 /// A hash function for SCRAM.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Hash {
     /// SHA-1, which every client supports.
     Sha1,
@@ -31,6 +31,9 @@ pub enum Hash {
 }
 
 impl Hash {
+    /// All, the best first.
+    pub const ALL: [Self; 2] = [Self::Sha256, Self::Sha1];
+
     /// The HMAC of a message.
     pub(super) fn hmac(self, key: &[u8], message: &[u8]) -> Vec<u8> {
         let algorithm = match self {
@@ -81,6 +84,49 @@ impl fmt::Debug for Keys {
 }
 
 impl Keys {
+    /// Stands for the keys of a hash function that an imported user lacks.
+    const NONE: Self = Self {
+        salt: Vec::new(),
+        iterations: 0,
+        stored: Vec::new(),
+        server: Vec::new(),
+    };
+
+    /// Keys that another server has derived: `StoredKey` and `ServerKey`.
+    ///
+    /// # Errors
+    /// What is wrong with them.
+    pub fn imported(
+        hash: Hash,
+        salt: Vec<u8>,
+        iterations: u32,
+        [stored, server]: [Vec<u8>; 2],
+    ) -> Result<Self, &'static str> {
+        let length = hash.digest(b"").len();
+        if stored.len() != length || server.len() != length {
+            return Err("a key of SCRAM has not the length of its hash");
+        }
+        if !(1..=256).contains(&salt.len()) {
+            return Err("the salt of SCRAM must have 1 to 256 bytes");
+        }
+        // PLAIN makes the node itself run them.
+        if !(1..=1_000_000).contains(&iterations) {
+            return Err("the iterations of SCRAM must be 1 to 1000000");
+        }
+        Ok(Self {
+            salt,
+            iterations,
+            stored,
+            server,
+        })
+    }
+
+    /// The salt, the iterations, `StoredKey` and `ServerKey`, for an export.
+    #[must_use]
+    pub fn expose(&self) -> (&[u8], u32, [&[u8]; 2]) {
+        (&self.salt, self.iterations, [&self.stored, &self.server])
+    }
+
     fn new(hash: Hash, password: &str, salt: &[u8], iterations: NonZeroU32) -> Self {
         let salted = hash.salted(password, salt, iterations);
         Self {
@@ -149,6 +195,31 @@ impl Credentials {
         }
     }
 
+    /// The credentials of an imported user, who may have keys for only one hash function. They need level 5.
+    #[must_use]
+    pub fn imported(sha1: Option<Keys>, sha256: Option<Keys>) -> Self {
+        Self {
+            sha1: sha1.unwrap_or(Keys::NONE),
+            sha256: sha256.unwrap_or(Keys::NONE),
+        }
+    }
+
+    /// Whether there are keys for a hash function.
+    #[must_use]
+    pub fn has(&self, hash: Hash) -> bool {
+        self.of(hash).iterations > 0
+    }
+
+    /// The same with the keys of `decoy` in place of those that are lacking, so that an exchange looks like any other and fails.
+    #[must_use]
+    pub fn completed(self, decoy: Self) -> Self {
+        let or = |own: Keys, decoy| if own.iterations > 0 { own } else { decoy };
+        Self {
+            sha1: or(self.sha1, decoy.sha1),
+            sha256: or(self.sha256, decoy.sha256),
+        }
+    }
+
     /// Credentials for a user who does not exist. They look like those of a user, and are the same
     /// each time (RFC 5802, 9). `secret` must be the same on all nodes, and unknown to clients.
     #[must_use]
@@ -163,9 +234,14 @@ impl Credentials {
     /// [`Self::derive`].
     #[must_use]
     pub fn matches(&self, password: &str) -> bool {
-        let keys = &self.sha256;
+        let hash = if self.has(Hash::Sha256) {
+            Hash::Sha256
+        } else {
+            Hash::Sha1
+        };
+        let keys = self.of(hash);
         let iterations = NonZeroU32::new(keys.iterations).unwrap_or(NonZeroU32::MIN);
-        let tried = Keys::new(Hash::Sha256, password, &keys.salt, iterations);
+        let tried = Keys::new(hash, password, &keys.salt, iterations);
         tried.stored.ct_eq(&keys.stored).into()
     }
 

@@ -1,6 +1,6 @@
 //! Requests about chat rooms. Any member fulfils them.
 
-mod changes;
+pub(super) mod changes;
 mod services;
 
 use xmpp_core::jid::Jid;

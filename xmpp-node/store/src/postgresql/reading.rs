@@ -206,8 +206,19 @@ async fn places(client: &Client, of: &str, ids: &[RowId]) -> Result<Option<Vec<P
     }
     let (times, tags): (Vec<_>, Vec<_>) =
         ids.iter().map(|id| (signed(id.time), tag(id.tag))).unzip();
+    // Without times, the scan begins with the newest rows, which clients mostly ask for, and ends with the last one that is wanted.
+    let (at, order) = match ids.iter().any(|id| id.time == RowId::ANY_TIME) {
+        true => (
+            "cardinality($1) > 0",
+            format!(
+                "ORDER BY time DESC, number DESC LIMIT {}",
+                if ids.len() == 1 { 1 } else { ROWS }
+            ),
+        ),
+        false => ("time = ANY ($1)", String::new()),
+    };
     let statement = format!(
-        "SELECT time, tag, number FROM xmpp_rows r WHERE {of} AND time = ANY ($1) AND tag = ANY ($2) AND {VISIBLE}"
+        "SELECT time, tag, number FROM xmpp_rows r WHERE {of} AND {at} AND tag = ANY ($2) AND {VISIBLE} {order}"
     );
     let found = client
         .query_typed(
@@ -218,8 +229,15 @@ async fn places(client: &Client, of: &str, ids: &[RowId]) -> Result<Option<Vec<P
     let found = found
         .iter()
         .map(|row| Ok((schema::row_id(row)?, place(row)?)));
-    let found = found.collect::<Result<std::collections::BTreeMap<_, _>, Fault>>()?;
-    Ok(ids.iter().map(|id| found.get(id).copied()).collect())
+    let found = found.collect::<Result<Vec<_>, Fault>>()?;
+    let last = |id: &RowId| {
+        found
+            .iter()
+            .filter(|(row, _)| id.names(*row))
+            .map(|(_, place)| *place)
+            .max()
+    };
+    Ok(ids.iter().map(last).collect())
 }
 
 fn place(row: &tokio_postgres::Row) -> Result<Place, Fault> {

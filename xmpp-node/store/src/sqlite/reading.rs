@@ -158,10 +158,16 @@ fn place(
     id: RowId,
     hidden: &Hidden,
 ) -> rusqlite::Result<Option<Place>> {
-    let sql = "SELECT time, number FROM rows INDEXED BY places WHERE collection = ? AND time = ? AND tag = ? ORDER BY number DESC LIMIT 1";
-    let found = connection
-        .prepare_cached(sql)?
-        .query_row([key, signed(id.time), tag_key(id.tag)], |it| it.try_into());
+    let sql = "SELECT time, number FROM rows INDEXED BY places WHERE collection = ? AND time BETWEEN ? AND ? AND tag = ? ORDER BY time DESC, number DESC LIMIT 1";
+    let earliest = if id.time == RowId::ANY_TIME {
+        0
+    } else {
+        id.time
+    };
+    let found = connection.prepare_cached(sql)?.query_row(
+        [key, signed(earliest), signed(id.time), tag_key(id.tag)],
+        |it| it.try_into(),
+    );
     Ok(found.optional()?.filter(|it| !hidden.hides(*it)))
 }
 

@@ -1,5 +1,6 @@
 //! Puts messages into archives, and gives them their ids.
 
+use super::transfer::stanza_id;
 use super::{
     DAILY_BYTES, HOUR, THIS, has_archive, of_room, of_user, preferences, room_has_archive, rules,
     settings,
@@ -11,7 +12,7 @@ use crate::modules::store::{self, Change, Collection, Content, Data, Row, RowId}
 use crate::ns;
 use crate::router::{Effects, Router, Session};
 use crate::stanza::{Kind, RoutedStanza};
-use crate::xml::{Xml, element};
+use crate::xml::Xml;
 
 /// The bytes that a row takes besides its message.
 const ROW_BYTES: u64 = 128;
@@ -51,11 +52,7 @@ impl Entry {
         if !is_wanted(cx, user, peer, message) {
             return Ok(None);
         }
-        let collection = of_user(cx, user).unwrap_or_else(|| {
-            let new = store::new_collection(cx, Content::Messages);
-            cx.change_user(THIS, user, |it| it.collection = new.number);
-            new
-        });
+        let collection = open_for_user(cx, user);
         Self::new(cx, collection, message).map(Some)
     }
 
@@ -68,23 +65,13 @@ impl Entry {
         if !room_has_archive(cx, room) || !rules::is_conversation(message) {
             return Ok(None);
         }
-        let collection = of_room(cx, room).unwrap_or_else(|| {
-            let new = store::new_collection(cx, Content::Messages);
-            cx.change_state(THIS, |it| {
-                it.rooms.to_mut().insert(room.to_string(), new.number)
-            });
-            new
-        });
+        let collection = open_for_room(cx, room);
         Self::new(cx, collection, message).map(Some)
     }
 
     /// The element that tells the id.
     pub(in crate::modules) fn stanza_id(self, owner: BareJid<'_>) -> Xml {
-        element("stanza-id")
-            .ns(ns::STANZA_ID)
-            .attr("id", self.id)
-            .attr("by", owner)
-            .empty()
+        stanza_id(self.id, owner)
     }
 
     /// Archives the message, with `added` in front of its children.
@@ -108,6 +95,26 @@ impl Entry {
             ),
         );
     }
+}
+
+/// The collection of a user, which begins with its first message.
+pub(super) fn open_for_user(cx: &mut Effects<'_>, user: BareJid<'_>) -> Collection {
+    of_user(cx, user).unwrap_or_else(|| {
+        let new = store::new_collection(cx, Content::Messages);
+        cx.change_user(THIS, user, |it| it.collection = new.number);
+        new
+    })
+}
+
+/// The same for a room.
+pub(super) fn open_for_room(cx: &mut Effects<'_>, room: BareJid<'_>) -> Collection {
+    of_room(cx, room).unwrap_or_else(|| {
+        let new = store::new_collection(cx, Content::Messages);
+        cx.change_state(THIS, |it| {
+            it.rooms.to_mut().insert(room.to_string(), new.number)
+        });
+        new
+    })
 }
 
 /// Lets `deliver` queue a message for a user, with its id, and archives it if that succeeds.

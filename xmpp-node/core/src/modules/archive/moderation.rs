@@ -3,12 +3,13 @@
 //!
 //! Clients know version 0.2 or 0.3 of the XEP. Both requests are taken, and the announcement has both forms.
 
+use super::transfer::stanza_id;
 use super::{Entry, of_room, parties, query};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::Outcome;
 use crate::modules::muc::{self, Role};
-use crate::modules::store::{self, Answer, Change, Collection, Lookup, Query, RowId};
+use crate::modules::store::{self, Answer, Change, Collection, Lookup, Query, Row, RowId};
 use crate::router::{Effects, Router, SessionId};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::tag::Child;
@@ -86,7 +87,7 @@ impl<'a> Retraction<'a> {
             .map_err(|failure| (*failure).into())
             .and_then(|page| {
                 let row = page.rows.first().ok_or(StanzaCondition::ItemNotFound)?;
-                self.retract(cx, &row.peer)
+                self.retract(cx, row)
             });
         store::reply(cx, lookup, done.map(|()| Xml::default()));
     }
@@ -101,12 +102,12 @@ impl<'a> Retraction<'a> {
         Ok((
             room,
             of_room(router, room).ok_or(StanzaCondition::ItemNotFound)?,
-            query::id(&self.id)?,
+            query::id(&self.id),
         ))
     }
 
-    fn retract(&self, cx: &mut Effects<'_>, author: &str) -> Result<(), StanzaCondition> {
-        let (room, collection, id) = self.check(cx)?;
+    fn retract(&self, cx: &mut Effects<'_>, row: &Row) -> Result<(), StanzaCondition> {
+        let ((room, collection, _), id, author) = (self.check(cx)?, &self.id, row.peer.as_str());
         let by = format!(
             "{room}/{}",
             muc::nick_of(cx, &self.from, room).unwrap_or_default()
@@ -156,8 +157,13 @@ impl<'a> Retraction<'a> {
         let announcement = RoutedStanza::made(Kind::Message, &attributes, &content);
         let entry =
             Entry::of_room(cx, room, &announcement)?.ok_or(StanzaCondition::ServiceUnavailable)?;
-        store::append(cx, Change::erase(collection, id));
-        Entry { collection, id }.keep(cx, author, &tombstone, &Xml::default());
+        store::append(cx, Change::erase(collection, row.id));
+        let foreign = (*id != row.id.to_string()).then(|| stanza_id(id, room));
+        Entry {
+            collection,
+            id: row.id,
+        }
+        .keep(cx, author, &tombstone, &foreign.unwrap_or_default());
         muc::remove_from_history(cx, room, &self.id);
         entry.keep(cx, room.as_str(), &announcement, &Xml::default());
         muc::send_to_each(

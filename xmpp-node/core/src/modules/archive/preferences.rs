@@ -10,6 +10,7 @@ use crate::jid::BareJid;
 use crate::modules::roster;
 use crate::router::{ChecksummedMap, Effects, Router, checksum_numbers};
 use crate::stanza::RoutedStanza;
+use crate::tag::Child;
 use crate::xml::{Xml, element};
 
 const JIDS: usize = 1000;
@@ -45,11 +46,7 @@ impl Preferences {
         checksum_numbers([self.default as u64, self.exceptions.checksum()])
     }
 
-    fn read(request: &RoutedStanza) -> Result<Self, StanzaCondition> {
-        let prefs = request
-            .children()
-            .next()
-            .ok_or(StanzaCondition::BadRequest)?;
+    pub(super) fn read(prefs: &Child<'_>) -> Result<Self, StanzaCondition> {
         let default = DEFAULTS
             .into_iter()
             .find(|(name, _)| prefs.value("default").as_deref() == Some(name));
@@ -69,7 +66,7 @@ impl Preferences {
             .ok_or(StanzaCondition::NotAcceptable)
     }
 
-    fn xml(&self) -> Xml {
+    pub(super) fn xml(&self) -> Xml {
         let lists = LISTS.map(|(name, value)| {
             let listed = self.exceptions.iter().filter(|(_, it)| **it == value);
             element(name).children(listed.map(|(jid, _)| element("jid").text(jid)))
@@ -88,15 +85,31 @@ pub(super) fn serve(
     request: &RoutedStanza,
 ) -> Result<Xml, StanzaCondition> {
     if request.stanza_type().as_deref() == Some("set") {
-        let new = Preferences::read(request)?;
-        if new.bytes > of(cx, user).map_or(0, |old| old.bytes) && !cx.budget(THIS).fits(new.bytes) {
-            return Err(StanzaCondition::ResourceConstraint);
-        }
-        cx.change_user(THIS, user, |it| {
-            it.preferences = (new != Preferences::default()).then(|| new.into())
-        });
+        set(
+            cx,
+            user,
+            &request
+                .children()
+                .next()
+                .ok_or(StanzaCondition::BadRequest)?,
+        )?;
     }
     Ok(of(cx, user).map_or_else(|| Preferences::default().xml(), Preferences::xml))
+}
+
+pub(super) fn set(
+    cx: &mut Effects<'_>,
+    user: BareJid<'_>,
+    prefs: &Child<'_>,
+) -> Result<(), StanzaCondition> {
+    let new = Preferences::read(prefs)?;
+    if new.bytes > of(cx, user).map_or(0, |old| old.bytes) && !cx.budget(THIS).fits(new.bytes) {
+        return Err(StanzaCondition::ResourceConstraint);
+    }
+    cx.change_user(THIS, user, |it| {
+        it.preferences = (new != Preferences::default()).then(|| new.into())
+    });
+    Ok(())
 }
 
 /// Whether a user wants the messages archived that it exchanges with a JID.
@@ -118,6 +131,6 @@ pub(super) fn allow(router: &Router, user: BareJid<'_>, peer: &str) -> bool {
     }
 }
 
-fn of<'a>(router: &'a Router, user: BareJid<'_>) -> Option<&'a Preferences> {
+pub(super) fn of<'a>(router: &'a Router, user: BareJid<'_>) -> Option<&'a Preferences> {
     router.user_state(THIS, user)?.preferences.as_deref()
 }

@@ -13,6 +13,8 @@ use crate::tag::Child;
 const PAGE: u32 = 50;
 /// The most words of a search.
 const WORDS: usize = 16;
+/// The most ids of imported messages in one query.
+const FOREIGN_IDS: usize = 50;
 const FULLTEXT: &str = "{urn:xmpp:fulltext:0}fulltext";
 
 /// The form that lists the filters.
@@ -63,18 +65,19 @@ pub(super) fn read(request: &Child<'_>, collection: Collection) -> Result<Query,
                     .map_err(|_| StanzaCondition::BadRequest)?
                     .min(PAGE_ROWS.into()) as u32
             }
-            ("after", text) => query.after.push(id(text)?),
+            ("after", text) => query.after.push(id(text)),
             ("before", text) => {
                 query.backwards = true;
-                query
-                    .before
-                    .extend((!text.is_empty()).then(|| id(text)).transpose()?);
+                query.before.extend((!text.is_empty()).then(|| id(text)));
             }
             ("index", "0") => {}
             _ => return Err(StanzaCondition::FeatureNotImplemented),
         }
     }
-    (query.words.len() <= WORDS)
+    // Each id of another server costs a store a pass over the collection.
+    let ids = query.ids.iter().chain(&query.after).chain(&query.before);
+    (query.words.len() <= WORDS
+        && ids.filter(|it| it.time == RowId::ANY_TIME).count() <= FOREIGN_IDS)
         .then_some(query)
         .ok_or(StanzaCondition::NotAcceptable)
 }
@@ -87,9 +90,9 @@ fn filter(query: &mut Query, var: &str, value: &str) -> Result<(), StanzaConditi
         "with" => query.peer = Some(read_jid(value)?.to_string()),
         "start" => query.times = time(value)?..=*query.times.end(),
         "end" => query.times = *query.times.start()..=time(value)?,
-        "after-id" => query.after.push(id(value)?),
-        "before-id" => query.before.push(id(value)?),
-        "ids" => query.ids.push(id(value)?),
+        "after-id" => query.after.push(id(value)),
+        "before-id" => query.before.push(id(value)),
+        "ids" => query.ids.push(id(value)),
         // The second name is ejabberd's, which clients use too.
         FULLTEXT | "withtext" => query
             .words
@@ -99,9 +102,9 @@ fn filter(query: &mut Query, var: &str, value: &str) -> Result<(), StanzaConditi
     Ok(())
 }
 
-/// A text that is no id names no message.
-pub(super) fn id(text: &str) -> Result<RowId, StanzaCondition> {
-    text.parse().map_err(|()| StanzaCondition::ItemNotFound)
+/// A text that is none of our ids may be that of an imported message.
+pub(super) fn id(text: &str) -> RowId {
+    text.parse().unwrap_or_else(|()| RowId::foreign(text))
 }
 
 fn time(text: &str) -> Result<u64, StanzaCondition> {

@@ -2,7 +2,7 @@
 
 use jiff::Timestamp;
 
-use super::{MAM, query};
+use super::{MAM, id_of, query};
 use crate::error::StanzaCondition;
 use crate::module::Outcome;
 use crate::modules::store::{self, Answer, Collection, Lookup, Page, Query, Row, RowId};
@@ -46,7 +46,7 @@ pub(super) fn finish(
 ) {
     let is_metadata = request
         .payload()
-        .is_some_and(|(name, _)| name == "metadata");
+        .is_some_and(|(name, _)| matches!(name, "metadata" | "start"));
     let answer = match answer {
         Err(failure) => Some(Err((*failure).into())),
         Ok(page) if is_metadata => metadata(cx, lookup, request, page),
@@ -64,33 +64,33 @@ fn metadata(
     request: &RoutedStanza,
     page: &Page,
 ) -> Option<Result<Xml, StanzaCondition>> {
-    let found = page.rows.first().map(|row| row.id);
-    let (first, last) = match lookup.query.after.first() {
-        Some(first) => (Some(*first), found.or(Some(*first))),
-        None if page.is_complete => (found, found),
-        None => {
-            let query = Query {
-                after: found.into_iter().collect(),
-                backwards: true,
-                ..lookup.query.clone()
-            };
-            return match store::look_up(cx, lookup.session, request, query) {
+    let end = |name, row: &Row| {
+        element(name)
+            .attr("id", id_of(row))
+            .attr("timestamp", stamp(row.id))
+            .empty()
+    };
+    let start = request.children().next().filter(|it| it.name == "start");
+    let ends = match (page.rows.first(), start) {
+        (None, _) => Xml::default(),
+        (Some(last), Some(start)) => Xml::checked(start.whole) + end("end", last),
+        (Some(only), None) if page.is_complete => end("start", only) + end("end", only),
+        (Some(first), None) => {
+            // The request keeps the first answer until the second one comes.
+            let (request, query) = (
+                request.with(None, &end("start", first)),
+                Query {
+                    backwards: true,
+                    ..lookup.query.clone()
+                },
+            );
+            return match store::look_up(cx, lookup.session, &request, query) {
                 Outcome::Error(condition) => Some(Err(condition)),
                 _ => None,
             };
         }
     };
-    let end = |name, id: Option<RowId>| {
-        id.map(|id| {
-            element(name)
-                .attr("id", id)
-                .attr("timestamp", stamp(id))
-                .empty()
-        })
-    };
-    Some(Ok(element("metadata").ns(MAM).children(
-        end("start", first).into_iter().chain(end("end", last)),
-    )))
+    Some(Ok(element("metadata").ns(MAM).child(ends)))
 }
 
 /// Sends the messages, and returns the element that ends them.
@@ -126,7 +126,7 @@ fn send_page(
         let result = element("result")
             .ns(MAM)
             .attr_if("queryid", query_id.as_ref())
-            .attr("id", row.id)
+            .attr("id", id_of(row))
             .child(forwarded);
         let result = RoutedStanza::made(
             Kind::Message,
@@ -144,7 +144,9 @@ fn send_page(
         .rows
         .first()
         .zip(page.rows.last())
-        .map(|(first, last)| element("first").text(first.id) + element("last").text(last.id));
+        .map(|(first, last)| {
+            element("first").text(id_of(first)) + element("last").text(id_of(last))
+        });
     let count = page.count.map(|count| element("count").text(count));
     let set = element("set")
         .ns(ns::RESULT_SET)

@@ -19,7 +19,7 @@ use crate::xml::{Element, Xml, element};
 
 pub(super) const NODE: &str = "urn:xmpp:bookmarks:1";
 /// The name of the older node, and the namespace of the element in private storage.
-pub(super) const LEGACY: &str = "storage:bookmarks";
+pub(in crate::modules) const LEGACY: &str = "storage:bookmarks";
 pub(super) const LEGACY_ID: &str = "current";
 /// The key of that element in private storage.
 pub(in crate::modules) const KEY: &str = "{storage:bookmarks}storage";
@@ -197,7 +197,7 @@ fn items<'a>(router: &'a Router, user: BareJid<'_>) -> &'a [Item] {
         .map_or(&[], |it| &it.items)
 }
 
-pub(super) fn parsed(text: &str) -> Option<Child<'_>> {
+pub(in crate::modules) fn parsed(text: &str) -> Option<Child<'_>> {
     Children::new("<a>", text).next()
 }
 
@@ -232,6 +232,27 @@ pub(super) fn adopt(cx: &mut Effects<'_>, user: BareJid<'_>) {
         change_node(cx, user, NODE, |node| node.items = items);
         private_xml::shorten(cx, user, KEY, rest);
     }
+}
+
+/// Adds the rooms of a list in the older form that the node lacks.
+pub(in crate::modules) fn add_missing(
+    cx: &mut Effects<'_>,
+    user: BareJid<'_>,
+    storage: &Child<'_>,
+) -> Result<(), StanzaCondition> {
+    let (mut list, own) = (List::read(cx, user, storage), items(cx, user));
+    list.items
+        .retain(|new| own.iter().all(|it| it.id != new.id));
+    check_growth(cx, user, NODE, list.items.iter().map(Item::size).sum())
+        .map_err(|it| it.condition)?;
+    if own.len() + list.items.len() > ITEMS.into() {
+        return Err(TOO_MANY.condition);
+    }
+    if !list.items.is_empty() {
+        list.items = [own, &list.items].concat();
+        list.store(cx, user);
+    }
+    Ok(())
 }
 
 /// The list in the older form; `None` if private storage has all of it.

@@ -1,5 +1,7 @@
 //! The settings of a node, and the forms that show, change and demand them (XEP-0060, 8.2 and 7.1.5).
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 use super::directory::ITEMS;
@@ -146,6 +148,22 @@ impl Config {
             }
             // A client that knows a lower limit must not cut off what others have stored.
             new.max_items = ITEMS;
+        }
+        Ok(new)
+    }
+
+    /// The settings that another server has given a node. Unknown fields are ignored.
+    pub(super) fn imported(
+        name: &str,
+        fields: &BTreeMap<String, Vec<String>>,
+    ) -> Result<Self, Refusal> {
+        let mut new = Self::for_node(name);
+        // Bookmarks have the same settings here, whatever a client has asked for there.
+        for (var, values) in fields
+            .iter()
+            .filter(|(_, it)| !it.is_empty() && name != bookmarks::NODE)
+        {
+            new.set(var, values.clone())?;
         }
         Ok(new)
     }

@@ -16,7 +16,7 @@ use crate::tag::{Child, TagReader, checked, first_tag};
 use crate::xml::{Xml, element};
 
 /// The longest payload that stays in the router, so that a log-in needs no lookup for lists of devices, nicks and the like.
-const INLINE_BYTES: usize = 2 << 10;
+pub(super) const INLINE_BYTES: usize = 2 << 10;
 /// The longest payload of the nodes that the router reads itself, and therefore always keeps.
 pub(super) const READ_BYTES: usize = 16 << 10;
 

@@ -13,7 +13,7 @@ pub(in crate::modules) struct Refusal {
     pub(in crate::modules) condition: StanzaCondition,
     /// The condition of publish-subscribe, and the feature that it names.
     detail: Option<(&'static str, Option<&'static str>)>,
-    text: Option<&'static str>,
+    pub(super) text: Option<&'static str>,
 }
 
 impl Refusal {

@@ -16,7 +16,7 @@ use crate::modules::store::{self, Change, Collection, Content};
 use crate::ns;
 use crate::router::{ChecksumHasher, ChecksumInput, Effects, Router, SessionId};
 use crate::stanza::{Kind, RoutedStanza};
-use crate::tag::checked;
+use crate::tag::{Child, checked};
 use crate::xml::{Xml, element};
 
 /// The vCard of a room, which is the one row of its collection.
@@ -88,9 +88,30 @@ fn set(cx: &mut Effects<'_>, room: BareJid<'_>, stanza: &RoutedStanza) -> Result
         .children()
         .next()
         .ok_or(StanzaCondition::BadRequest)?;
-    let hash = Photo::of(&card)?.map(|it| it.hash).unwrap_or_default();
+    store_card(cx, room, &card, &detached(&card, &[checked(&stanza.bytes)]))
+}
+
+/// The row with the vCard of a room.
+pub(super) fn stored_card<'a>(
+    router: &'a Router,
+    room: BareJid<'_>,
+) -> Option<(Collection, &'a Payload)> {
+    router
+        .state(THIS)
+        .rooms
+        .get(room.as_str())
+        .map(|it| (it.collection, &it.payload))
+}
+
+/// Stores a vCard, whose `text` declares all namespaces.
+pub(super) fn store_card(
+    cx: &mut Effects<'_>,
+    room: BareJid<'_>,
+    card: &Child<'_>,
+    text: &str,
+) -> Result<Xml, Refusal> {
+    let hash = Photo::of(card)?.map(|it| it.hash).unwrap_or_default();
     let is_empty = card.children().next().is_none();
-    let text = detached(&card, &[checked(&stanza.bytes)]);
     let has_place =
         cx.state(THIS).rooms.contains_key(room.as_str()) || cx.budget(THIS).fits(ENTRY_BYTES);
     if !(is_empty || has_place && store::has_space(cx, Content::Items, text.len())) {
@@ -100,7 +121,7 @@ fn set(cx: &mut Effects<'_>, room: BareJid<'_>, stanza: &RoutedStanza) -> Result
     let presence = presence(room, &hash);
     if !is_empty {
         let collection = store::new_collection(cx, Content::Items);
-        let payload = put_row(cx, collection, &text);
+        let payload = put_row(cx, collection, text);
         let card = Card {
             collection,
             payload,

@@ -74,30 +74,46 @@ pub(super) fn set(cx: &mut Effects<'_>, request: &Request<'_>) -> Result<Xml, Re
     request.require_owner(cx)?;
     let whole = detached(request.payload, &[checked(&request.iq.stanza.bytes)]);
     let card = parsed(&whole).ok_or(StanzaCondition::BadRequest)?;
-    let (photo, text) = (Photo::of(&card)?, rebuilt(&card, |it| !is_picture(it), ""));
+    store(cx, request.owner, &card, true).map(|()| Xml::default())
+}
+
+/// The photo of a vCard, and the vCard without it.
+pub(super) fn split(card: &Child<'_>) -> Result<(Option<Photo>, String), Refusal> {
+    let text = rebuilt(card, |it| !is_picture(it), "");
     if text.len() > CARD_BYTES {
         return Err(Refusal::unacceptable(
             "a vCard may have 128 KiB beside its photo",
         ));
     }
+    Ok((Photo::of(card)?, text))
+}
+
+/// Stores a vCard. If it has no photo and `is_whole`, the avatar is removed.
+pub(super) fn store(
+    cx: &mut Effects<'_>,
+    owner: BareJid<'_>,
+    card: &Child<'_>,
+    is_whole: bool,
+) -> Result<(), Refusal> {
+    let (photo, text) = split(card)?;
     let config = Config::for_node("");
-    check_space(cx, request.owner, ("", &config), "", &text)?;
-    let items = avatar::items_for(cx, request.owner, photo.as_ref())?;
-    put(cx, request.owner, ("", config), "", &text);
-    if items.is_empty() {
-        return Ok(Xml::default());
+    check_space(cx, owner, ("", &config), "", &text)?;
+    let items = avatar::items_for(cx, owner, photo.as_ref())?;
+    put(cx, owner, ("", config), "", &text);
+    if items.is_empty() || photo.is_none() && !is_whole {
+        return Ok(());
     }
-    avatar::watch(cx, request.owner, avatar::METADATA, |cx| {
+    avatar::watch(cx, owner, avatar::METADATA, |cx| {
         for (name, config, id, payload) in items {
-            put(cx, request.owner, (name, config), &id, &payload);
+            put(cx, owner, (name, config), &id, &payload);
         }
         if photo.is_none() {
-            remove_items(cx, request.owner, avatar::DATA, |node| {
+            remove_items(cx, owner, avatar::DATA, |node| {
                 std::mem::take(&mut node.items)
             });
         }
     });
-    Ok(Xml::default())
+    Ok(())
 }
 
 pub(super) fn get(

@@ -149,28 +149,28 @@ impl From<(Contacts, Version, Version)> for Roster {
 
 /// A contact.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Contact {
+pub struct Contact {
     /// The name that the user gave it; empty if it has none.
-    pub(crate) name: String,
+    pub name: String,
     /// The groups that the user put it into.
-    pub(crate) groups: Vec<String>,
+    pub groups: Vec<String>,
     /// Whether it is in the list that the user sees. If not, it only sent a subscription request.
-    pub(crate) listed: bool,
+    pub listed: bool,
     /// Whether the user is subscribed to the presence of the contact.
-    pub(crate) to: bool,
+    pub to: bool,
     /// Whether the contact is subscribed to the presence of the user.
-    pub(crate) from: bool,
+    pub from: bool,
     /// Whether a subscription request of the user is pending ("Pending Out" in RFC 6121, appendix
     /// A).
-    pub(crate) pending_out: bool,
+    pub pending_out: bool,
     /// Whether a subscription request of the contact is pending ("Pending In" in RFC 6121, appendix
     /// A).
-    pub(crate) pending_in: bool,
+    pub pending_in: bool,
     /// The pending request of the contact, unless it is too long: the length of its start tag, and
     /// all its bytes.
     pub(crate) request: Option<(u32, Vec<u8>)>,
     /// Whether a subscription request of the contact is approved in advance (RFC 6121, 3.4).
-    pub(crate) approved: bool,
+    pub approved: bool,
     /// The version of the list at which this contact changed last.
     pub(crate) changed: Version,
 }
@@ -324,7 +324,7 @@ impl Contact {
 
     /// Stores the subscription request of the contact. The user's clients get it until the user
     /// answers (RFC 6121, 3.1.3).
-    pub(crate) fn keep_request(&mut self, stanza: &RoutedStanza) {
+    pub fn keep_request(&mut self, stanza: &RoutedStanza) {
         let fits = stanza.bytes.len() <= REQUEST_BYTES;
         self.request = fits.then(|| (stanza.tag_len, stanza.bytes.to_vec()));
     }

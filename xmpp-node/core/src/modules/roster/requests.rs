@@ -4,7 +4,7 @@ use super::items::{Contact, Effect, RosterSet};
 use super::{THIS, change_contact, has_space_for, subscriptions, versions};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
-use crate::modules::presence;
+use crate::modules::{presence, shared_roster};
 use crate::router::Effects;
 use crate::xml::Xml;
 
@@ -36,6 +36,9 @@ pub(super) fn set(
 
 /// Removes a contact. The user and the contact do not see each other's presence any more (RFC 6121, 2.5.2).
 fn remove(cx: &mut Effects<'_>, user: BareJid<'_>, jid: &str) -> Result<Xml, StanzaCondition> {
+    if shared_roster::are_colleagues(cx, user, jid) {
+        return Err(StanzaCondition::NotAllowed);
+    }
     let contact = cx.user_state(THIS, user).and_then(|it| it.get(jid));
     let old = contact
         .filter(|it| it.listed)

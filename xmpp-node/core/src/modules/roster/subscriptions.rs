@@ -6,7 +6,7 @@ use super::items::{Contact, Effect, STRANGERS, Subscription};
 use super::{THIS, change_contact, has_space_for, versions};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
-use crate::modules::{blocking, pep, presence};
+use crate::modules::{blocking, pep, presence, shared_roster};
 use crate::router::{Effects, Router};
 use crate::stanza::{Kind, RoutedStanza};
 
@@ -152,7 +152,7 @@ fn update_presence(cx: &mut Effects<'_>, user: BareJid<'_>, contact: &str, effec
         presence::show(cx, user, contact);
         pep::show_to_contact(cx, user, contact);
     }
-    if effect.hide_presence {
+    if effect.hide_presence && !shared_roster::are_colleagues(cx, user, contact) {
         presence::hide(cx, user, contact);
     }
 }

@@ -21,6 +21,7 @@ use super::items::{Contact, Roster};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::module::{Iq, Outcome};
+use crate::modules::shared_roster;
 use crate::ns;
 use crate::router::{ChecksumHasher, ChecksumInput, Effects, Position, Router, SessionId};
 use crate::stanza::{Kind, RoutedStanza};
@@ -59,7 +60,7 @@ impl ChecksumInput for Version {
 
 /// Answers a roster get. From now on the client gets roster pushes (RFC 6121, 2.1.6).
 pub(super) fn get(cx: &mut Effects<'_>, iq: &Iq<'_>, user: BareJid<'_>) -> Option<Outcome> {
-    let roster = cx.user_state(THIS, user)?.clone();
+    let roster = as_seen(cx, user)?;
     let known = iq
         .stanza
         .payload_attribute("ver")
@@ -98,24 +99,61 @@ pub(super) fn get(cx: &mut Effects<'_>, iq: &Iq<'_>, user: BareJid<'_>) -> Optio
 /// Gives the roster a new version, and pushes a changed or removed contact to all interested resources.
 pub(super) fn push(cx: &mut Effects<'_>, user: BareJid<'_>, jid: &str) {
     let version = Version(cx.position());
-    let item = cx.change_user(THIS, user, |roster| {
+    cx.change_user(THIS, user, |roster| {
         roster.version = version;
         let Some(mut contact) = roster.get(jid).filter(|it| it.listed).cloned() else {
             roster.last_removal = version;
-            return element("item")
-                .attr("jid", jid)
-                .attr("subscription", "remove")
-                .empty();
+            return;
         };
         contact.changed = version;
-        let item = contact.item(jid);
         roster.put(jid, contact);
-        item
     });
-    let payload = query(cx, version, item.unwrap_or_default());
-    for id in cx.sessions_of(user) {
+    push_shared(cx, user, jid);
+}
+
+/// Pushes a contact as the user sees it now, also if only a shared group has changed it.
+pub(in crate::modules) fn push_shared(cx: &mut Effects<'_>, user: BareJid<'_>, jid: &str) {
+    let sessions = cx.sessions_of(user);
+    let Some(roster) = cx.user_state(THIS, user).filter(|_| !sessions.is_empty()) else {
+        return;
+    };
+    let stored = roster.get(jid).filter(|it| it.listed);
+    let item = match shared_roster::item(cx, user, jid, stored)
+        .as_ref()
+        .or(stored)
+    {
+        Some(contact) => contact.item(jid),
+        None => element("item")
+            .attr("jid", jid)
+            .attr("subscription", "remove")
+            .empty(),
+    };
+    let payload = query(
+        cx,
+        roster
+            .version
+            .max(Version(shared_roster::changed(cx, user))),
+        item,
+    );
+    for id in sessions {
         push_to(cx, id, &payload);
     }
+}
+
+/// The roster with the user's colleagues. A change among these counts like a removal: an older client gets the whole roster.
+fn as_seen(router: &Router, user: BareJid<'_>) -> Option<Roster> {
+    let mut roster = router.user_state(THIS, user)?.clone();
+    let changed = Version(shared_roster::changed(router, user));
+    (roster.version, roster.last_removal) = (
+        roster.version.max(changed),
+        roster.last_removal.max(changed),
+    );
+    for jid in shared_roster::colleagues(router, user) {
+        if let Some(item) = shared_roster::item(router, user, jid, roster.get(jid)) {
+            roster.put(jid, item);
+        }
+    }
+    Some(roster)
 }
 
 /// Sends an IQ set of the server to a client. Returns whether there was space.

@@ -44,7 +44,7 @@ impl Model {
             ids.iter()
                 .map(|id| {
                     all.iter()
-                        .position(|row| row.id == *id)
+                        .rposition(|row| id.names(row.id))
                         .ok_or(Failure::NotFound)
                 })
                 .collect()

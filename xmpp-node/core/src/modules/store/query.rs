@@ -106,7 +106,7 @@ impl Query {
                 .all(|word| body.contains(&word.to_lowercase()))
         };
         self.times.contains(&row.id.time)
-            && (self.ids.is_empty() || self.ids.contains(&row.id))
+            && (self.ids.is_empty() || self.ids.iter().any(|it| it.names(row.id)))
             && self.peer.as_ref().is_none_or(is_peer)
             && (self.words.is_empty() || has_words())
     }

@@ -6,7 +6,7 @@ use std::str::FromStr;
 use bytes::Bytes;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::router::checksum_numbers;
+use crate::router::{checksum, checksum_numbers};
 
 /// The bytes that a record counts for, besides the texts of its row.
 const OVERHEAD: u64 = 128;
@@ -125,6 +125,26 @@ impl Change {
             Self::EraseAll(of) => of == collection,
             Self::Expire(content, time) => content == collection.content && id.time < time,
         }
+    }
+}
+
+impl RowId {
+    /// In place of a time, it stands for the last row of any time that has the tag. Queries find that more slowly.
+    pub const ANY_TIME: u64 = (1 << 48) - 1;
+
+    /// Stands for the row that another server has given this id.
+    #[must_use]
+    pub fn foreign(id: &str) -> Self {
+        Self {
+            time: Self::ANY_TIME,
+            tag: checksum(id),
+        }
+    }
+
+    /// Whether this id in a query stands for a row that has that one.
+    #[must_use]
+    pub fn names(self, row: Self) -> bool {
+        self.tag == row.tag && [row.time, Self::ANY_TIME].contains(&self.time)
     }
 }
 

@@ -17,6 +17,7 @@ use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::module::Outcome;
 use crate::router::bridges::shared::conversation::Conversation;
+use crate::router::sessions::item::cost_of;
 use crate::router::{Effects, Item, Queue, SessionId};
 use crate::stanza::RoutedStanza;
 
@@ -131,6 +132,30 @@ impl Effects<'_> {
             .change(jid, |user| user.offline.push(item.unpinned()));
         self.router.queued_bytes += cost;
         Outcome::Queued
+    }
+
+    /// Accepts a stanza that another server has got at the time `stamp`, and queues it for a user. Returns whether there was space.
+    pub(crate) fn store_imported(
+        &mut self,
+        jid: BareJid<'_>,
+        stanza: RoutedStanza,
+        stamp: u64,
+    ) -> bool {
+        let (cost, limits) = (cost_of(&stanza), self.limits);
+        let fits = self.users.get(jid).is_some_and(|user| {
+            (user.offline.len() as u64) < u64::from(limits.queue_stanzas)
+                && user.offline.cost() + cost <= limits.queue_bytes
+                && self.personal_bytes() + cost <= limits.state_bytes / 2
+        });
+        if fits {
+            let item = Item::new(stanza, self.reserve(1), stamp, true);
+            self.router
+                .users
+                .change(jid, |user| user.offline.push(item));
+            self.router.queued_bytes += cost;
+            self.router.ledger.accepted += 1;
+        }
+        fits
     }
 
     /// Queues items of an ended session for its user. They were part of the state before, so they may use twice the space.

@@ -121,7 +121,10 @@ const ROLES: [(RoleName, Role); 3] = [
     (RoleName::Visitor, Role::Visitor),
 ];
 
-pub(super) fn changed(old: muc::RoomSettings, new: &RoomSettings) -> muc::RoomSettings {
+pub(in crate::admin::requests) fn changed(
+    old: muc::RoomSettings,
+    new: &RoomSettings,
+) -> muc::RoomSettings {
     let role = |wanted| {
         ROLES
             .iter()
@@ -157,7 +160,7 @@ pub(super) fn changed(old: muc::RoomSettings, new: &RoomSettings) -> muc::RoomSe
 }
 
 /// All settings but the password.
-pub(super) fn settings(of: &muc::RoomSettings) -> RoomSettings {
+pub(in crate::admin::requests) fn settings(of: &muc::RoomSettings) -> RoomSettings {
     let lowest = ROLES
         .iter()
         .find(|(_, role)| Some(*role) == of.private_messages);
@@ -182,7 +185,7 @@ pub(super) fn settings(of: &muc::RoomSettings) -> RoomSettings {
     }
 }
 
-const fn affiliation(name: AffiliationName) -> Affiliation {
+pub(in crate::admin::requests) const fn affiliation(name: AffiliationName) -> Affiliation {
     match name {
         AffiliationName::Outcast => Affiliation::Outcast,
         AffiliationName::None => Affiliation::None,

@@ -1,0 +1,120 @@
+//! Imports and exports archives.
+//!
+//! Clients page after the last id that they have seen, so an imported message keeps its id. The tag of its row is the hash of that id,
+//! and its text has the id as a `<stanza-id/>`.
+
+use std::fmt::Display;
+
+use super::preferences::{self, Preferences};
+use super::{entry, of_room, of_user};
+use crate::error::StanzaCondition;
+use crate::jid::BareJid;
+use crate::modules::muc;
+use crate::modules::pep::bookmarks::parsed;
+use crate::modules::store::{self, Change, Collection, Content, Data, Row, RowId};
+use crate::modules::transfer::Message;
+use crate::ns;
+use crate::router::{ConfigureError, Effects, Router};
+use crate::tag::Child;
+use crate::xml::{Xml, element};
+
+/// The id under which clients know the message of a row.
+#[must_use]
+pub fn id_of(row: &Row) -> String {
+    let message = str::from_utf8(&row.data.0).ok().and_then(parsed);
+    let first = message
+        .and_then(|it| it.children().next())
+        .filter(|it| it.is("stanza-id", ns::STANZA_ID));
+    let foreign = first
+        .and_then(|it| it.value("id"))
+        .filter(|id| RowId::foreign(id).names(row.id));
+    foreign.map_or_else(|| row.id.to_string(), String::from)
+}
+
+pub(super) fn stanza_id(id: impl Display, by: BareJid<'_>) -> Xml {
+    element("stanza-id")
+        .ns(ns::STANZA_ID)
+        .attr("id", id)
+        .attr("by", by)
+        .empty()
+}
+
+impl Message {
+    /// The id of its row in an archive. A message that a cluster like this one has exported gets the one that it had.
+    #[must_use]
+    pub fn row_id(&self) -> RowId {
+        let own = self
+            .id
+            .parse()
+            .ok()
+            .filter(|it: &RowId| it.time == self.time);
+        own.unwrap_or_else(|| RowId {
+            time: self.time,
+            ..RowId::foreign(&self.id)
+        })
+    }
+}
+
+/// Appends messages, all or none, to the archive of a user or a room.
+pub(in crate::modules) fn import(
+    cx: &mut Effects<'_>,
+    owner: BareJid<'_>,
+    messages: &[Message],
+) -> Result<(), ConfigureError> {
+    let bytes = messages.iter().map(Message::size).sum::<u64>();
+    if !store::is_on(cx) || !store::has_space(cx, Content::Messages, bytes as usize) {
+        return Err(ConfigureError::Full);
+    }
+    let shows_addresses = muc::find_room(cx, owner).map(|it| it.settings.shows_addresses);
+    let collection = match shows_addresses {
+        Some(_) => entry::open_for_room(cx, owner),
+        None => entry::open_for_user(cx, owner),
+    };
+    let mut history = Vec::new();
+    for message in messages {
+        let (mut stanza, id) = (message.stanza(), message.row_id());
+        // Other servers store the real JID of each sender, and hide it when they answer.
+        if shows_addresses == Some(false) {
+            stanza = stanza.without_child("x", ns::MUC_USER);
+        }
+        if shows_addresses.is_some() || RowId::foreign(&message.id).names(id) {
+            stanza = stanza.with(None, &stanza_id(&message.id, owner));
+        }
+        let from = stanza.from().unwrap_or_default();
+        let is_sent = shows_addresses.is_none() && BareJid::of(&from) == Some(owner);
+        let peer = stanza.to().filter(|_| is_sent).unwrap_or(from).into_owned();
+        let data = Data(String::from(stanza.forwarded(&Xml::default())).into());
+        store::append(cx, Change::Put(collection, Row { id, peer, data }));
+        history.extend(shows_addresses.map(|_| (message.time, stanza)));
+    }
+    muc::transfer::import_history(cx, owner, &history);
+    Ok(())
+}
+
+pub(in crate::modules) fn collection(router: &Router, owner: BareJid<'_>) -> Option<Collection> {
+    of_user(router, owner).or_else(|| of_room(router, owner))
+}
+
+pub(in crate::modules) fn preferences_fault(prefs: &Child<'_>) -> Option<&'static str> {
+    Preferences::read(prefs)
+        .err()
+        .map(|_| "the preferences of an archive need a default, and may have 1000 valid addresses")
+}
+
+/// Stores the preferences of a user, and `replaces` those that exist.
+pub(in crate::modules) fn import_preferences(
+    cx: &mut Effects<'_>,
+    user: BareJid<'_>,
+    prefs: &Child<'_>,
+    replaces: bool,
+) -> Result<(), StanzaCondition> {
+    if replaces || preferences::of(cx, user).is_none() {
+        preferences::set(cx, user, prefs)
+    } else {
+        Ok(())
+    }
+}
+
+pub(in crate::modules) fn export_preferences(router: &Router, user: BareJid<'_>) -> Option<String> {
+    preferences::of(router, user).map(|it| it.xml().into())
+}

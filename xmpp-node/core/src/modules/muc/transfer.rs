@@ -1,0 +1,145 @@
+//! Imports and exports a room.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::commands::{RoomChange, put_room};
+use super::history::{HISTORY, HistoryEntry};
+use super::{
+    AFFILIATION_BYTES, AFFILIATIONS, Affiliation, Room, RoomSettings, THIS, change_room, find_room,
+};
+use crate::jid::BareJid;
+use crate::modules::presence::PRESENCE_BYTES;
+use crate::ns;
+use crate::router::{ConfigureError, Effects, Router};
+use crate::stanza::{Kind, RoutedStanza};
+use crate::xml::element;
+
+/// A room as other servers have it.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RoomData {
+    /// Its settings.
+    pub settings: RoomSettings,
+    /// The affiliations by bare JIDs.
+    pub affiliations: BTreeMap<String, Affiliation>,
+    /// The reserved nicks by bare JIDs.
+    pub nicks: BTreeMap<String, String>,
+    /// Its subject.
+    pub subject: String,
+    /// The nick of who has set that; empty if it is not known.
+    pub subject_by: String,
+}
+
+impl RoomData {
+    fn room(&self) -> Room {
+        let affiliations = self.affiliations.iter().map(|(jid, it)| (jid.clone(), *it));
+        Room {
+            settings: self.settings.clone(),
+            affiliations: affiliations.collect(),
+            ..Room::default()
+        }
+    }
+
+    pub(in crate::modules) fn fault(&self) -> Option<&'static str> {
+        let affiliations = self.room().affiliations;
+        if affiliations.len() > AFFILIATIONS || affiliations.bytes() > AFFILIATION_BYTES {
+            return Some(
+                "a room may have 1000 affiliations of 128 KiB together: remove some, and export again",
+            );
+        }
+        (self.subject.len() > PRESENCE_BYTES).then_some("the subject of a room may have 16 KiB")
+    }
+
+    pub(in crate::modules) fn cost(&self) -> u64 {
+        self.room().bytes() + self.subject.len() as u64
+    }
+}
+
+/// Creates a room.
+pub(in crate::modules) fn import(
+    cx: &mut Effects<'_>,
+    room: BareJid<'_>,
+    new: RoomData,
+) -> Result<(), ConfigureError> {
+    let change = RoomChange {
+        expected: None,
+        settings: new.settings,
+        affiliations: new.affiliations.into_iter().collect(),
+    };
+    put_room(cx, room.as_str(), &change)?;
+    let from = if new.subject_by.is_empty() {
+        room.to_string()
+    } else {
+        format!("{room}/{}", new.subject_by)
+    };
+    let subject = (!new.subject.is_empty()).then(|| HistoryEntry {
+        stanza: RoutedStanza::made(
+            Kind::Message,
+            &[("from", &from), ("type", "groupchat")],
+            &element("subject").text(&new.subject),
+        ),
+        stamp: cx.now(),
+        place: cx.reserve(1),
+    });
+    change_room(cx, room, |room| {
+        room.subject = subject;
+        for (jid, nick) in &new.nicks {
+            if room
+                .affiliations
+                .get(jid)
+                .is_some_and(|it| *it >= Affiliation::Member)
+            {
+                room.reserve(nick, jid);
+            }
+        }
+    });
+    Ok(())
+}
+
+/// Lets newcomers see the last of these messages, each of which has its time, as far as the history has no later ones.
+pub(in crate::modules) fn import_history(
+    cx: &mut Effects<'_>,
+    room: BareJid<'_>,
+    messages: &[(u64, RoutedStanza)],
+) {
+    for (stamp, stanza) in &messages[messages.len().saturating_sub(HISTORY)..] {
+        let is_latest =
+            find_room(cx, room).is_some_and(|it| it.history.iter().all(|it| it.stamp <= *stamp));
+        if is_latest
+            && stanza.has_plain_child("body")
+            && cx.budget(THIS).used < cx.budget(THIS).limit / 2
+        {
+            let stanza = stanza
+                .clone()
+                .without_child("x", ns::MUC_USER)
+                .without_child("delay", ns::DELAY);
+            let said = HistoryEntry {
+                stanza,
+                stamp: *stamp,
+                place: cx.reserve(1),
+            };
+            change_room(cx, room, |room| room.history.push(said));
+        }
+    }
+}
+
+pub(in crate::modules) fn export(router: &Router, room: BareJid<'_>) -> Option<RoomData> {
+    let room = find_room(router, room)?;
+    let subject = room.subject.as_ref().map(|it| &it.stanza);
+    let by = || Some(subject?.from()?.split_once('/')?.1.to_owned());
+    Some(RoomData {
+        settings: room.settings.clone(),
+        affiliations: (*room.affiliations).clone(),
+        nicks: room
+            .reserved_nicks
+            .iter()
+            .map(|(nick, jid)| (jid.clone(), nick.clone()))
+            .collect(),
+        subject: subject
+            .and_then(|it| it.children().find(|it| it.is_plain("subject")))
+            .map(|it| it.text())
+            .unwrap_or_default(),
+        subject_by: by().unwrap_or_default(),
+    })
+}

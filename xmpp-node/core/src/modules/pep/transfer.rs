@@ -1,0 +1,240 @@
+//! Imports and exports nodes and vCards.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::bookmarks::{self, parsed};
+use super::config::Config;
+use super::directory::{ITEMS, NAME_BYTES, Node, Payload, bare, entry_size};
+use super::publishing::{
+    INLINE_BYTES, READ_BYTES, check_growth, check_space, put, settings_growth,
+};
+use super::{Refusal, VCARD, avatar, change_node, directory, rooms, subscriptions, vcard};
+use crate::jid::BareJid;
+use crate::modules::private_xml;
+use crate::modules::store::Collection;
+use crate::modules::transfer::{Part, Text};
+use crate::router::{ConfigureError, Effects, Router};
+use crate::tag::Child;
+
+/// A node of PEP as other servers have it.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PepNode<T = String> {
+    /// Its name.
+    pub name: String,
+    /// The values of the fields of its configuration.
+    pub config: BTreeMap<String, Vec<String>>,
+    /// Whether each of these bare JIDs is a member, or else an outcast.
+    pub affiliations: BTreeMap<String, bool>,
+    /// The JIDs with an explicit subscription.
+    pub subscribers: Vec<String>,
+    /// The id and the payload of each item, oldest first.
+    pub items: Vec<(String, T)>,
+}
+
+impl PepNode {
+    pub(in crate::modules) fn fault(&self) -> Option<&'static str> {
+        if !(1..=NAME_BYTES).contains(&self.name.len()) {
+            return Some("the name of a node must have 1 to 1023 bytes");
+        }
+        Config::imported(&self.name, &self.config).err()?.text
+    }
+
+    /// Why this node cannot take one more item.
+    #[must_use]
+    pub fn item_fault(&self, id: &str, payload: &str) -> Option<&'static str> {
+        let is = |name: &str| parsed(payload).is_some_and(|it| it.name == name);
+        match self.name.as_str() {
+            _ if !(1..=NAME_BYTES).contains(&id.len()) => {
+                Some("the id of an item must have 1 to 1023 bytes")
+            }
+            _ if self.items.len() >= ITEMS.into() => Some("a node may have 2000 items"),
+            bookmarks::NODE | avatar::METADATA if payload.len() > READ_BYTES => {
+                Some("a bookmark, or the metadata of an avatar, may have 16 KiB")
+            }
+            bookmarks::NODE if !is("conference") => Some("a bookmark must be a <conference/>"),
+            bookmarks::LEGACY if !is("storage") => Some("a list of bookmarks must be a <storage/>"),
+            _ => None,
+        }
+    }
+
+    /// About the bytes that it adds to the router and to the store.
+    pub(in crate::modules) fn cost(&self, router: &Router, user: BareJid<'_>) -> (u64, u64) {
+        let old = directory(router, user).node(&self.name);
+        let new = self
+            .items
+            .iter()
+            .filter(|(id, _)| old.is_none_or(|it| it.item(id).is_none()));
+        let own = old.map_or_else(|| Node::new(&self.name).size(&self.name), |_| 0);
+        new.fold(
+            (own + self.named_bytes(), 0),
+            |(memory, stored), (id, text)| match text.len() {
+                length @ ..=INLINE_BYTES => (memory + entry_size(id.len() + length), stored),
+                length => (memory + entry_size(id.len()), stored + length as u64),
+            },
+        )
+    }
+
+    fn named_bytes(&self) -> u64 {
+        self.subscribers
+            .iter()
+            .chain(self.affiliations.keys())
+            .map(|it| entry_size(it.len()))
+            .sum()
+    }
+}
+
+impl From<Refusal> for ConfigureError {
+    fn from(_: Refusal) -> Self {
+        Self::Full
+    }
+}
+
+/// Adds a node and its items, and `replaces` the settings and items that exist.
+pub(in crate::modules) fn import_node(
+    cx: &mut Effects<'_>,
+    user: BareJid<'_>,
+    new: &PepNode,
+    replaces: bool,
+) -> Result<(), ConfigureError> {
+    let name = new.name.as_str();
+    if name == bookmarks::LEGACY {
+        let list = new.items.last().and_then(|(_, text)| parsed(text));
+        return list.map_or(Ok(()), |it| {
+            private_xml::import(cx, user, it, replaces).map_err(|_| ConfigureError::Full)
+        });
+    }
+    if name == bookmarks::NODE {
+        bookmarks::adopt(cx, user);
+    }
+    let all = directory(cx, user);
+    let config = match all.node(name).filter(|_| !replaces) {
+        Some(old) => old.config.clone(),
+        None => {
+            let config = Config::imported(name, &new.config)?;
+            check_growth(
+                cx,
+                user,
+                name,
+                settings_growth(all, name, &config) + new.named_bytes(),
+            )?;
+            change_node(cx, user, name, |node| {
+                node.config = config.clone();
+                node.affiliations.extend(new.affiliations.clone());
+                node.subscribers.retain(|it| !new.subscribers.contains(it));
+                node.subscribers.extend_from_slice(&new.subscribers);
+            });
+            subscriptions::index(
+                cx,
+                user,
+                new.subscribers
+                    .iter()
+                    .chain(new.affiliations.keys())
+                    .map(|it| bare(it)),
+            );
+            config
+        }
+    };
+    for (id, text) in &new.items {
+        let node = directory(cx, user).node(name);
+        let old = node.and_then(|it| it.item(id));
+        // An older item must not displace what the user has published here, such as the list of its devices.
+        let is_kept =
+            !replaces && (old.is_some() || node.is_some_and(|it| it.items.len() >= config.kept()));
+        if is_kept || old.is_some_and(|it| it.inline() == Some(text)) {
+            continue;
+        }
+        if let Some(payload) = parsed(text) {
+            bookmarks::check(cx, user, name, id, &payload)?;
+        }
+        check_space(cx, user, (name, &config), id, text)?;
+        avatar::watch(cx, user, name, |cx| {
+            put(cx, user, (name, config.clone()), id, text)
+        });
+    }
+    Ok(())
+}
+
+pub(in crate::modules) fn vcard_fault(card: &Child<'_>) -> Option<&'static str> {
+    if card.is("vCard", VCARD) {
+        vcard::split(card).err()?.text
+    } else {
+        Some("a vCard must be a <vCard/> of vcard-temp")
+    }
+}
+
+/// Stores the vCard of a user, and `replaces` one that exists.
+pub(in crate::modules) fn import_vcard(
+    cx: &mut Effects<'_>,
+    user: BareJid<'_>,
+    card: &Child<'_>,
+    replaces: bool,
+) -> Result<(), ConfigureError> {
+    if replaces || directory(cx, user).node("").is_none() {
+        vcard::store(cx, user, card, false)?;
+    }
+    Ok(())
+}
+
+/// Stores the vCard of a room that has none.
+pub(in crate::modules) fn import_room_vcard(
+    cx: &mut Effects<'_>,
+    room: BareJid<'_>,
+    card: &Child<'_>,
+) -> Result<(), ConfigureError> {
+    if rooms::stored_card(cx, room).is_none() {
+        rooms::store_card(cx, room, card, card.whole)?;
+    }
+    Ok(())
+}
+
+/// The vCard and the nodes of a user, or the vCard of a room.
+pub(in crate::modules) fn export(router: &Router, owner: BareJid<'_>) -> Vec<Part<Text>> {
+    let all = directory(router, owner);
+    let nodes = all.nodes().filter_map(|(name, node)| {
+        let mut items = node
+            .items
+            .iter()
+            .map(|it| (it.id.clone(), text(all.collection(), &it.payload)));
+        if name.is_empty() {
+            return Some(Part::Vcard(items.next_back()?.1));
+        }
+        Some(Part::Node(PepNode {
+            name: name.to_owned(),
+            config: fields(&node.config),
+            affiliations: node.affiliations.clone(),
+            subscribers: node.subscribers.clone(),
+            items: items.collect(),
+        }))
+    });
+    let of_room = rooms::stored_card(router, owner)
+        .map(|(collection, payload)| Part::Vcard(text(Some(collection), payload)));
+    nodes.chain(of_room).collect()
+}
+
+fn text(collection: Option<Collection>, payload: &Payload) -> Text {
+    match payload {
+        Payload::Inline(text) => Text::Inline(text.clone()),
+        Payload::Stored(id, _) => Text::Stored(collection.unwrap_or_default(), *id),
+    }
+}
+
+fn fields(config: &Config) -> BTreeMap<String, Vec<String>> {
+    let form = config.form([]);
+    let fields = parsed(&form).into_iter().flat_map(|it| it.children());
+    let fields = fields.filter_map(|field| {
+        let values = field
+            .children()
+            .filter(|it| it.name == "value")
+            .map(|it| it.text());
+        Some((
+            field
+                .value("var")
+                .filter(|it| it != "FORM_TYPE")?
+                .into_owned(),
+            values.filter(|it| !it.is_empty()).collect(),
+        ))
+    });
+    fields.collect()
+}

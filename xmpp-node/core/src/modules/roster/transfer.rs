@@ -1,0 +1,89 @@
+//! Imports and exports a roster.
+
+use super::items::{CONTACTS, Contact, Effect, GROUPS, LIST_BYTES, TEXT_BYTES};
+use super::{THIS, change_contact, has_space_for, versions};
+use crate::jid::BareJid;
+use crate::modules::transfer::Tally;
+use crate::router::{ConfigureError, Effects, Router};
+use crate::stanza::{Kind, RoutedStanza};
+
+impl Contact {
+    /// The text of its pending request, if that is stored.
+    #[must_use]
+    pub fn request(&self) -> Option<RoutedStanza> {
+        let (tag_len, bytes) = self.request.clone()?;
+        Some(RoutedStanza::restored(Kind::Presence, tag_len, bytes))
+    }
+}
+
+impl Tally {
+    /// Counts a contact of one roster.
+    ///
+    /// # Errors
+    /// The bound that it would exceed.
+    pub fn contact(&mut self, jid: &str, contact: &Contact) -> Result<(), &'static str> {
+        if contact.groups.len() > GROUPS
+            || contact
+                .groups
+                .iter()
+                .chain([&contact.name])
+                .any(|it| it.len() > TEXT_BYTES)
+        {
+            return Err("a contact may have 32 groups, and names of 1023 bytes");
+        }
+        let fits = self.add(contact.item_bytes(jid), (CONTACTS, LIST_BYTES));
+        fits.then_some(())
+            .ok_or("a roster may have 1000 contacts and 128 KiB")
+    }
+}
+
+/// Adds contacts, and `replaces` those that exist. Nobody's subscription is asked for again: the import has both sides.
+pub(in crate::modules) fn import(
+    cx: &mut Effects<'_>,
+    user: BareJid<'_>,
+    contacts: Vec<(String, Contact)>,
+    replaces: bool,
+) -> Result<(), ConfigureError> {
+    for (jid, new) in contacts {
+        let old = cx.user_state(THIS, user).and_then(|it| it.get(&jid));
+        // Exports list a request apart from the item of its sender.
+        let new = match old {
+            Some(_) if !replaces => continue,
+            Some(old) if !new.listed => Contact {
+                pending_in: !old.from,
+                request: new.request,
+                ..old.clone()
+            },
+            Some(old) => Contact {
+                changed: old.changed,
+                ..new
+            },
+            None => new,
+        };
+        if old == Some(&new) {
+            continue;
+        }
+        if !has_space_for(cx, user, &jid) {
+            return Err(ConfigureError::Full);
+        }
+        let is_listed = new.listed;
+        let replace = |contact: &mut Contact| {
+            *contact = new;
+            Effect::default()
+        };
+        change_contact(cx, user, &jid, replace).map_err(|_| ConfigureError::Full)?;
+        if is_listed {
+            versions::push(cx, user, &jid);
+        }
+    }
+    Ok(())
+}
+
+pub(in crate::modules) fn export(router: &Router, user: BareJid<'_>) -> Vec<(String, Contact)> {
+    let all = router
+        .user_state(THIS, user)
+        .into_iter()
+        .flat_map(|it| it.iter());
+    all.map(|(jid, contact)| (jid.clone(), contact.clone()))
+        .collect()
+}

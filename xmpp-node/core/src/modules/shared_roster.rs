@@ -1,0 +1,339 @@
+//! Shared roster groups: the members of a group have each other in their rosters, with subscriptions in both directions.
+//!
+//! Their items are stored nowhere, since a group of a thousand would have a million. `roster` lays them over what a user has stored.
+//!
+//! Bounds: a group belongs to one domain, and has [`MEMBERS`] members. A user is in [`GROUPS`] groups.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::roster::items::{Contact, OVERHEAD, TEXT_BYTES};
+use super::{accounts, roster};
+use crate::jid::{BareJid, Jid};
+use crate::module::{Module, Stored};
+use crate::router::{
+    ChecksummedMap, ConfigureError, Effects, Level, ModuleCommand, Position, Router, Shared,
+    checksum, checksum_numbers,
+};
+
+/// The most members of a group. Each log-in of one of them sends a presence to all others.
+pub const MEMBERS: usize = 1000;
+/// The most groups of a user.
+pub const GROUPS: usize = 16;
+
+#[derive(Clone, Copy)]
+pub(crate) struct SharedRoster(());
+
+const THIS: SharedRoster = SharedRoster(());
+
+/// The groups of a user.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Membership {
+    /// The name under which the other members see it; empty if it has none.
+    pub name: String,
+    /// The names of its groups, sorted.
+    pub groups: Vec<String>,
+}
+
+/// The commands of this module.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Command {
+    /// Replaces the name and the groups of the user with this bare JID, wholly or not at all.
+    Set(Jid, Membership),
+}
+
+impl From<Command> for crate::router::Command<'static> {
+    fn from(command: Command) -> Self {
+        ModuleCommand::wrap::<SharedRoster>(&command)
+    }
+}
+
+impl Membership {
+    /// A membership in these groups.
+    ///
+    /// # Errors
+    /// What is out of bounds.
+    pub fn new(name: &str, groups: impl IntoIterator<Item = String>) -> Result<Self, &'static str> {
+        let mut groups: Vec<String> = groups.into_iter().collect();
+        groups.sort();
+        groups.dedup();
+        let is_text = |it: &str| {
+            it.len() <= TEXT_BYTES
+                && !it.contains(|it: char| it.is_control() || matches!(it, '\u{fffe}' | '\u{ffff}'))
+        };
+        if groups.len() > GROUPS {
+            Err("a user may be in 16 shared groups")
+        } else if is_text(name) && groups.iter().all(|it| is_text(it) && !it.is_empty()) {
+            Ok(Self {
+                name: name.to_owned(),
+                groups,
+            })
+        } else {
+            Err(
+                "the name of a user or a group may have 1023 bytes and no control characters, and that of a group must not be empty",
+            )
+        }
+    }
+}
+
+/// The name and the groups of the user with this bare JID, if it has any.
+#[must_use]
+pub fn membership<'a>(router: &'a Router, user: &str) -> Option<&'a Membership> {
+    Some(&router.user_state(THIS, BareJid::of(user)?)?.0.as_ref()?.0)
+}
+
+/// A user's membership and the position of its last change. Most users have none, and pay one word.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Member(Option<Shared<(Membership, Position)>>);
+
+/// All groups, by `domain/name`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Groups {
+    all: BTreeMap<String, Shared<Group>>,
+    checksum: u64,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+struct Group {
+    members: ChecksummedMap<String, ()>,
+    changed: Position,
+}
+
+impl Stored for Member {
+    /// Includes its entries in the groups.
+    fn size(&self) -> u64 {
+        self.0.as_ref().map_or(0, |it| {
+            let texts = it.0.groups.iter().chain([&it.0.name]);
+            texts.map(|it| it.len() as u64 + OVERHEAD).sum()
+        })
+    }
+
+    fn checksum(&self) -> u64 {
+        self.0.as_ref().map_or(0, |it| checksum(&it.1))
+    }
+}
+
+impl Stored for Groups {
+    fn size(&self) -> u64 {
+        0
+    }
+
+    fn checksum(&self) -> u64 {
+        self.checksum
+    }
+}
+
+impl Groups {
+    fn set(&mut self, user: BareJid<'_>, group: &str, is_member: bool, position: Position) {
+        let key = key(user, group);
+        let mut group = self.all.remove(&key).unwrap_or_default();
+        let Group { members, changed } = group.to_mut();
+        match is_member {
+            true => members.insert(user.to_string(), ()),
+            false => members.remove(user.as_str()),
+        };
+        *changed = position;
+        self.checksum = checksum_numbers([self.checksum, checksum(&key), members.checksum()]);
+        if !members.is_empty() {
+            self.all.insert(key, group);
+        }
+        if self.all.is_empty() {
+            self.checksum = 0;
+        }
+    }
+}
+
+impl Module for SharedRoster {
+    const SINCE: Level = Level::V0_3;
+    const HAS_BUDGET: bool = true;
+
+    type State = Groups;
+    type User = Member;
+    type Session = ();
+    type Command = Command;
+
+    fn command(
+        cx: &mut Effects<'_>,
+        Command::Set(user, new): Command,
+    ) -> Result<(), ConfigureError> {
+        let user = accounts::lasting(cx, &user)?;
+        set(cx, user, new)
+    }
+
+    fn user_removed(cx: &mut Effects<'_>, user: BareJid<'_>, Member(member): Member) {
+        let Some(old) = member else { return };
+        let former: Vec<String> = members(cx, user, &old.0)
+            .into_keys()
+            .map(str::to_owned)
+            .collect();
+        regroup(cx, user, &old.0, &Membership::default());
+        for colleague in former.iter().filter_map(|it| BareJid::of(it)) {
+            roster::push_shared(cx, colleague, user.as_str());
+        }
+    }
+}
+
+pub(super) fn set(
+    cx: &mut Effects<'_>,
+    user: BareJid<'_>,
+    new: Membership,
+) -> Result<(), ConfigureError> {
+    let old = membership(cx, user.as_str()).cloned().unwrap_or_default();
+    if new == old {
+        return Ok(());
+    }
+    let is_full = |name: &String| {
+        group(cx, user, name).is_some_and(|it| it.members.len() >= MEMBERS)
+            || cx.budget(THIS).is_full()
+    };
+    if new
+        .groups
+        .iter()
+        .any(|it| !old.groups.contains(it) && is_full(it))
+    {
+        return Err(ConfigureError::Full);
+    }
+    let (before, after) = (members(cx, user, &old), members(cx, user, &new));
+    let mut changed: BTreeMap<String, bool> = BTreeMap::new();
+    let is_online = |it: &str| {
+        BareJid::of(it)
+            .and_then(|it| cx.account(it))
+            .is_some_and(|it| !it.sessions.is_empty())
+    };
+    let is_user_online = is_online(user.as_str());
+    for jid in before.keys().chain(after.keys()) {
+        if (old.name != new.name || before.get(jid) != after.get(jid))
+            && (is_user_online || is_online(jid))
+        {
+            changed.insert(
+                (*jid).to_owned(),
+                before.contains_key(jid) != after.contains_key(jid),
+            );
+        }
+    }
+    regroup(cx, user, &old, &new);
+    let position = cx.reserve(1);
+    cx.change_user(THIS, user, |it| it.0 = Some((new, position).into()));
+    for (jid, is_new_or_gone) in changed {
+        let Some(colleague) = BareJid::of(&jid) else {
+            continue;
+        };
+        for (one, other) in [(user, colleague), (colleague, user)] {
+            roster::push_shared(cx, one, other.as_str());
+        }
+        if is_new_or_gone {
+            roster::reveal(cx, user, colleague);
+            roster::reveal(cx, colleague, user);
+        }
+    }
+    Ok(())
+}
+
+fn regroup(cx: &mut Effects<'_>, user: BareJid<'_>, old: &Membership, new: &Membership) {
+    let position = cx.reserve(1);
+    cx.change_state(THIS, |groups| {
+        for name in old.groups.iter().chain(&new.groups) {
+            groups.set(user, name, new.groups.contains(name), position);
+        }
+    });
+}
+
+/// The other members of these groups, each with those of the groups that it is in.
+fn members<'a>(
+    router: &'a Router,
+    user: BareJid<'_>,
+    of: &'a Membership,
+) -> BTreeMap<&'a str, Vec<&'a String>> {
+    let mut all: BTreeMap<&str, Vec<&String>> = BTreeMap::new();
+    for name in &of.groups {
+        let members = group(router, user, name)
+            .into_iter()
+            .flat_map(|it| it.members.keys());
+        for member in members.filter(|it| *it != user.as_str()) {
+            all.entry(member).or_default().push(name);
+        }
+    }
+    all
+}
+
+/// The bare JIDs of all who share a group with a user, sorted.
+pub(super) fn colleagues<'a>(router: &'a Router, user: BareJid<'_>) -> Vec<&'a str> {
+    let own = is_used(router)
+        .then(|| membership(router, user.as_str()))
+        .flatten();
+    own.map_or_else(Vec::new, |own| {
+        members(router, user, own).into_keys().collect()
+    })
+}
+
+/// The groups that a user shares with a bare JID.
+fn common<'a>(
+    router: &'a Router,
+    user: BareJid<'_>,
+    other: &str,
+) -> impl Iterator<Item = &'a String> + use<'a> {
+    let is_possible = is_used(router)
+        && other != user.as_str()
+        && BareJid::of(other).is_some_and(|it| it.domain() == user.domain());
+    let both = is_possible
+        .then(|| membership(router, user.as_str()).zip(membership(router, other)))
+        .flatten();
+    both.into_iter()
+        .flat_map(|(own, other)| own.groups.iter().filter(|it| other.groups.contains(it)))
+}
+
+pub(super) fn are_colleagues(router: &Router, user: BareJid<'_>, other: &str) -> bool {
+    common(router, user, other).next().is_some()
+}
+
+/// The item for a colleague, given what the user has stored of it; `None` for anybody else.
+pub(super) fn item(
+    router: &Router,
+    user: BareJid<'_>,
+    jid: &str,
+    stored: Option<&Contact>,
+) -> Option<Contact> {
+    let mut shared = common(router, user, jid).peekable();
+    shared.peek()?;
+    let stored = stored.cloned().unwrap_or_default();
+    let further: Vec<String> = shared
+        .filter(|it| !stored.groups.contains(it))
+        .cloned()
+        .collect();
+    Some(Contact {
+        name: if stored.name.is_empty() {
+            membership(router, jid)?.name.clone()
+        } else {
+            stored.name
+        },
+        groups: [stored.groups, further].concat(),
+        listed: true,
+        to: true,
+        from: true,
+        changed: stored.changed,
+        ..Contact::default()
+    })
+}
+
+/// The position at which the colleagues of a user have last changed.
+pub(super) fn changed(router: &Router, user: BareJid<'_>) -> Position {
+    let own = router.user_state(THIS, user).and_then(|it| it.0.as_ref());
+    own.map_or((0, 0), |own| {
+        let groups = own.0.groups.iter().filter_map(|it| group(router, user, it));
+        groups.map(|it| it.changed).fold(own.1, Ord::max)
+    })
+}
+
+/// Spares most clusters a look-up for each contact.
+fn is_used(router: &Router) -> bool {
+    !router.state(THIS).all.is_empty()
+}
+
+fn group<'a>(router: &'a Router, user: BareJid<'_>, name: &str) -> Option<&'a Group> {
+    router.state(THIS).all.get(&key(user, name)).map(|it| &**it)
+}
+
+fn key(user: BareJid<'_>, group: &str) -> String {
+    format!("{}/{group}", user.domain())
+}

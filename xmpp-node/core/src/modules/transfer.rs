@@ -1,0 +1,350 @@
+//! Imports what users and rooms have on another server, and exports what they have here. Each module does so for its own state.
+//!
+//! A node checks and normalises all that it proposes, as it does for stanzas. An import removes nothing, and can be repeated. It replaces
+//! what it has brought before, as long as its user has never bound a resource here; so a rehearsal can precede the move. For all other
+//! users, and for rooms, it only adds what is missing.
+
+mod part;
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+pub use self::part::{Message, Part, Tally, Text};
+pub use super::muc::transfer::RoomData;
+use super::muc::{self, RoomEvent};
+use super::pep::bookmarks::parsed;
+pub use super::pep::transfer::PepNode;
+pub use super::roster::items::Contact;
+use super::shared_roster::Membership;
+use super::store::Collection;
+use super::{accounts, archive, blocking, offline, pep, private_xml, roster, shared_roster};
+use crate::jid::{BareJid, Jid};
+use crate::module::{Event, Module, Stored};
+use crate::router::{
+    ChecksumHasher, ChecksumInput, ChecksummedMap, ConfigureError, Effects, Level, ModuleCommand,
+    Router, Shared, checksum,
+};
+use crate::scram::Hash;
+use crate::stanza::Kind;
+
+#[derive(Clone, Copy)]
+pub(crate) struct Transfer(());
+
+const THIS: Transfer = Transfer(());
+
+/// The commands of this module. Each names a user or a room by its bare JID.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Command {
+    /// Adds a user. It is refused with [`ConfigureError::Exists`] if the user keeps its credentials.
+    User(Jid, Box<NewUser>),
+    /// Adds to what a user has, or a room that was imported.
+    Add(Jid, Part),
+    /// Appends messages to an archive that has this progress, all or none. The node has left out those that the archive has.
+    Archive(Jid, Progress, Vec<Message>),
+}
+
+/// A user of another server.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NewUser {
+    /// Its credentials, sealed; empty if it has none.
+    pub sealed: Vec<u8>,
+    /// The hash function for which they have no keys.
+    pub lacks: Option<Hash>,
+    /// Whether it may not log in.
+    pub is_disabled: bool,
+    /// The maximum number of users.
+    pub most: u32,
+}
+
+impl From<Command> for crate::router::Command<'static> {
+    fn from(command: Command) -> Self {
+        ModuleCommand::wrap::<Transfer>(&command)
+    }
+}
+
+/// What an archive has of imports. A message after `latest` is new to it; for any other, a store must be asked.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Progress {
+    /// The number of messages.
+    pub messages: u64,
+    /// The highest time among them.
+    pub latest: u64,
+}
+
+impl ChecksumInput for Progress {
+    fn feed(&self, hasher: &mut ChecksumHasher) {
+        (&self.messages, &self.latest).feed(hasher);
+    }
+}
+
+/// The rooms that were imported. Any other room of the same name may be a stranger's, who must not get the archive.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Rooms(Shared<ChecksummedMap<String, Progress>>);
+
+/// What a user has of imports.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Imports {
+    /// Whether an import has added it, and it has neither bound a resource nor got a password since.
+    is_untouched: bool,
+    archive: Progress,
+    /// The checksums of the waiting messages, also of those that were delivered since.
+    waiting: ChecksummedMap<u64, ()>,
+}
+
+impl Stored for Rooms {
+    /// The number of rooms bounds it.
+    fn size(&self) -> u64 {
+        0
+    }
+
+    fn checksum(&self) -> u64 {
+        self.0.checksum()
+    }
+}
+
+impl Stored for Imports {
+    /// Only administrators make it grow, by a few bytes for each message that found space in a queue.
+    fn size(&self) -> u64 {
+        0
+    }
+
+    fn checksum(&self) -> u64 {
+        u64::from(self.is_untouched)
+            ^ self.archive.messages << 1
+            ^ self.archive.latest << 20
+            ^ self.waiting.checksum()
+    }
+}
+
+impl Module for Transfer {
+    const SINCE: Level = Level::V0_3;
+    const XEPS: &[(u16, &str)] = &[(227, "Portable Import/Export Format for XMPP-IM Servers")];
+
+    type State = Rooms;
+    type User = Imports;
+    type Session = ();
+    type Command = Command;
+
+    fn on(cx: &mut Effects<'_>, event: Event<'_>) {
+        match event {
+            Event::Bound(session) => {
+                if let Some(client) = cx.jid_of(session) {
+                    client.entity().into_iter().for_each(|user| touch(cx, user));
+                }
+            }
+            Event::PasswordChanged(user) => touch(cx, user),
+            Event::Room(room, RoomEvent::Ended) if cx.state(THIS).0.contains_key(room.as_str()) => {
+                cx.change_state(THIS, |it| it.0.to_mut().remove(room.as_str()));
+            }
+            _ => {}
+        }
+    }
+
+    fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
+        match command {
+            Command::User(user, new) => {
+                add_user(cx, user.entity().ok_or(ConfigureError::Unknown)?, &new)
+            }
+            Command::Add(owner, part) if cx.is_local(owner.domain()) => {
+                let user = accounts::lasting(cx, &owner)?;
+                add_to_user(cx, user, part)
+            }
+            Command::Add(room, part) => {
+                add_to_room(cx, room.entity().ok_or(ConfigureError::Unknown)?, part)
+            }
+            Command::Archive(owner, expected, messages) => {
+                let owner = owner.entity().ok_or(ConfigureError::Unknown)?;
+                if progress(cx, owner)? != expected {
+                    return Err(ConfigureError::Changed);
+                }
+                archive::transfer::import(cx, owner, &messages)?;
+                let new = Progress {
+                    messages: expected.messages + messages.len() as u64,
+                    latest: messages
+                        .iter()
+                        .map(|it| it.time)
+                        .fold(expected.latest, Ord::max),
+                };
+                if cx.change_user(THIS, owner, |it| it.archive = new).is_none() {
+                    cx.change_state(THIS, |it| it.0.to_mut().insert(owner.to_string(), new));
+                }
+                Ok(())
+            }
+        }
+    }
+}
+
+/// What the archive of a user or a room has of imports.
+///
+/// # Errors
+/// [`ConfigureError::Unknown`] if there is no such owner, and [`ConfigureError::Exists`] for a room that was not imported.
+pub fn progress(router: &Router, owner: BareJid<'_>) -> Result<Progress, ConfigureError> {
+    match muc::find_room(router, owner) {
+        Some(_) => router
+            .state(THIS)
+            .0
+            .get(owner.as_str())
+            .copied()
+            .ok_or(ConfigureError::Exists),
+        None if router.is_anonymous(owner) => Err(ConfigureError::Unknown),
+        None => router
+            .user_state(THIS, owner)
+            .map(|it| it.archive)
+            .ok_or(ConfigureError::Unknown),
+    }
+}
+
+/// Whether an import replaces what it has brought for this user before.
+#[must_use]
+pub fn is_untouched(router: &Router, user: BareJid<'_>) -> bool {
+    router
+        .user_state(THIS, user)
+        .is_some_and(|it| it.is_untouched)
+}
+
+/// The collection with the archive of a user or a room, if it has messages.
+#[must_use]
+pub fn archive_of(router: &Router, owner: BareJid<'_>) -> Option<Collection> {
+    archive::transfer::collection(router, owner)
+}
+
+/// All that a user or a room has, but for credentials and archive; `None` if there is no such owner.
+#[must_use]
+pub fn export(router: &Router, owner: BareJid<'_>) -> Option<Vec<Part<Text>>> {
+    let mut parts = match muc::transfer::export(router, owner) {
+        Some(room) => vec![Part::Room(room.into())],
+        None => {
+            let user = router.account(owner).filter(|it| !it.is_temporary())?;
+            let messages = user
+                .offline
+                .items()
+                .filter(|it| it.stanza.kind == Kind::Message);
+            let lists = [
+                Part::Contacts(roster::export(router, owner)),
+                Part::Blocked(
+                    blocking::list_of(router, owner)
+                        .entries()
+                        .map(str::to_owned)
+                        .collect(),
+                ),
+                Part::Waiting(
+                    messages
+                        .map(|it| Message::new(String::new(), it.stamp, &it.stanza))
+                        .collect(),
+                ),
+            ];
+            let private = private_xml::export(router, owner)
+                .into_iter()
+                .map(Part::Private);
+            let preferences =
+                archive::transfer::export_preferences(router, owner).map(Part::ArchivePreferences);
+            lists
+                .into_iter()
+                .chain(private)
+                .chain(preferences)
+                .collect()
+        }
+    };
+    parts.extend(pep::transfer::export(router, owner));
+    Some(parts)
+}
+
+fn touch(cx: &mut Effects<'_>, user: BareJid<'_>) {
+    if is_untouched(cx, user) {
+        cx.change_user(THIS, user, |it| it.is_untouched = false);
+    }
+}
+
+fn add_user(cx: &mut Effects<'_>, user: BareJid<'_>, new: &NewUser) -> Result<(), ConfigureError> {
+    let is_of_directory =
+        accounts::account(cx, user.as_str()).is_some_and(|it| it.subject.is_some());
+    if cx.account(user).is_some() && (is_of_directory || !is_untouched(cx, user)) {
+        return Err(ConfigureError::Exists);
+    }
+    cx.put_user(user, &new.sealed, new.most)?;
+    accounts::set_lacking(cx, user, new.lacks);
+    if new.is_disabled {
+        accounts::disable(cx, user, accounts::DisabledBy::Administrator);
+    }
+    cx.change_user(THIS, user, |it| it.is_untouched = true);
+    Ok(())
+}
+
+fn add_to_user(cx: &mut Effects<'_>, user: BareJid<'_>, part: Part) -> Result<(), ConfigureError> {
+    let (replaces, full) = (is_untouched(cx, user), |_| ConfigureError::Full);
+    let element = |text| parsed(text).ok_or(ConfigureError::Unknown);
+    match part {
+        Part::Groups(new)
+            if replaces
+                || shared_roster::membership(cx, user.as_str())
+                    .is_none_or(|it| *it == Membership::default()) =>
+        {
+            shared_roster::set(cx, user, new)
+        }
+        Part::Groups(_) => Ok(()),
+        Part::Contacts(contacts) => roster::import(cx, user, contacts, replaces),
+        Part::Blocked(jids) => blocking::import(cx, user, jids).map_err(full),
+        Part::Private(ref text) => {
+            private_xml::import(cx, user, element(text)?, replaces).map_err(full)
+        }
+        Part::Vcard(ref text) if pep::is_on(cx) => {
+            pep::transfer::import_vcard(cx, user, &element(text)?, replaces)
+        }
+        Part::Node(node) if pep::is_on(cx) => pep::transfer::import_node(cx, user, &node, replaces),
+        Part::ArchivePreferences(ref text) => {
+            archive::transfer::import_preferences(cx, user, &element(text)?, replaces).map_err(full)
+        }
+        Part::Waiting(messages) => add_waiting(cx, user, &messages),
+        Part::Room(_) | Part::Vcard(_) | Part::Node(_) => Err(ConfigureError::Unknown),
+    }
+}
+
+fn add_to_room(cx: &mut Effects<'_>, room: BareJid<'_>, part: Part) -> Result<(), ConfigureError> {
+    match (progress(cx, room), part) {
+        (Err(ConfigureError::Unknown), Part::Room(new)) => {
+            muc::transfer::import(cx, room, *new)?;
+            cx.change_state(THIS, |it| {
+                it.0.to_mut().insert(room.to_string(), Progress::default())
+            });
+            Ok(())
+        }
+        (Err(error), _) => Err(error),
+        (Ok(_), Part::Room(_)) => Ok(()),
+        (Ok(_), Part::Vcard(text)) if pep::is_on(cx) => pep::transfer::import_room_vcard(
+            cx,
+            room,
+            &parsed(&text).ok_or(ConfigureError::Unknown)?,
+        ),
+        (Ok(_), _) => Err(ConfigureError::Unknown),
+    }
+}
+
+fn add_waiting(
+    cx: &mut Effects<'_>,
+    user: BareJid<'_>,
+    messages: &[Message],
+) -> Result<(), ConfigureError> {
+    let (mut done, mut seen) = (Ok(()), BTreeSet::new());
+    for message in messages {
+        let stanza = message.stanza();
+        let mut sum = checksum(&(&message.time, &stanza));
+        // Somebody may have sent the same text twice within a second.
+        while !seen.insert(sum) {
+            sum = sum.wrapping_add(1);
+        }
+        if cx
+            .user_state(THIS, user)
+            .is_some_and(|it| it.waiting.contains_key(&sum))
+        {
+            continue;
+        }
+        if !cx.store_imported(user, stanza, message.time) {
+            done = Err(ConfigureError::Full);
+            break;
+        }
+        cx.change_user(THIS, user, |it| it.waiting.insert(sum, ()));
+    }
+    offline::deliver(cx, user);
+    done
+}

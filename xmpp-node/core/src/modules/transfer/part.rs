@@ -1,0 +1,176 @@
+//! What an import or an export consists of, with its bounds and its cost. Has no side effects.
+
+use serde::{Deserialize, Serialize};
+
+use super::{Contact, PepNode, RoomData};
+use crate::jid::BareJid;
+use crate::modules::pep::bookmarks::{self, parsed};
+use crate::modules::roster::OVERHEAD;
+use crate::modules::shared_roster::Membership;
+use crate::modules::store::{Collection, Data, RowId};
+use crate::modules::{archive, blocking, muc, pep, private_xml, roster};
+use crate::router::Router;
+use crate::stanza::{Kind, RoutedStanza};
+use crate::xml::Xml;
+
+/// One thing that a user or a room has. JIDs are normalised, and each text is one element that the framer has checked.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Part<T = String> {
+    /// The room itself.
+    Room(Box<RoomData>),
+    /// Shared roster groups.
+    Groups(Membership),
+    /// Contacts by their bare JIDs.
+    Contacts(Vec<(String, Contact)>),
+    /// Blocked JIDs.
+    Blocked(Vec<String>),
+    /// An element of private storage.
+    Private(String),
+    /// The vCard.
+    Vcard(T),
+    /// A node of PEP.
+    Node(PepNode<T>),
+    /// Offline messages.
+    Waiting(Vec<Message>),
+    /// The element `prefs`.
+    ArchivePreferences(String),
+}
+
+/// A text that is exported.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Text {
+    /// The text itself.
+    Inline(String),
+    /// The row of the store that has it.
+    Stored(Collection, RowId),
+}
+
+/// A message that a server has stored.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Message {
+    /// Its id in an archive.
+    pub id: String,
+    /// When the server has got it, in milliseconds since 1970.
+    pub time: u64,
+    tag_len: u32,
+    text: Data,
+}
+
+/// Counts the elements of a list towards its bounds.
+#[derive(Debug, Default)]
+pub struct Tally {
+    count: usize,
+    bytes: u64,
+}
+
+impl Tally {
+    /// Counts an element if it fits into so many elements and bytes.
+    pub(in crate::modules) fn add(&mut self, bytes: u64, most: (usize, u64)) -> bool {
+        let fits = self.count < most.0 && self.bytes + bytes <= most.1;
+        if fits {
+            (self.count, self.bytes) = (self.count + 1, self.bytes + bytes);
+        }
+        fits
+    }
+}
+
+impl Message {
+    /// A message with its id and its time.
+    #[must_use]
+    pub fn new(id: String, time: u64, stanza: &RoutedStanza) -> Self {
+        Self {
+            id,
+            time,
+            tag_len: stanza.tag_len,
+            text: Data(stanza.bytes.clone()),
+        }
+    }
+
+    /// The message itself.
+    #[must_use]
+    pub fn stanza(&self) -> RoutedStanza {
+        RoutedStanza {
+            kind: Kind::Message,
+            answerable: true,
+            tag_len: self.tag_len,
+            bytes: self.text.0.clone(),
+        }
+    }
+
+    /// About the bytes that it takes in a queue or a store.
+    #[must_use]
+    pub fn size(&self) -> u64 {
+        (self.id.len() + self.text.0.len()) as u64 + 2 * OVERHEAD
+    }
+}
+
+impl RoutedStanza {
+    /// The stanza as an element that declares the namespace of clients, as an export has it.
+    #[must_use]
+    pub fn exported(&self) -> String {
+        self.forwarded(&Xml::default()).into()
+    }
+}
+
+impl Part {
+    /// The bound that it exceeds by itself. [`Tally`] and [`PepNode::item_fault`] check the elements of lists.
+    #[must_use]
+    pub fn fault(&self) -> Option<&'static str> {
+        match self {
+            Self::Room(room) => room.fault(),
+            Self::Private(text) => private_xml::import_fault(&parsed(text)?),
+            Self::Vcard(text) => pep::transfer::vcard_fault(&parsed(text)?),
+            Self::Node(node) => node.fault(),
+            Self::ArchivePreferences(text) => archive::transfer::preferences_fault(&parsed(text)?),
+            Self::Groups(_) | Self::Contacts(_) | Self::Blocked(_) | Self::Waiting(_) => None,
+        }
+    }
+
+    /// The name of the budget that it counts for, about the bytes that it adds to that, and those that it adds to the store. Offline
+    /// messages count for `state_bytes`, of which they may take half.
+    #[must_use]
+    pub fn cost(&self, router: &Router, owner: BareJid<'_>) -> (&'static str, u64, u64) {
+        let entry = |text: &str| text.len() as u64 + OVERHEAD;
+        match self {
+            Self::Room(_) if muc::find_room(router, owner).is_some() => ("muc", 0, 0),
+            Self::Room(room) => ("muc", room.cost(), 0),
+            Self::Groups(it) => (
+                "shared_roster",
+                it.groups.iter().chain([&it.name]).map(|it| entry(it)).sum(),
+                0,
+            ),
+            Self::Contacts(contacts) => {
+                let new = contacts
+                    .iter()
+                    .filter(|(jid, _)| !roster::has_contact(router, owner, jid));
+                ("roster", new.map(|(jid, it)| it.cost(jid)).sum(), 0)
+            }
+            Self::Blocked(jids) => {
+                let new = jids
+                    .iter()
+                    .filter(|jid| !blocking::has_blocked(router, owner.as_str(), jid));
+                ("blocking", new.map(|it| entry(it)).sum(), 0)
+            }
+            // The rooms of a list of bookmarks become items, each with some more text.
+            Self::Private(text) if pep::is_on(router) && text.contains(bookmarks::LEGACY) => {
+                ("pep", 2 * entry(text), 0)
+            }
+            Self::Private(text) => ("private_xml", entry(text) + OVERHEAD, 0),
+            Self::Vcard(text) => (
+                "pep",
+                entry(text).min(2 << 10) + 12 * OVERHEAD,
+                text.len() as u64,
+            ),
+            Self::Node(node) => {
+                let (memory, stored) = node.cost(router, owner);
+                ("pep", memory, stored)
+            }
+            Self::Waiting(messages) => (
+                "state_bytes",
+                messages.iter().map(|it| 2 * it.size()).sum(),
+                0,
+            ),
+            Self::ArchivePreferences(text) => ("archive", 2 * entry(text), 0),
+        }
+    }
+}

@@ -1,0 +1,315 @@
+//! The request `import`. Any member fulfils it.
+//!
+//! A thread checks and converts the records (`records`). Their commands then pass through the log, where the stanzas of this node queue
+//! behind them. So at most [`WINDOW`] bytes are under way, and nothing is proposed while the journal is half full.
+
+mod records;
+mod xml;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::join_all;
+use tokio::task::spawn_blocking;
+use tokio::time::{Instant, sleep};
+use xmpp_core::jid::{BareJid, Jid};
+use xmpp_core::modules::store::{self, Failure, PAGE_ROWS, Query};
+use xmpp_core::modules::transfer::{self, Command, Message, Part, Progress};
+use xmpp_core::modules::{archive, pep};
+use xmpp_core::router::{self, ConfigureError, Level, Router};
+use xmpp_node_api::admin::transfer::{Import, Imported, LeftOut};
+use xmpp_node_api::admin::{AdminError, ErrorCode};
+
+use self::records::{Converter, Service};
+use super::bridges::not_initialized;
+use crate::consensus::ConsensusError;
+use crate::node::Node;
+
+/// The bytes of commands that are proposed together.
+const WINDOW: usize = 128 << 10;
+/// How long a request waits for space in the journal, and how often it looks.
+const JOURNAL_PATIENCE: Duration = Duration::from_secs(30);
+const LOOK: Duration = Duration::from_millis(20);
+
+const OTHER_ROOM: &str = "a room of this name exists here, and was not imported: destroy it (`xmpp room destroy`), and import again";
+
+/// A command, and the index of the record that it comes from.
+type Step = (usize, Command);
+
+/// The commands that are proposed together.
+#[derive(Default)]
+struct Window {
+    commands: Vec<(usize, Kind, router::Command<'static>)>,
+    owners: BTreeSet<Jid>,
+    bytes: usize,
+}
+
+/// What the refusal of a command means.
+#[derive(Clone, Copy)]
+enum Kind {
+    User,
+    Part(&'static str),
+    Archive,
+}
+
+impl Node {
+    pub(super) async fn import(&self, import: Import) -> Result<Imported, AdminError> {
+        let converter = self.converter(&import)?;
+        let dry_run = import.dry_run;
+        let converted = spawn_blocking(move || converter.convert(import.records)).await;
+        let (mut steps, left_out) =
+            converted.map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))?;
+        let users = self.streams.applied.router().lasting_users() as u64;
+        let free_users = u64::from(self.settings.clients.users).saturating_sub(users);
+        let mut done = Imported {
+            left_out,
+            free_users,
+            ..Imported::default()
+        };
+        steps.retain(|step| estimate(&self.streams.applied.router(), step, &mut done));
+        if !dry_run {
+            self.propose(steps, &mut done).await?;
+        }
+        done.left_out.sort_by_key(|it| (it.record, it.item));
+        Ok(done)
+    }
+
+    fn converter(&self, import: &Import) -> Result<Converter, AdminError> {
+        let key = self
+            .streams
+            .sealing
+            .load_full()
+            .ok_or_else(not_initialized)?;
+        if self.streams.applied.router().level() < Level::V0_3 {
+            return Err(self.level_failure(
+                ConsensusError::Refused(ConfigureError::LevelTooLow),
+                Level::V0_3,
+            ));
+        }
+        let owners: BTreeSet<&str> = import.records.iter().map(|it| it.owner.as_str()).collect();
+        let domains: BTreeSet<String> = owners
+            .iter()
+            .filter_map(|it| Some(Jid::parse(it).ok()?.domain().to_owned()))
+            .collect();
+        let router = self.streams.applied.router();
+        let services = domains.into_iter().filter_map(|domain| {
+            let rooms = router
+                .room_service_at(&domain)
+                .map(|it| Service::Rooms(it.policy.defaults.clone()));
+            let service = rooms.or_else(|| router.is_local(&domain).then_some(Service::Users))?;
+            Some((domain, service))
+        });
+        Ok(Converter {
+            services: services.collect(),
+            key: Arc::clone(&key),
+            dry_run: import.dry_run,
+            most_users: self.settings.clients.users,
+            limits: self.streams.limits.framer,
+            has_pep: pep::is_on(&router),
+            archive: archive::settings(&router),
+        })
+    }
+
+    async fn propose(&self, steps: Vec<Step>, done: &mut Imported) -> Result<(), AdminError> {
+        let mut window = Window::default();
+        for (record, mut command) in steps {
+            let (Command::User(owner, _) | Command::Add(owner, _) | Command::Archive(owner, ..)) =
+                &command;
+            let owner = owner.clone();
+            let kind = match &mut command {
+                Command::User(..) => Kind::User,
+                Command::Add(_, part) => Kind::Part(bounds(part)),
+                Command::Archive(_, expected, messages) => {
+                    // What the archive has must be known before its next messages are chosen.
+                    if window.owners.contains(&owner) {
+                        self.flush(std::mem::take(&mut window), done).await?;
+                    }
+                    *expected = self.keep_new(&owner, messages).await?;
+                    if messages.is_empty() {
+                        continue;
+                    }
+                    window.owners.insert(owner);
+                    Kind::Archive
+                }
+            };
+            let command = router::Command::from(command);
+            window.bytes += command.encode().len();
+            window.commands.push((record, kind, command));
+            if window.bytes >= WINDOW {
+                self.flush(std::mem::take(&mut window), done).await?;
+            }
+        }
+        self.flush(window, done).await
+    }
+
+    async fn flush(&self, window: Window, done: &mut Imported) -> Result<(), AdminError> {
+        self.await_journal().await?;
+        let decisions = join_all(
+            window
+                .commands
+                .iter()
+                .map(|(.., command)| self.consensus.configure(command)),
+        )
+        .await;
+        for ((record, kind, _), decision) in window.commands.iter().zip(decisions) {
+            let refusal = match decision {
+                Ok(()) => continue,
+                Err(ConsensusError::Refused(refusal)) => refusal,
+                Err(error) => return Err(self.level_failure(error, Level::V0_3)),
+            };
+            let reason = match (kind, refusal) {
+                (Kind::User, ConfigureError::Exists) => continue,
+                (Kind::User, ConfigureError::Full) => {
+                    "the cluster has as many users as clients.users allows: raise it, and import again"
+                }
+                (Kind::Archive, ConfigureError::Changed | ConfigureError::Full) => {
+                    return Err(again(
+                        "another import writes to the same archive, or the journal is full",
+                    ));
+                }
+                (Kind::Part(bounds), ConfigureError::Full) => bounds,
+                (_, ConfigureError::Exists) => OTHER_ROOM,
+                _ => "its user or room does not exist here",
+            };
+            done.left_out.push(LeftOut {
+                record: *record,
+                item: None,
+                reason: reason.to_owned(),
+            });
+        }
+        Ok(())
+    }
+
+    /// Waits until the journal is half empty. The other half is for the messages of those who chat meanwhile.
+    async fn await_journal(&self) -> Result<(), AdminError> {
+        let end = Instant::now() + JOURNAL_PATIENCE;
+        loop {
+            let budget = store::budget(&self.streams.applied.router());
+            if budget.used < budget.limit / 2 {
+                return Ok(());
+            }
+            if Instant::now() >= end {
+                return Err(again("the stores take no records"));
+            }
+            sleep(LOOK).await;
+        }
+    }
+
+    /// Leaves out the messages that an archive has, and returns the progress at which that holds.
+    async fn keep_new(
+        &self,
+        owner: &Jid,
+        messages: &mut Vec<Message>,
+    ) -> Result<Progress, AdminError> {
+        let (progress, collection, cursor) = {
+            let (router, owner) = (self.streams.applied.router(), owner.entity());
+            let progress = owner.and_then(|it| transfer::progress(&router, it).ok());
+            (
+                progress.unwrap_or_default(),
+                owner.and_then(|it| transfer::archive_of(&router, it)),
+                store::journal(&router).last(),
+            )
+        };
+        let mut seen = BTreeSet::new();
+        messages.retain(|it| seen.insert(it.row_id()));
+        let Some(collection) = collection else {
+            return Ok(progress);
+        };
+        // An id of our own may be that of a message which this very cluster has exported.
+        let doubtful = messages
+            .iter()
+            .filter(|it| it.time <= progress.latest || it.row_id().to_string() == it.id);
+        let doubtful: Vec<_> = doubtful.map(Message::row_id).collect();
+        let mut groups: Vec<&[_]> = doubtful.chunks(PAGE_ROWS as usize).collect();
+        while let Some(ids) = groups.pop() {
+            let query = Query {
+                ids: ids.to_vec(),
+                limit: 1,
+                ..Query::of(collection)
+            };
+            match self.streams.store.query(cursor, query).await {
+                Ok(_) => seen.retain(|it| !ids.contains(it)),
+                Err(Failure::NotFound) if ids.len() > 1 => {
+                    groups.extend(ids.chunks(ids.len().div_ceil(2)))
+                }
+                Err(Failure::NotFound) => {}
+                Err(Failure::Unavailable) => return Err(again("no store answers")),
+            }
+        }
+        messages.retain(|it| seen.contains(&it.row_id()));
+        Ok(progress)
+    }
+}
+
+/// Adds what a command will cost, and returns whether it is to be proposed.
+fn estimate(router: &Router, (record, command): &Step, done: &mut Imported) -> bool {
+    let (Command::User(jid, _) | Command::Add(jid, _) | Command::Archive(jid, ..)) = command;
+    let Some(owner) = BareJid::of(jid.as_str()) else {
+        return false;
+    };
+    let progress = transfer::progress(router, owner);
+    match command {
+        _ if progress == Err(ConfigureError::Exists) => {
+            done.left_out.push(LeftOut {
+                record: *record,
+                item: None,
+                reason: OTHER_ROOM.to_owned(),
+            });
+            return false;
+        }
+        Command::User(..) | Command::Add(_, Part::Room(_))
+            if progress.is_ok() && !transfer::is_untouched(router, owner) =>
+        {
+            done.kept.push(*record)
+        }
+        Command::User(..) => done.new_users += u64::from(progress.is_err()),
+        Command::Add(_, part) => {
+            let (budget, bytes, stored) = part.cost(router, owner);
+            *done.budgets.entry(budget.to_owned()).or_default() += bytes;
+            done.store_bytes += stored;
+        }
+        Command::Archive(.., messages) => {
+            let new = messages.iter().filter(|it| {
+                progress
+                    .ok()
+                    .is_none_or(|progress| it.time > progress.latest)
+            });
+            done.store_bytes += new.map(Message::size).sum::<u64>();
+        }
+    }
+    true
+}
+
+/// Why a part may find no space.
+const fn bounds(part: &Part) -> &'static str {
+    match part {
+        Part::Room(_) => {
+            "there are 10000 rooms, or the budget of muc is used up (`xmpp cluster limits`)"
+        }
+        Part::Groups(_) => {
+            "a shared group has 1000 members, or the budget of shared_roster is used up (`xmpp cluster limits`)"
+        }
+        Part::Contacts(_) => {
+            "not all fit: the roster has 1000 contacts, or the budget of roster is used up (`xmpp cluster limits`)"
+        }
+        Part::Blocked(_) => {
+            "the user blocks 1000 addresses, or the budget of blocking is used up (`xmpp cluster limits`)"
+        }
+        Part::Private(_) => {
+            "private storage has 100 elements or 128 KiB, or the budget of private_xml or pep is used up (`xmpp cluster limits`)"
+        }
+        Part::Vcard(_) | Part::Node(_) => {
+            "not all fit: the user stores as much as it may, or the budget of pep is used up (`xmpp cluster limits`)"
+        }
+        Part::Waiting(_) => {
+            "not all fit: the queue of the user is full, or half of state_bytes is used (`xmpp cluster limits`)"
+        }
+        Part::ArchivePreferences(_) => "the budget of archive is used up (`xmpp cluster limits`)",
+    }
+}
+
+fn again(why: &str) -> AdminError {
+    AdminError::new(ErrorCode::Unavailable, format!("records: {why}"))
+        .with_fix("look at `xmpp store status`, and ask again: nothing is imported twice")
+}

@@ -1,0 +1,446 @@
+//! Turns the records of an import into commands. What cannot be taken is left out with its reason, and costs no other record anything.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
+use xmpp_core::framer::Limits;
+use xmpp_core::jid::Jid;
+use xmpp_core::modules::shared_roster::Membership;
+use xmpp_core::modules::transfer::{
+    Command, Contact, Message, NewUser, Part, PepNode, Progress, RoomData, Tally,
+};
+use xmpp_core::modules::{archive, muc};
+use xmpp_core::scram::{Credentials, DEFAULT_ITERATIONS, Hash, Keys};
+use xmpp_core::stanza::Kind;
+use xmpp_node_api::admin::transfer::{self as api, LeftOut, Record, RecordData};
+use xmpp_node_api::time::Timestamp;
+
+use super::super::rooms::changes;
+use super::{Step, WINDOW, xml};
+use crate::passwords;
+use crate::sealing::{self, SealingKey};
+
+const DAY: u64 = 86_400_000;
+/// The longest id of an archived message, in bytes.
+const ID_BYTES: usize = 256;
+
+/// What is at a domain.
+pub(super) enum Service {
+    Users,
+    /// Rooms with these default settings.
+    Rooms(muc::RoomSettings),
+}
+
+/// All that the conversion needs to know of the cluster.
+pub(super) struct Converter {
+    pub(super) services: BTreeMap<String, Service>,
+    pub(super) key: Arc<SealingKey>,
+    pub(super) dry_run: bool,
+    pub(super) most_users: u32,
+    pub(super) limits: Limits,
+    pub(super) has_pep: bool,
+    pub(super) archive: archive::Settings,
+}
+
+/// Notes what is left out of one record.
+struct Omissions<'a> {
+    record: usize,
+    all: &'a mut Vec<LeftOut>,
+}
+
+impl Omissions<'_> {
+    fn note(&mut self, item: Option<usize>, reason: String) {
+        self.all.push(LeftOut {
+            record: self.record,
+            item,
+            reason,
+        });
+    }
+
+    /// The elements of a list that can be converted.
+    fn convert<T, U>(
+        &mut self,
+        list: Vec<T>,
+        mut convert: impl FnMut(T) -> Result<U, String>,
+    ) -> Vec<U> {
+        let all = list.into_iter().enumerate();
+        all.filter_map(|(at, it)| {
+            convert(it)
+                .map_err(|reason| self.note(Some(at), reason))
+                .ok()
+        })
+        .collect()
+    }
+
+    /// The normalised form of an address that is no element of the record's list, such as that of a member.
+    fn address(&mut self, text: &str, what: &str) -> Option<Jid> {
+        Jid::parse(text)
+            .map_err(|_| {
+                self.note(
+                    None,
+                    format!("only {what} is left out, whose address is not valid (RFC 7622)"),
+                )
+            })
+            .ok()
+    }
+}
+
+impl Converter {
+    pub(super) fn convert(&self, records: Vec<Record>) -> (Vec<Step>, Vec<LeftOut>) {
+        let (mut steps, mut all) = (Vec::new(), Vec::new());
+        for (index, record) in records.into_iter().enumerate() {
+            let mut omissions = Omissions {
+                record: index,
+                all: &mut all,
+            };
+            match self.commands(record, &mut omissions) {
+                Ok(commands) => steps.extend(commands.into_iter().map(|it| (index, it))),
+                Err(reason) => {
+                    all.retain(|it| it.record != index);
+                    all.push(LeftOut {
+                        record: index,
+                        item: None,
+                        reason,
+                    });
+                }
+            }
+        }
+        (steps, all)
+    }
+
+    fn commands(
+        &self,
+        Record { owner, data }: Record,
+        omissions: &mut Omissions<'_>,
+    ) -> Result<Vec<Command>, String> {
+        let owner = xml::jid(&owner)?;
+        if owner.local().is_none() || !owner.is_bare() {
+            return Err("its owner is not the bare address of a user or a room".to_owned());
+        }
+        let domain = owner.domain();
+        let service = self.services.get(domain).ok_or_else(|| {
+            format!("the cluster does not serve {domain}: `xmpp domain add` adds a domain of users, and `xmpp room service add` one of rooms")
+        })?;
+        let off = |what: &str| {
+            Err(format!(
+                "{what} switched off here: `xmpp chat enable`, and import again"
+            ))
+        };
+        let part = match (data, service) {
+            (RecordData::Vcard(_) | RecordData::Node(_), _) if !self.has_pep => {
+                return off("PEP and vCards are");
+            }
+            (RecordData::Archive(_), _) if !self.archive.is_on => return off("the archive is"),
+            (RecordData::Archive(messages), _) => {
+                let is_room = matches!(service, Service::Rooms(_));
+                let messages = omissions.convert(messages, |it| self.archived(&owner, is_room, it));
+                return Ok(chunks(messages)
+                    .map(|it| Command::Archive(owner.clone(), Progress::default(), it))
+                    .collect());
+            }
+            (RecordData::Vcard(text), _) => Part::Vcard(xml::checked(&text, self.limits)?),
+            (RecordData::Room(room), Service::Rooms(defaults)) => {
+                Part::Room(self::room(&room, defaults, omissions)?.into())
+            }
+            (RecordData::Room(_), Service::Users) => {
+                return Err(format!("{domain} has users here, and no rooms"));
+            }
+            (_, Service::Rooms(_)) => return Err(format!("{domain} has rooms here, and no users")),
+            (RecordData::User(user), _) => return self.user(owner, user, omissions),
+            (RecordData::Contacts(contacts), _) => {
+                let mut tally = Tally::default();
+                Part::Contacts(
+                    omissions.convert(contacts, |it| self.contact(&owner, it, &mut tally)),
+                )
+            }
+            (RecordData::Blocked(jids), _) => {
+                let mut tally = Tally::default();
+                Part::Blocked(omissions.convert(jids, |jid| match xml::jid(&jid)? {
+                    jid if jid == owner => Err("a user cannot block itself".to_owned()),
+                    jid => Ok(tally.blocked(jid.as_str()).map(|()| jid.to_string())?),
+                }))
+            }
+            (RecordData::Private(text), _) => Part::Private(xml::checked(&text, self.limits)?),
+            (RecordData::ArchivePreferences(text), _) => {
+                Part::ArchivePreferences(xml::checked(&text, self.limits)?)
+            }
+            (RecordData::Node(node), _) => Part::Node(self.node(node, omissions)?),
+            (RecordData::Waiting(messages), _) => {
+                let messages = omissions.convert(messages, |it| self.waiting(&owner, it));
+                return Ok(chunks(messages)
+                    .map(|it| Command::Add(owner.clone(), Part::Waiting(it)))
+                    .collect());
+            }
+        };
+        part.fault().map_or(Ok(()), Err)?;
+        Ok(vec![Command::Add(owner, part)])
+    }
+
+    fn user(
+        &self,
+        owner: Jid,
+        user: api::UserData,
+        omissions: &mut Omissions<'_>,
+    ) -> Result<Vec<Command>, String> {
+        let credentials = self.credentials(&user).unwrap_or_else(|reason| {
+            omissions.note(
+                None,
+                format!("only the password is left out, so give the user a new one: {reason}"),
+            );
+            None
+        });
+        let sealed = credentials
+            .as_ref()
+            .map(|it| self.key.seal(owner.as_str(), &it.encode()));
+        let new = NewUser {
+            sealed: sealed
+                .transpose()
+                .map_err(|error| error.to_string())?
+                .unwrap_or_default(),
+            lacks: credentials.and_then(|it| Hash::ALL.into_iter().find(|hash| !it.has(*hash))),
+            is_disabled: user.disabled,
+            most: self.most_users,
+        };
+        let membership = Membership::new(&user.display_name, user.groups);
+        let membership = membership.map_err(|reason| {
+            omissions.note(
+                None,
+                format!("only the shared groups are left out: {reason}"),
+            )
+        });
+        let groups = membership
+            .ok()
+            .filter(|it| *it != Membership::default())
+            .map(|it| Command::Add(owner.clone(), Part::Groups(it)));
+        Ok([Command::User(owner, new.into())]
+            .into_iter()
+            .chain(groups)
+            .collect())
+    }
+
+    fn credentials(&self, user: &api::UserData) -> Result<Option<Credentials>, &'static str> {
+        let keys = |hash, keys: &Option<api::ScramKeys>| {
+            let decode = |text: &str| {
+                BASE64_STANDARD
+                    .decode(text)
+                    .map_err(|_| "a salt or a key of SCRAM is not Base64")
+            };
+            let read = |it: &api::ScramKeys| {
+                Keys::imported(
+                    hash,
+                    decode(&it.salt)?,
+                    it.iterations,
+                    [
+                        decode(it.stored_key.expose())?,
+                        decode(it.server_key.expose())?,
+                    ],
+                )
+            };
+            keys.as_ref().map(read).transpose()
+        };
+        match (
+            keys(Hash::Sha1, &user.scram_sha_1)?,
+            keys(Hash::Sha256, &user.scram_sha_256)?,
+            &user.password,
+        ) {
+            (None, None, None) => Ok(None),
+            (None, None, Some(password)) => {
+                let prepared = passwords::prepared(password.expose()).filter(|it| !it.is_empty());
+                let prepared = prepared
+                    .ok_or("it is empty, or has characters that no password may have (RFC 4013)")?;
+                let salt = || sealing::random().map_err(|_| "the system gave no random numbers");
+                let salts = [salt()?, salt()?];
+                Ok((!self.dry_run)
+                    .then(|| Credentials::derive(&prepared, &salts, DEFAULT_ITERATIONS)))
+            }
+            (sha1, sha256, _) => Ok(Some(Credentials::imported(sha1, sha256))),
+        }
+    }
+
+    fn contact(
+        &self,
+        owner: &Jid,
+        given: api::Contact,
+        tally: &mut Tally,
+    ) -> Result<(String, Contact), String> {
+        let jid = xml::jid(&given.jid)?.bare();
+        if jid == *owner {
+            return Err("a user cannot be its own contact".to_owned());
+        }
+        given
+            .groups
+            .iter()
+            .chain([&given.name])
+            .try_for_each(|it| xml::text(it))?;
+        let mut contact = Contact::default();
+        for group in given.groups {
+            if !group.is_empty() && !contact.groups.contains(&group) {
+                contact.groups.push(group);
+            }
+        }
+        (contact.name, contact.listed, contact.to, contact.from) =
+            (given.name, !given.unlisted, given.to, given.from);
+        contact.pending_out = given.pending_out && !given.to;
+        contact.pending_in = (given.pending_in || given.unlisted) && !given.from;
+        contact.approved = given.approved && !given.from;
+        // Without its text, a request is still shown.
+        let request = given
+            .request
+            .filter(|_| contact.pending_in)
+            .and_then(|it| xml::stanza(&it, Kind::Presence, owner.domain(), self.limits).ok());
+        if let Some(mut request) =
+            request.filter(|it| it.stanza_type().as_deref() == Some("subscribe"))
+        {
+            (request.from, request.to) = (Some(jid.clone()), Some(owner.clone()));
+            contact.keep_request(&request.to_routed());
+        }
+        tally.contact(jid.as_str(), &contact)?;
+        Ok((jid.to_string(), contact))
+    }
+
+    fn node(&self, given: api::PepNode, omissions: &mut Omissions<'_>) -> Result<PepNode, String> {
+        given
+            .config
+            .values()
+            .flatten()
+            .chain([&given.name])
+            .try_for_each(|it| xml::text(it))?;
+        let mut node = PepNode {
+            name: given.name,
+            config: given.config,
+            ..PepNode::default()
+        };
+        if given.items.len() > 1
+            && node
+                .config
+                .get("pubsub#max_items")
+                .is_none_or(Vec::is_empty)
+        {
+            node.config
+                .insert("pubsub#max_items".to_owned(), vec!["max".to_owned()]);
+        }
+        for (jids, is_member) in [(given.members, true), (given.outcasts, false)] {
+            let jids = jids
+                .iter()
+                .filter_map(|it| omissions.address(it, "an affiliation"));
+            node.affiliations
+                .extend(jids.map(|it| (it.bare_str().to_owned(), is_member)));
+        }
+        node.subscribers = given
+            .subscribers
+            .iter()
+            .filter_map(|it| Some(omissions.address(it, "a subscription")?.to_string()))
+            .collect();
+        omissions.convert(given.items, |item| {
+            xml::text(&item.id)?;
+            let payload = xml::checked(&item.payload, self.limits)?;
+            node.item_fault(&item.id, &payload).map_or(Ok(()), Err)?;
+            node.items.push((item.id, payload));
+            Ok(())
+        });
+        Ok(node)
+    }
+
+    fn waiting(&self, owner: &Jid, given: api::Message) -> Result<Message, String> {
+        // It keeps the id of the archive, by which a client that finds it there too shows it once.
+        let ids_of = if self.archive.is_on {
+            ""
+        } else {
+            owner.domain()
+        };
+        let mut stanza = xml::stanza(&given.stanza, Kind::Message, ids_of, self.limits)?;
+        stanza.from.get_or_insert_with(|| owner.clone());
+        stanza.to = Some(owner.clone());
+        Ok(Message::new(
+            String::new(),
+            given.time.unix_ms(),
+            &stanza.to_routed(),
+        ))
+    }
+
+    fn archived(&self, owner: &Jid, is_room: bool, given: api::Message) -> Result<Message, String> {
+        let (time, now) = (given.time.unix_ms(), Timestamp::now().unix_ms());
+        if time > now {
+            return Err("its time is in the future: check the clocks, and import again".to_owned());
+        }
+        if self
+            .archive
+            .days
+            .is_some_and(|days| time + u64::from(days) * DAY < now)
+        {
+            return Err("it is older than the days for which the archive keeps messages (`xmpp chat status`)".to_owned());
+        }
+        if !(1..=ID_BYTES).contains(&given.id.len()) {
+            return Err("its id must have 1 to 256 bytes".to_owned());
+        }
+        xml::text(&given.id)?;
+        let mut stanza = xml::stanza(&given.stanza, Kind::Message, owner.domain(), self.limits)?;
+        let from = stanza.from.get_or_insert_with(|| owner.clone());
+        if is_room && from.bare_str() != owner.as_str() {
+            return Err("it is not from an occupant of its room".to_owned());
+        }
+        stanza.to = if is_room {
+            None
+        } else {
+            stanza.to.or_else(|| Some(owner.clone()))
+        };
+        Ok(Message::new(given.id, time, &stanza.to_routed()))
+    }
+}
+
+fn room(
+    given: &api::RoomData,
+    defaults: &muc::RoomSettings,
+    omissions: &mut Omissions<'_>,
+) -> Result<RoomData, String> {
+    given
+        .settings
+        .fault()
+        .map_or(Ok(()), |fault| Err(fault.to_string()))?;
+    xml::text(&given.subject)?;
+    let nick = |text: &str| Some(Jid::resourcepart(text).ok()?.into_owned());
+    let mut room = RoomData {
+        settings: muc::RoomSettings {
+            persistent: true,
+            ..changes::changed(defaults.clone(), &given.settings)
+        },
+        subject: given.subject.clone(),
+        subject_by: nick(&given.subject_by).unwrap_or_default(),
+        ..RoomData::default()
+    };
+    for (jid, affiliation) in &given.affiliations {
+        let jid = omissions.address(jid, "an affiliation");
+        room.affiliations
+            .extend(jid.map(|it| (it.bare_str().to_owned(), changes::affiliation(*affiliation))));
+    }
+    for (jid, text) in &given.nicks {
+        match Jid::parse(jid)
+            .ok()
+            .filter(|it| room.affiliations.get(it.bare_str()) >= Some(&muc::Affiliation::Member))
+            .zip(nick(text))
+        {
+            Some((jid, nick)) => drop(room.nicks.insert(jid.bare_str().to_owned(), nick)),
+            None => omissions.note(
+                None,
+                "only a reserved nick is left out, which is not valid or belongs to no member"
+                    .to_owned(),
+            ),
+        }
+    }
+    Ok(room)
+}
+
+/// Cuts messages into lists that each fill about one window.
+fn chunks(messages: Vec<Message>) -> impl Iterator<Item = Vec<Message>> {
+    let mut rest = messages.into_iter().peekable();
+    std::iter::from_fn(move || {
+        let (mut chunk, mut bytes) = (Vec::new(), 0);
+        while let Some(message) = rest.next_if(|_| bytes < WINDOW as u64) {
+            bytes += message.size();
+            chunk.push(message);
+        }
+        Some(chunk).filter(|it| !it.is_empty())
+    })
+}
