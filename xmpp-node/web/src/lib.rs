@@ -32,6 +32,6 @@ pub mod site;
 mod throttle;
 
 pub use self::certificate::{CameFrom, Certificate, CertificateFiles};
-pub use self::passwords::Passwords;
+pub use self::passwords::{Passwords, Role};
 pub use self::sessions::{LIFETIME, MAX_SESSIONS, Visitor};
 pub use self::site::{About, Counts, Site, serve};

@@ -1,5 +1,5 @@
 //! The password file of the web pages. Each user has a line `name:$pbkdf2-sha256$i=600000$<salt>$<hash>`, with salt and
-//! hash in base64 without padding.
+//! hash in base64 without padding. The line of an administrator ends with `:admin`; no line of release 0.2.0 does.
 //!
 //! The file is reloaded when it changes, so a new password is valid at once and ends the sessions of the old one. At
 //! most 64 KiB and 100 users are read. Invalid lines are logged and skipped.
@@ -29,10 +29,21 @@ pub struct Passwords {
     turn: Semaphore,
 }
 
+/// What a user may do on the pages of a node. The page of a bridge makes no difference.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Role {
+    /// May see the pages, but gets no secret and changes nothing in the cluster.
+    ReadOnly,
+    /// May also change users, rooms and domains, and download a backup.
+    Admin,
+}
+
 /// A user with the hash of the password.
 #[derive(Clone, PartialEq, Eq)]
 struct Entry {
     name: String,
+    role: Role,
     iterations: NonZeroU32,
     salt: Vec<u8>,
     hash: Vec<u8>,
@@ -52,6 +63,10 @@ pub(crate) struct Proof(Entry);
 impl Proof {
     pub(crate) fn name(&self) -> &str {
         &self.0.name
+    }
+
+    pub(crate) const fn role(&self) -> Role {
+        self.0.role
     }
 }
 
@@ -89,6 +104,7 @@ impl Passwords {
         let known = entry.is_some();
         let entry = entry.unwrap_or_else(|| Entry {
             name: String::new(),
+            role: Role::ReadOnly,
             iterations: ITERATIONS,
             salt: vec![0; SALT_BYTES],
             hash: vec![0; HASH_BYTES],
@@ -151,7 +167,8 @@ fn load(path: &Path) -> Vec<Entry> {
     entries
 }
 
-/// Sets the password of a user in the file at `path`, which is created with mode 0600 or replaced atomically.
+/// Sets the password of a user in the file at `path`, which is created with mode 0600 or replaced atomically. A new
+/// user is read-only, and an existing one keeps its role.
 ///
 /// # Errors
 /// [`PasswordError`]
@@ -168,8 +185,38 @@ pub fn set(path: &Path, name: &str, password: &str) -> Result<(), PasswordError>
         .map_err(|_| PasswordError::Random)?;
     pbkdf2::derive(ALGORITHM, ITERATIONS, &salt, password.as_bytes(), &mut hash);
     let (salt, hash) = (BASE64.encode(salt), BASE64.encode(hash));
-    let line = format!("{name}:{SCHEME}{ITERATIONS}${salt}${hash}\n");
-    rewrite(path, name, &line)
+    let is_admin = path.exists() && list(path)?.contains(&(name.to_owned(), Role::Admin));
+    let role = if is_admin { ADMIN } else { "" };
+    rewrite(
+        path,
+        name,
+        &format!("{name}:{SCHEME}{ITERATIONS}${salt}${hash}{role}\n"),
+    )
+}
+
+/// Gives a user a role, and returns whether the user exists. Another role ends the user's sessions.
+///
+/// # Errors
+/// [`PasswordError`]
+pub fn set_role(path: &Path, name: &str, role: Role) -> Result<bool, PasswordError> {
+    let text = text(path).map_err(PasswordError::File)?;
+    let found = lines(&text).find(|(_, line)| is_of(line, name) && Entry::parse(line).is_some());
+    let Some((_, line)) = found else {
+        return Ok(false);
+    };
+    let line = line.strip_suffix(ADMIN).unwrap_or(line);
+    let role = if role == Role::Admin { ADMIN } else { "" };
+    rewrite(path, name, &format!("{line}{role}\n")).map(|()| true)
+}
+
+/// The users in the file, with their roles.
+///
+/// # Errors
+/// [`PasswordError::File`]
+pub fn list(path: &Path) -> Result<Vec<(String, Role)>, PasswordError> {
+    let text = text(path).map_err(PasswordError::File)?;
+    let entries = lines(&text).filter_map(|(_, line)| Entry::parse(line));
+    Ok(entries.map(|it| (it.name, it.role)).collect())
 }
 
 /// Removes a user from the file, and returns whether the user existed.
@@ -283,6 +330,10 @@ fn is_name(name: &str) -> bool {
 
 impl Entry {
     fn parse(line: &str) -> Option<Self> {
+        let (line, role) = match line.strip_suffix(ADMIN) {
+            Some(line) => (line, Role::Admin),
+            None => (line, Role::ReadOnly),
+        };
         let (name, rest) = line.split_once(':')?;
         let mut parts = rest.strip_prefix(SCHEME)?.split('$');
         let (iterations, salt, hash) = (parts.next()?, parts.next()?, parts.next()?);
@@ -295,6 +346,7 @@ impl Entry {
             && hash.len() == HASH_BYTES;
         good.then(|| Self {
             name: name.to_owned(),
+            role,
             iterations,
             salt,
             hash,
@@ -302,6 +354,7 @@ impl Entry {
     }
 }
 
+const ADMIN: &str = ":admin";
 const SCHEME: &str = "$pbkdf2-sha256$i=";
 const ALGORITHM: pbkdf2::Algorithm = pbkdf2::PBKDF2_HMAC_SHA256;
 /// One comparison takes a processor about a tenth of a second, which slows down guessing with a stolen file.
@@ -368,6 +421,37 @@ mod tests {
         file.set_modified(std::time::UNIX_EPOCH).expect("set");
         assert!(!passwords.holds(&proof));
         assert!(remove(&path, "ann").expect("written") && !remove(&path, "ann").expect("read"));
+    }
+
+    #[test]
+    fn only_set_role_makes_an_administrator() {
+        let place = tempfile::tempdir().expect("a directory");
+        let path = place.path().join("passwords");
+        let (salt, hash) = (
+            BASE64.encode([0; SALT_BYTES]),
+            BASE64.encode([0; HASH_BYTES]),
+        );
+        let released = format!("admin:{SCHEME}600000${salt}${hash}\n");
+        std::fs::write(&path, &released).expect("written");
+        let roles = || {
+            list(&path)
+                .expect("readable")
+                .into_iter()
+                .map(|(_, role)| role)
+                .collect::<Vec<_>>()
+        };
+        assert_eq!(roles(), [Role::ReadOnly]);
+        assert!(!set_role(&path, "ann", Role::Admin).expect("readable"));
+        for _ in 0..2 {
+            assert!(set_role(&path, "admin", Role::Admin).expect("written"));
+        }
+        assert_eq!(roles(), [Role::Admin]);
+        set_role(&path, "admin", Role::ReadOnly).expect("written");
+        assert_eq!(std::fs::read_to_string(&path).expect("readable"), released);
+        set_role(&path, "admin", Role::Admin).expect("written");
+        set(&path, "admin", "another horse").expect("written");
+        set(&path, "ann", "correct horse").expect("written");
+        assert_eq!(roles(), [Role::Admin, Role::ReadOnly]);
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! The sessions of logged-in users. Each has a random token in a cookie, of which only the digest is kept.
 //!
-//! A session ends after 12 hours, by logging out, when the password changes, or with the process. There are at most 64;
+//! A session ends after 12 hours, by logging out, when the password or the role changes, or with the process. There are at most 64;
 //! a new one replaces the one that would end first.
 
 use std::collections::HashMap;
@@ -13,7 +13,7 @@ use ring::digest::{SHA256, digest};
 use ring::rand::{SecureRandom as _, SystemRandom};
 use subtle::ConstantTimeEq as _;
 
-use crate::passwords::{Passwords, Proof};
+use crate::passwords::{Passwords, Proof, Role};
 
 /// The sessions.
 #[derive(Debug, Default)]
@@ -32,6 +32,7 @@ struct Session {
 #[derive(Clone, Debug)]
 pub struct Visitor {
     name: String,
+    role: Role,
     csrf: String,
     key: [u8; 32],
 }
@@ -41,6 +42,12 @@ impl Visitor {
     #[must_use]
     pub fn name(&self) -> &str {
         &self.name
+    }
+
+    /// What the user may do.
+    #[must_use]
+    pub const fn role(&self) -> Role {
+        self.role
     }
 
     /// The token that each form of the visitor has in its field `csrf`.
@@ -108,6 +115,7 @@ impl Sessions {
         }
         Some(Visitor {
             name: session.proof.name().to_owned(),
+            role: session.proof.role(),
             csrf: session.csrf,
             key,
         })
