@@ -5,7 +5,8 @@
 //!
 //! Every process that can open the socket (mode 0600) may use the whole API. With TLS, the caller
 //! needs a certificate of the internal CA with a role. The certificate of a node allows only
-//! requests that change nothing and show no secret.
+//! requests that change nothing and show no secret. So does a read-only account of the web pages, which make the same requests.
+//! Each change is logged with its caller and its object (`audit`).
 //!
 //! Connections, times and sizes are bounded, see [`http`].
 //!
@@ -16,7 +17,8 @@
 //! | `GET /v1/status` | the status, for `curl` |
 //! | `GET /livez`, `/readyz`, `/metrics` | health and metrics, only on the metrics port ([`health`]) |
 
-mod backup;
+mod audit;
+pub(crate) mod backup;
 pub mod health;
 pub mod http;
 pub mod listen;
@@ -37,6 +39,7 @@ use tokio_util::sync::CancellationToken;
 use xmpp_node_api::admin::{AdminError, Request, Response};
 
 use self::http::{Caller, Plain};
+pub(crate) use self::routes::fulfil;
 pub use self::routes::parse;
 use crate::tls::Tls;
 use crate::workers::OnWorkers;

@@ -16,8 +16,11 @@ mod error;
 mod invitation;
 mod jitsi;
 mod rooms;
+mod search;
+mod storage;
 mod survivors;
 pub mod transfer;
+mod users;
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -40,8 +43,11 @@ pub use self::rooms::{
     Affiliation, AffiliationName, Affiliations, Occupant, RoleName, Room, RoomDetails,
     RoomSettings, Rooms,
 };
+pub use self::search::{DEFAULT_PAGE, MAX_PAGE, Only, RoomPage, Search, UserPage};
+pub use self::storage::{FileUsage, Storage};
 pub use self::survivors::{Place, Survivor, Survivors};
 use self::transfer::{Exported, Import, Imported};
+pub use self::users::{Device, DisabledBy, UserDetails};
 use crate::address::HostPort;
 use crate::dns_name;
 use crate::status::{NodeId, NodeStatus};
@@ -192,6 +198,41 @@ pub enum Request {
     },
     /// Lists the users. Answers [`Response::Users`].
     ListUsers {},
+    /// Searches for users. Answers [`Response::UserPage`].
+    FindUsers(Search),
+    /// Shows a user, with its state and its devices. Answers [`Response::User`].
+    ShowUser {
+        /// Name of the user.
+        name: String,
+    },
+    /// Changes the display name and the shared groups of a user, wholly or not at all. Answers [`Response::Done`].
+    SetUser {
+        /// Name of the user.
+        name: String,
+        /// The name under which the members of its groups see it, or an empty text for none. By default it stays.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        display_name: Option<String>,
+        /// All its groups, at most 16. By default they stay.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        groups: Option<Vec<String>>,
+    },
+    /// Ends the sessions of a user and refuses its log-ins. It keeps all that it has. Answers [`Response::Done`].
+    DisableUser {
+        /// Name of the user.
+        name: String,
+    },
+    /// Lets a disabled user log in again. Answers [`Response::Done`].
+    EnableUser {
+        /// Name of the user.
+        name: String,
+    },
+    /// Ends one session of a user. Its client may log in again. Answers [`Response::Done`], also if there is no such session.
+    EndSession {
+        /// Name of the user.
+        name: String,
+        /// The resource of the session.
+        resource: String,
+    },
     /// Offers chat rooms from now on, or changes who may do what in them. Answers [`Response::Done`]. If there are rooms at
     /// another domain, these end.
     ServeRooms {
@@ -209,6 +250,8 @@ pub enum Request {
     StopRooms {},
     /// Lists the chat rooms. Answers [`Response::Rooms`].
     ListRooms {},
+    /// Searches for chat rooms. Answers [`Response::RoomPage`].
+    FindRooms(Search),
     /// Shows a chat room, with those who are in it. Answers [`Response::Room`].
     ShowRoom {
         /// Name of the room: the whole address, or in the default service the part before `@`.
@@ -287,6 +330,8 @@ pub enum Request {
     SetChat(Box<Chat>),
     /// Shows the services for chat, without secrets. Answers [`Response::Chat`].
     ShowChat {},
+    /// Shows how much the cluster stores. Answers [`Response::Storage`].
+    ShowStorage {},
     /// Moves the store to a database while the cluster runs, or starts it there. Answers [`Response::Done`] once the database is
     /// checked; the status shows the progress. Naming the present database ends a move, and replaces its password and CA.
     MoveStore {
@@ -358,9 +403,16 @@ names! {
     PutUser = "put_user",
     RemoveUser = "remove_user",
     ListUsers = "list_users",
+    FindUsers = "find_users",
+    ShowUser = "show_user",
+    SetUser = "set_user",
+    DisableUser = "disable_user",
+    EnableUser = "enable_user",
+    EndSession = "end_session",
     ServeRooms = "serve_rooms",
     StopRooms = "stop_rooms",
     ListRooms = "list_rooms",
+    FindRooms = "find_rooms",
     ShowRoom = "show_room",
     CreateRoom = "create_room",
     SetRoom = "set_room",
@@ -379,6 +431,7 @@ names! {
     ShowJitsi = "show_jitsi",
     SetChat = "set_chat",
     ShowChat = "show_chat",
+    ShowStorage = "show_storage",
     MoveStore = "move_store",
     AcceptStoreGap = "accept_store_gap",
     Import = "import",
@@ -399,7 +452,11 @@ impl Request {
                 | Self::MayRestart { .. }
                 | Self::ListBridges { reveal: false }
                 | Self::ListUsers {}
+                | Self::FindUsers(_)
+                | Self::ShowUser { .. }
                 | Self::ListRooms {}
+                | Self::FindRooms(_)
+                | Self::ShowStorage {}
                 | Self::ShowRoom { .. }
                 | Self::ShowLimits {}
                 | Self::ShowContacts {}
@@ -428,6 +485,10 @@ impl Request {
             }
             Self::ListBridges { .. } => Vec::deserialize(answer).map(Response::Bridges),
             Self::ListUsers {} => Vec::deserialize(answer).map(Response::Users),
+            Self::FindUsers(_) => UserPage::deserialize(answer).map(Response::UserPage),
+            Self::ShowUser { .. } => Box::deserialize(answer).map(Response::User),
+            Self::FindRooms(_) => RoomPage::deserialize(answer).map(Response::RoomPage),
+            Self::ShowStorage {} => Box::deserialize(answer).map(Response::Storage),
             Self::ListRooms {} => Rooms::deserialize(answer).map(Response::Rooms),
             Self::ShowRoom { .. } => RoomDetails::deserialize(answer).map(Response::Room),
             Self::ShowLimits {} | Self::SetLimits(_) => {
@@ -460,6 +521,10 @@ impl Request {
             | Self::RemoveBridge { .. }
             | Self::PutUser { .. }
             | Self::RemoveUser { .. }
+            | Self::SetUser { .. }
+            | Self::DisableUser { .. }
+            | Self::EnableUser { .. }
+            | Self::EndSession { .. }
             | Self::ServeRooms { .. }
             | Self::StopRooms {}
             | Self::CreateRoom { .. }
@@ -508,6 +573,14 @@ pub enum Response {
     Bridges(Vec<Bridge>),
     /// All users, sorted by name.
     Users(Vec<User>),
+    /// A page of users.
+    UserPage(UserPage),
+    /// One user.
+    User(Box<UserDetails>),
+    /// A page of chat rooms.
+    RoomPage(RoomPage),
+    /// The storage in use.
+    Storage(Box<Storage>),
     /// All chat rooms.
     Rooms(Rooms),
     /// One chat room.

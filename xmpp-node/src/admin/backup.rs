@@ -21,10 +21,11 @@ use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Response};
+use xmpp_web::Role;
 
-use super::Control;
 use super::http::Caller;
-use super::routes::answer;
+use super::routes::{answer, forbidden};
+use super::{Control, WriteBackup};
 
 const PIECE_BYTES: usize = 64 * 1024;
 /// Pieces that wait for the network, or for the disk.
@@ -38,14 +39,29 @@ pub(super) async fn backup(
     State(control): State<Arc<dyn Control>>,
     Extension(caller): Extension<Caller>,
 ) -> HttpResponse {
-    if let Err(refusal) = permitted("backup", &caller) {
-        return answer(Err(refusal));
+    let kind = [
+        (header::CONTENT_TYPE, "application/octet-stream"),
+        (header::CACHE_CONTROL, "no-store"),
+    ];
+    match begin(&*control, &caller).await {
+        Ok(write) => (kind, body(write)).into_response(),
+        Err(error) => answer(Err(error)),
     }
-    let write = match control.backup().await {
-        Ok(write) => write,
-        Err(error) => return answer(Err(error)),
-    };
+}
+
+/// Makes a backup, if the caller may have one.
+pub(crate) async fn begin(
+    control: &dyn Control,
+    caller: &Caller,
+) -> Result<WriteBackup, AdminError> {
+    permitted("backup", caller)?;
+    let write = control.backup().await?;
     tracing::info!(%caller, "a backup is being made");
+    Ok(write)
+}
+
+/// The body into which a backup is written, on a thread of its own.
+pub(crate) fn body(write: WriteBackup) -> Body {
     let (sender, pieces) = mpsc::channel(PIECES);
     let runtime = Handle::current();
     tokio::task::spawn_blocking(move || {
@@ -62,11 +78,7 @@ pub(super) async fn backup(
     let pieces = futures::stream::unfold(pieces, |mut pieces: mpsc::Receiver<Piece>| async move {
         Some((pieces.recv().await?, pieces))
     });
-    let kind = [
-        (header::CONTENT_TYPE, "application/octet-stream"),
-        (header::CACHE_CONTROL, "no-store"),
-    ];
-    (kind, Body::from_stream(pieces)).into_response()
+    Body::from_stream(pieces)
 }
 
 /// The options of a restore request.
@@ -128,17 +140,19 @@ pub(super) async fn restore(
 fn permitted(name: &str, caller: &Caller) -> Result<(), AdminError> {
     let may = match caller {
         Caller::Peer(peer) => peer.role.may_back_up(),
+        Caller::Web(_, role) => *role == Role::Admin,
         Caller::Socket => true,
         Caller::Anyone => false,
     };
-    match may {
-        true => Ok(()),
-        false => Err(AdminError::new(
-            ErrorCode::Forbidden,
-            format!("{caller} may not ask for {name}"),
-        )
-        .with_fix("use a certificate of the role admin, operator or backup")),
+    if may {
+        return Ok(());
     }
+    tracing::info!(request = name, %caller, code = ?ErrorCode::Forbidden, "admin request refused");
+    Err(forbidden(
+        caller,
+        name,
+        "use a certificate of the role admin, operator or backup",
+    ))
 }
 
 /// Writes into the body of an answer, from a thread that may wait.

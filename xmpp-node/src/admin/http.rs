@@ -19,6 +19,7 @@ use axum::serve::Listener;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
+use xmpp_web::Role;
 pub(super) use xmpp_web::server::Plain;
 use xmpp_web::server::{self, Welcome};
 pub use xmpp_web::server::{HANDSHAKE_TIMEOUT, HEADER_TIMEOUT, STOP_TIMEOUT};
@@ -44,6 +45,8 @@ pub enum Caller {
     Socket,
     /// The holder of this certificate.
     Peer(PeerIdentity),
+    /// Somebody who has logged in to the web pages with this name.
+    Web(String, Role),
     /// Anyone, on the metrics port.
     Anyone,
 }
@@ -53,6 +56,7 @@ impl fmt::Display for Caller {
         match self {
             Self::Socket => f.write_str("socket"),
             Self::Peer(identity) => f.write_str(&identity.uri()),
+            Self::Web(name, _) => write!(f, "web:{name}"),
             Self::Anyone => f.write_str("anyone"),
         }
     }

@@ -2,6 +2,8 @@
 //!
 //! Any node takes any request. Changes of bridges and users go through the log; `forwarding` sends changes of
 //! membership to the leader.
+//!
+//! Length: one `match` leads each request to what fulfils it.
 
 mod bridges;
 mod chat;
@@ -15,7 +17,9 @@ mod import;
 mod invitation;
 mod jitsi;
 mod majority;
+mod paging;
 mod rooms;
+mod storage;
 mod stores;
 mod upload;
 mod users;
@@ -42,7 +46,7 @@ impl Control for Node {
     }
 
     fn backup(&self) -> BoxFuture<'_, Result<WriteBackup, AdminError>> {
-        Box::pin(self.backup())
+        Box::pin(self.noted_backup())
     }
 
     fn restore(
@@ -61,6 +65,14 @@ const fn reads_state(request: &Request) -> bool {
         Request::ListBridges { .. }
             | Request::RotateBridge { .. }
             | Request::ListUsers {}
+            | Request::FindUsers(_)
+            | Request::ShowUser { .. }
+            | Request::SetUser { .. }
+            | Request::DisableUser { .. }
+            | Request::EnableUser { .. }
+            | Request::EndSession { .. }
+            | Request::FindRooms(_)
+            | Request::ShowStorage {}
             | Request::PutUser { .. }
             | Request::ListRooms {}
             | Request::ShowRoom { .. }
@@ -118,7 +130,21 @@ impl Node {
                     .await
                     .map(Response::Bridge);
             }
-            Request::ListUsers {} => return Ok(Response::Users(self.list_users())),
+            Request::ListUsers {} => return Ok(Response::Users(self.list_users().await)),
+            Request::FindUsers(search) => {
+                return Ok(Response::UserPage(self.find_users(&search).await));
+            }
+            Request::ShowUser { name } => {
+                return Ok(Response::User(self.show_user(&name).await?.into()));
+            }
+            Request::SetUser {
+                name,
+                display_name,
+                groups,
+            } => self.set_user(&name, display_name, groups).await?,
+            Request::DisableUser { name } => self.disable_user(&name).await?,
+            Request::EnableUser { name } => self.enable_user(&name).await?,
+            Request::EndSession { name, resource } => self.end_session(&name, &resource).await?,
             Request::PutUser {
                 name,
                 password,
@@ -131,7 +157,11 @@ impl Node {
                 owners,
             } => self.serve_rooms(domain, &creators, &owners).await?,
             Request::StopRooms {} => self.stop_rooms().await?,
-            Request::ListRooms {} => return Ok(Response::Rooms(self.list_rooms())),
+            Request::ListRooms {} => return Ok(Response::Rooms(self.list_rooms().await)),
+            Request::FindRooms(search) => {
+                return Ok(Response::RoomPage(self.find_rooms(&search).await));
+            }
+            Request::ShowStorage {} => return Ok(Response::Storage(self.storage().await?.into())),
             Request::ShowRoom { name } => return self.show_room(&name).map(Response::Room),
             Request::CreateRoom {
                 name,

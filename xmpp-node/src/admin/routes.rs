@@ -13,9 +13,10 @@ use serde::de::IgnoredAny;
 use tokio::time::timeout;
 use xmpp_node_api::admin::transfer::MAX_IMPORT_BYTES;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response};
+use xmpp_web::Role;
 
 use super::http::{BODY_TIMEOUT, Caller, MAX_BODY_BYTES, REQUEST_TIMEOUT};
-use super::{Control, backup};
+use super::{Control, audit, backup};
 
 /// The routes of the admin API, whose requests `control` fulfils.
 pub(super) fn router(control: Arc<dyn Control>) -> Router {
@@ -50,10 +51,16 @@ async fn request(
     Path(name): Path<String>,
     body: Body,
 ) -> HttpResponse {
-    match read(&name, body).await {
-        Ok(request) => answer(fulfil(control, &caller, request).await),
-        Err(error) => answer(Err(error)),
+    let outcome = match read(&name, body).await {
+        Ok(request) => fulfil(control, &caller, request).await,
+        Err(error) => Err(error),
+    };
+    if !matches!(outcome, Ok(Response::Users(_) | Response::Rooms(_))) {
+        return answer(outcome);
     }
+    // These lists are not in pages, and their JSON would keep the serving thread from its streams.
+    let written = tokio::task::spawn_blocking(|| answer(outcome)).await;
+    written.unwrap_or_else(|_| StatusCode::INTERNAL_SERVER_ERROR.into_response())
 }
 
 async fn unknown() -> HttpResponse {
@@ -66,47 +73,61 @@ async fn unknown() -> HttpResponse {
     )))
 }
 
-async fn fulfil(
+/// Fulfils a request if its caller may make it, and logs each change and each refusal.
+pub(crate) async fn fulfil(
     control: Arc<dyn Control>,
     caller: &Caller,
     request: Request,
 ) -> Result<Response, AdminError> {
-    let (name, only_reads) = (request.name(), request.only_reads());
-    let outcome = if only_reads || may_change(caller) {
-        // The request is finished, also if its caller no longer waits.
-        let work = tokio::spawn(async move { control.call(request).await });
-        let outcome = timeout(REQUEST_TIMEOUT, work).await;
-        let failed = |error: tokio::task::JoinError| {
-            Err(AdminError::new(ErrorCode::Internal, error.to_string()))
+    let (name, caller) = (request.name(), caller.clone());
+    // The request is finished and logged, also if its caller no longer waits.
+    let work = tokio::spawn(async move {
+        let only_reads = request.only_reads();
+        let (object, change) = (audit::object(&request), audit::change(&request));
+        let outcome = match only_reads || may_change(&caller) {
+            true => control.call(request).await,
+            false => Err(forbidden(
+                &caller,
+                name,
+                "use a certificate of the role admin or operator",
+            )),
         };
+        match &outcome {
+            Ok(_) if only_reads => {}
+            Ok(_) => tracing::info!(request = name, %caller, object, change, "admin request done"),
+            Err(AdminError { code, message, .. }) => {
+                tracing::info!(request = name, %caller, object, ?code, error = message, "admin request refused");
+            }
+        }
         outcome
-            .map(|done| done.unwrap_or_else(failed))
-            .unwrap_or_else(|_| {
-                let message = format!("{name} was not done within {} s", REQUEST_TIMEOUT.as_secs());
-                Err(AdminError::new(ErrorCode::Timeout, message)
-                    .with_fix("look at the status before asking again: it may still be done"))
-            })
-    } else {
-        let message = format!("{caller} may not ask for {name}");
-        Err(AdminError::new(ErrorCode::Forbidden, message)
-            .with_fix("use a certificate of the role admin or operator"))
-    };
-    match &outcome {
-        Ok(_) if only_reads => {}
-        Ok(_) => tracing::info!(request = name, %caller, "admin request done"),
-        Err(error) => {
-            tracing::info!(request = name, %caller, code = ?error.code, %error, "admin request refused");
+    });
+    match timeout(REQUEST_TIMEOUT, work).await {
+        Ok(Ok(outcome)) => outcome,
+        Ok(Err(error)) => Err(AdminError::new(ErrorCode::Internal, error.to_string())),
+        Err(_) => {
+            let message = format!("{name} was not done within {} s", REQUEST_TIMEOUT.as_secs());
+            tracing::info!(request = name, "admin request not done in time");
+            Err(AdminError::new(ErrorCode::Timeout, message)
+                .with_fix("look at the status before asking again: it may still be done"))
         }
     }
-    outcome
 }
 
 fn may_change(caller: &Caller) -> bool {
     match caller {
         Caller::Peer(peer) => peer.role.may_change(),
+        Caller::Web(_, role) => *role == Role::Admin,
         Caller::Socket => true,
         Caller::Anyone => false,
     }
+}
+
+pub(super) fn forbidden(caller: &Caller, request: &str, fix: &str) -> AdminError {
+    AdminError::new(
+        ErrorCode::Forbidden,
+        format!("{caller} may not ask for {request}"),
+    )
+    .with_fix(fix)
 }
 
 /// Reads a request of that name from a body: a JSON object, or nothing for one without fields.

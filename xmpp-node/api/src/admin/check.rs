@@ -5,7 +5,9 @@ mod domains;
 mod store;
 mod upload;
 
-use super::{BridgeLimits, DomainPart, KnownBridge, Request, RoomSettings, Secret};
+use super::{
+    BridgeLimits, DomainPart, KnownBridge, MAX_PAGE, Request, RoomSettings, Search, Secret,
+};
 use crate::config::{Fault, cluster_id_fault, domain_fault, international_fault, name_fault};
 
 /// The longest name of a user, bytes (RFC 7622, 3.3).
@@ -56,9 +58,14 @@ impl Request {
             Self::ShareBridge { name, .. } | Self::RemoveBridge { name } => {
                 fault("name", bridge_fault(name))
             }
-            Self::PutDomain { domain, keep } => {
-                domains::domain(domain, keep.contains(&DomainPart::Tokens)).err()
-            }
+            Self::PutDomain { domain, keep } => domains::domain(
+                domain,
+                keep.contains(&DomainPart::Tokens) || keep.contains(&DomainPart::Directory),
+            )
+            .err(),
+            Self::TryDirectory(wanted) => domains::name("domain", &wanted.domain)
+                .err()
+                .or_else(|| domains::directory("directory", wanted.directory.as_ref()?).err()),
             Self::RemoveDomain { name, .. } => domains::name("name", name).err(),
             Self::PutRoomService(service) => domains::room_service(service).err(),
             Self::RemoveRoomService { domain } => domains::name("domain", domain).err(),
@@ -67,7 +74,17 @@ impl Request {
             Self::SetJitsi(jitsi) => domains::jitsi(jitsi).err(),
             Self::PutUser { name, password, .. } => fault("name", address_fault(name))
                 .or_else(|| fault("password", secret_fault(password))),
-            Self::RemoveUser { name } => fault("name", address_fault(name)),
+            Self::RemoveUser { name }
+            | Self::ShowUser { name }
+            | Self::SetUser { name, .. }
+            | Self::DisableUser { name }
+            | Self::EnableUser { name } => fault("name", address_fault(name)),
+            Self::EndSession { name, resource } => {
+                let good = (1..=MAX_USER_BYTES).contains(&resource.len());
+                let rule = (!good).then_some("must have 1 to 1023 bytes");
+                fault("name", address_fault(name)).or_else(|| fault("resource", rule))
+            }
+            Self::FindUsers(search) | Self::FindRooms(search) => search_fault(search),
             Self::ServeRooms {
                 domain,
                 creators,
@@ -134,11 +151,11 @@ impl Request {
             | Self::ListDomains {}
             | Self::ShowJitsi {}
             | Self::ShowChat {}
+            | Self::ShowStorage {}
             | Self::RemoveJitsi {}
             | Self::AcceptStoreGap {}
             | Self::Import(_)
             | Self::Export { .. }
-            | Self::TryDirectory(_)
             | Self::Invite(_)
             | Self::Reload {} => None,
         }
@@ -178,6 +195,20 @@ fn address_fault(name: &str) -> Option<&'static str> {
             user_fault(local)
         }
         _ => user_fault(name),
+    }
+}
+
+fn search_fault(search: &Search) -> Option<Fault> {
+    if search.text.len() > MAX_USER_BYTES {
+        Some(Fault::new("text", "must have at most 1023 bytes"))
+    } else if search.after.as_ref().is_some_and(|it| !it.contains('@')) {
+        Some(Fault::new(
+            "after",
+            "must be the value of `next` in the page before",
+        ))
+    } else {
+        let outside = search.limit.is_some_and(|it| !(1..=MAX_PAGE).contains(&it));
+        outside.then(|| Fault::new("limit", "must be 1 to 1000"))
     }
 }
 
@@ -430,6 +461,25 @@ mod tests {
         faulty(&put(0), "password");
         faulty(&put(MAX_SECRET_BYTES + 1), "password");
         assert_eq!(put(1).fault(), None);
+    }
+
+    #[test]
+    fn searches_have_bounds() {
+        let find = |json| {
+            serde_json::from_value(json)
+                .map(Request::FindUsers)
+                .expect("a search")
+        };
+        for (field, value) in [
+            ("limit", 0.into()),
+            ("limit", 1001.into()),
+            ("after", "ann".into()),
+            ("text", serde_json::Value::from("a".repeat(1024))),
+        ] {
+            faulty(&find(serde_json::json!({ field: value })), field);
+        }
+        let good = serde_json::json!({"limit": 1000, "after": "ann@example.test"});
+        assert_eq!(find(good).fault(), None);
     }
 
     #[test]

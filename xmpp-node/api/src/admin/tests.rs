@@ -63,6 +63,22 @@ fn the_tag_of_every_request_is_its_name() {
         },
         Request::RemoveUser { name: name() },
         Request::ListUsers {},
+        Request::FindUsers(Search {
+            only: Some(Only::Online),
+            ..Search::default()
+        }),
+        Request::ShowUser { name: name() },
+        Request::SetUser {
+            name: name(),
+            display_name: None,
+            groups: Some(Vec::new()),
+        },
+        Request::DisableUser { name: name() },
+        Request::EnableUser { name: name() },
+        Request::EndSession {
+            name: name(),
+            resource: name(),
+        },
         Request::ServeRooms {
             domain: None,
             creators: vec![name()],
@@ -70,6 +86,7 @@ fn the_tag_of_every_request_is_its_name() {
         },
         Request::StopRooms {},
         Request::ListRooms {},
+        Request::FindRooms(Search::default()),
         Request::ShowRoom { name: name() },
         Request::CreateRoom {
             name: name(),
@@ -119,11 +136,19 @@ fn the_tag_of_every_request_is_its_name() {
         Request::ShowJitsi {},
         Request::SetChat(Box::default()),
         Request::ShowChat {},
+        Request::ShowStorage {},
         Request::MoveStore {
             postgresql: None,
             ca: None,
         },
         Request::AcceptStoreGap {},
+        Request::Import(Box::default()),
+        Request::Export {
+            owner: name(),
+            after: None,
+        },
+        Request::TryDirectory(Box::default()),
+        Request::Invite(Box::default()),
         Request::Reload {},
     ];
     assert_eq!(all.each_ref().map(Request::name), Request::NAMES);

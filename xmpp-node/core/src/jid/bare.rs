@@ -4,6 +4,7 @@ use std::borrow::Borrow;
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::fmt;
+use std::ops::Bound;
 
 use super::Jid;
 
@@ -147,6 +148,20 @@ impl<V> JidMap<V> {
         all.map(|(key, value)| (key.jid(), value))
     }
 
+    /// The entries that follow a bare JID, which need not be among them. An empty text comes before all.
+    pub(crate) fn after(&self, jid: &str) -> impl Iterator<Item = (BareJid<'_>, &V)> + use<'_, V> {
+        let (local, domain) = jid.split_once('@').unwrap_or_default();
+        let (same, later) = match self.index(domain) {
+            Ok(at) => {
+                let rest = (Bound::Excluded(local), Bound::Unbounded);
+                (self.0[at].1.range::<str, _>(rest), at + 1)
+            }
+            Err(at) => (Default::default(), at),
+        };
+        let all = same.chain(self.0[later..].iter().flat_map(|(_, map)| map));
+        all.map(|(key, value)| (key.jid(), value))
+    }
+
     pub(crate) fn values(&self) -> impl Iterator<Item = &V> + Clone {
         self.iter().map(|(_, value)| value)
     }
@@ -192,6 +207,16 @@ mod tests {
             .map(|(jid, value)| (jid.as_str(), *value))
             .collect();
         assert_eq!(all, [("a@x.test", 2), ("a.b@x.test", 0), ("a@y.test", 1)]);
+        for (after, rest) in [
+            ("", &[2, 0, 1][..]),
+            ("a@x.test", &[0, 1]),
+            ("z@x.test", &[1]),
+            ("z@xx.test", &[1]),
+            ("a@y.test", &[]),
+        ] {
+            let found: Vec<_> = map.after(after).map(|(_, value)| *value).collect();
+            assert_eq!(found, rest, "{after}");
+        }
         assert_eq!(
             (map.remove(jid("a@y.test")), map.get(jid("a@x.test"))),
             (Some(1), Some(&2))

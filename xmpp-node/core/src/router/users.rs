@@ -198,6 +198,11 @@ impl Router {
             .map(|(jid, user)| (self.name_of(jid), user))
     }
 
+    /// The users that follow a bare JID in that order, or all after an empty text.
+    pub fn users_after(&self, jid: &str) -> impl Iterator<Item = (BareJid<'_>, &User)> + use<'_> {
+        self.users.after(jid)
+    }
+
     /// The users of one domain, by their localparts.
     #[must_use]
     pub fn users_at(&self, domain: &str) -> impl ExactSizeIterator<Item = (&str, &User)> + use<'_> {

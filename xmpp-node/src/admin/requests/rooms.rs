@@ -3,17 +3,18 @@
 pub(super) mod changes;
 mod services;
 
-use xmpp_core::jid::Jid;
+use xmpp_core::jid::{BareJid, Jid};
 use xmpp_core::modules::muc;
 use xmpp_core::router::{self, Command, ConfigureError, Level};
 use xmpp_node_api::admin::{
-    AdminError, Affiliation, ErrorCode, Occupant, Room, RoomDetails, Rooms,
+    AdminError, Affiliation, ErrorCode, Occupant, Only, Room, RoomDetails, RoomPage, Rooms, Search,
 };
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::nearest::instead;
 
 use super::bridges::not_initialized;
 use super::failure;
+use super::paging::{Entries, Filter};
 use crate::consensus::ConsensusError;
 use crate::node::Node;
 use crate::sealing;
@@ -87,17 +88,37 @@ impl Node {
         }
     }
 
-    pub(super) fn list_rooms(&self) -> Rooms {
+    pub(super) async fn list_rooms(&self) -> Rooms {
+        self.room_page(&Filter::all(), None).await.rooms
+    }
+
+    pub(super) async fn find_rooms(&self, search: &Search) -> RoomPage {
+        self.room_page(&Filter::of(search), search.only).await
+    }
+
+    async fn room_page(&self, filter: &Filter, only: Option<Only>) -> RoomPage {
+        let take = |router: &router::Router, jid: BareJid<'_>, room: &muc::Room| {
+            let has_state = only.is_none_or(|it| it == Only::Online && !room.occupants.is_empty());
+            let name = match router.room_service() {
+                Some(default) if default.domain == jid.domain() => jid.local(),
+                _ => jid.as_str(),
+            };
+            (has_state && filter.fits(jid, [&room.settings.name]))
+                .then(|| shown(router, name, room))
+        };
+        let (rooms, next) = self.page(filter, rooms_after, take).await;
         let router = self.streams.applied.router();
-        let (service, rooms) = (router.room_service(), router.rooms());
-        Rooms {
-            domain: service.map(|it| it.domain.clone()),
-            creators: service.map(|it| it.creators.clone()).unwrap_or_default(),
-            owners: service.map(|it| it.owners.clone()).unwrap_or_default(),
-            services: router.room_services().map(services::shown).collect(),
-            rooms: rooms
-                .map(|(name, room)| shown(&router, name, room))
-                .collect(),
+        let service = router.room_service();
+        RoomPage {
+            rooms: Rooms {
+                domain: service.map(|it| it.domain.clone()),
+                creators: service.map(|it| it.creators.clone()).unwrap_or_default(),
+                owners: service.map(|it| it.owners.clone()).unwrap_or_default(),
+                services: router.room_services().map(services::shown).collect(),
+                rooms,
+            },
+            next,
+            total: router.rooms().count() as u64,
         }
     }
 
@@ -208,6 +229,10 @@ impl Node {
         )
         .with_fix(fix)
     }
+}
+
+fn rooms_after<'a>(router: &'a router::Router, jid: &str) -> Entries<'a, muc::Room> {
+    Box::new(router.rooms_after(jid))
 }
 
 fn shown(router: &router::Router, name: &str, room: &muc::Room) -> Room {

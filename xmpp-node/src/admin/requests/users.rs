@@ -3,12 +3,15 @@
 //! The password is prepared here, and hashed on a thread of its own. Only the salts and keys of SCRAM enter the log,
 //! sealed.
 
+mod changes;
+mod lists;
+
 use secrecy::{ExposeSecret as _, SecretString};
 use tokio::task::spawn_blocking;
 use xmpp_core::jid::Jid;
 use xmpp_core::router::{self, Command, ConfigureError};
 use xmpp_core::scram::{Credentials, DEFAULT_ITERATIONS};
-use xmpp_node_api::admin::{AdminError, ErrorCode, Secret, User};
+use xmpp_node_api::admin::{AdminError, ErrorCode, Secret};
 
 use super::bridges::not_initialized;
 use super::failure;
@@ -17,21 +20,8 @@ use crate::domains::address;
 use crate::node::Node;
 use crate::passwords;
 use crate::sealing::{self, SealingError};
-use xmpp_node_client::nearest::instead;
 
 impl Node {
-    pub(super) fn list_users(&self) -> Vec<User> {
-        let router = self.streams.applied.router();
-        let user = |(name, user): (&str, &router::User)| User {
-            name: name.to_owned(),
-            jid: address(name, &self.settings.domain),
-            resources: user.sessions.keys().cloned().collect(),
-            waiting: user.offline.len() as u64,
-        };
-        let lasting = |(_, user): &(&str, &router::User)| !user.is_temporary();
-        router.users().filter(lasting).map(user).collect()
-    }
-
     pub(super) async fn put_user(
         &self,
         name: &str,
@@ -130,18 +120,7 @@ impl Node {
         match self.consensus.configure(command).await {
             Err(ConsensusError::Refused(ConfigureError::Exists)) => Err(exists(name)),
             Err(ConsensusError::Refused(ConfigureError::Unknown)) => {
-                let known: Vec<String> = {
-                    let router = self.streams.applied.router();
-                    let lasting = router.users().filter(|(_, user)| !user.is_temporary());
-                    lasting.map(|(known, _)| known.into()).collect()
-                };
-                let known = known.iter().map(String::as_str);
-                let fix = instead(name, known, "xmpp user list");
-                Err(AdminError::new(
-                    ErrorCode::UnknownUser,
-                    format!("name: there is no user {name}"),
-                )
-                .with_fix(fix))
+                Err(self.unknown_user(name).await)
             }
             Err(ConsensusError::Refused(ConfigureError::Full)) => Err(AdminError::new(
                 ErrorCode::Unavailable,

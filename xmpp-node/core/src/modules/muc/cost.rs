@@ -56,6 +56,11 @@ impl Router {
             .map(|(jid, room)| (self.state(THIS).name_of(jid), room))
     }
 
+    /// The rooms that follow a bare JID in that order, or all after an empty text.
+    pub fn rooms_after(&self, jid: &str) -> impl Iterator<Item = (BareJid<'_>, &Room)> + use<'_> {
+        self.state(THIS).after(jid)
+    }
+
     /// A room by its name, or by its JID.
     #[must_use]
     pub fn room(&self, name: &str) -> Option<&Room> {

@@ -52,6 +52,10 @@ impl Rooms {
         self.map.get(room).cloned()
     }
 
+    pub(super) fn after(&self, jid: &str) -> impl Iterator<Item = (BareJid<'_>, &Room)> + use<'_> {
+        self.map.after(jid).map(|(jid, it)| (jid, &**it))
+    }
+
     pub(super) fn iter(&self) -> impl Iterator<Item = (BareJid<'_>, &Room)> {
         self.map.iter().map(|(jid, it)| (jid, &**it))
     }

@@ -1,0 +1,70 @@
+//! Searches for users and rooms, whose results come in pages.
+//!
+//! Results are sorted by domain and name. A page begins after an address, so one that is added or removed meanwhile makes no other
+//! appear twice or not at all.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{Rooms, UserDetails};
+
+/// The most entries of a page.
+pub const MAX_PAGE: u32 = 1000;
+/// The entries of a page if the request names no number.
+pub const DEFAULT_PAGE: u32 = 100;
+
+/// Which page of which users or rooms is wanted. Without any field, it is the first page of all.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct Search {
+    /// A text that the address contains, or the display name or a group of a user, or the title of a room. Capitals make no difference.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub text: String,
+    /// The domain of the address.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub domain: Option<String>,
+    /// The state that they have.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub only: Option<Only>,
+    /// The value of `next` in the page before.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub after: Option<String>,
+    /// The most entries: 1 to 1000, by default 100.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub limit: Option<u32>,
+}
+
+/// A state by which a [`Search`] selects.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum Only {
+    /// Users with a session, or rooms with an occupant.
+    Online,
+    /// Users that are disabled. No room is.
+    Disabled,
+}
+
+/// A page of users. Anonymous users are on no page.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct UserPage {
+    /// The users.
+    pub users: Vec<UserDetails>,
+    /// The value of `after` for the next page; absent on the last one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next: Option<String>,
+    /// The number of all users of the cluster, whether or not they fit the search.
+    pub total: u64,
+}
+
+/// A page of rooms.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct RoomPage {
+    /// All services, and the rooms of this page.
+    #[serde(flatten)]
+    pub rooms: Rooms,
+    /// The value of `after` for the next page; absent on the last one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next: Option<String>,
+    /// The number of all rooms of the cluster, whether or not they fit the search.
+    pub total: u64,
+}

@@ -1,0 +1,44 @@
+//! How much a cluster stores, and how much it may store.
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::Budget;
+use crate::status::StoreStatus;
+use crate::time::Timestamp;
+
+/// The storage in use, as one node knows it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Storage {
+    /// The number of users.
+    pub users: u64,
+    /// The most users: `clients.users` of this node.
+    pub max_users: u64,
+    /// The stores of the members that have told of theirs, by the names of the members; empty if the cluster has no store.
+    pub stores: BTreeMap<String, StoreStatus>,
+    /// The uploaded files; absent if there are none and nobody can upload one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub files: Option<FileUsage>,
+    /// What each node holds in memory, by the names of the modules.
+    pub budgets: BTreeMap<String, Budget>,
+    /// The free bytes on the disk of this node, if its system tells.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub free_bytes: Option<u64>,
+    /// When this node last sent a whole backup of this cluster. It knows neither whether that was kept, nor of those of other members.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_backup: Option<Timestamp>,
+}
+
+/// The bytes of uploaded files.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct FileUsage {
+    /// Those in the store.
+    pub store_bytes: u64,
+    /// Those in the bucket.
+    pub bucket_bytes: u64,
+    /// What all files may take together; absent if there is no limit.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub limit: Option<u64>,
+}

@@ -1,0 +1,69 @@
+//! Users and their devices, as an administrator sees them.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::User;
+use crate::time::Timestamp;
+
+/// A user, with its state and its devices.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct UserDetails {
+    /// Name of the user: the part of the address before `@`, or outside the first domain the whole address.
+    pub name: String,
+    /// The address: `<name>@<domain>`.
+    pub jid: String,
+    /// The name under which the members of its groups see it.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub display_name: String,
+    /// The groups whose members are in its roster, sorted.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub groups: Vec<String>,
+    /// Who has disabled it; absent if it may log in.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub disabled: Option<DisabledBy>,
+    /// Whether it belongs to the directory of its domain.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub directory: bool,
+    /// The mechanisms for which the cluster has keys of its password, such as `SCRAM-SHA-256`; empty if it has no password.
+    pub keys: Vec<String>,
+    /// Its sessions, sorted by resource.
+    pub devices: Vec<Device>,
+    /// Stanzas that wait until a resource is available.
+    pub waiting: u64,
+}
+
+impl From<&UserDetails> for User {
+    fn from(user: &UserDetails) -> Self {
+        Self {
+            name: user.name.clone(),
+            jid: user.jid.clone(),
+            resources: user.devices.iter().map(|it| it.resource.clone()).collect(),
+            waiting: user.waiting,
+        }
+    }
+}
+
+/// Who has disabled a user.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum DisabledBy {
+    /// The user has left the directory, and is enabled when it is there again.
+    Directory,
+    /// Only an administrator can enable it.
+    Administrator,
+}
+
+/// The session of a client.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Device {
+    /// The part of its address after `/`.
+    pub resource: String,
+    /// The member that has its stream; absent while the session waits to be resumed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub node: Option<String>,
+    /// When it came to that member, or lost its stream.
+    pub since: Timestamp,
+    /// Stanzas that it has not confirmed yet.
+    pub queued: u64,
+}

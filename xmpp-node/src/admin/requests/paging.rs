@@ -1,0 +1,86 @@
+//! Walks through all users or all rooms in steps. Between two steps the router is unlocked, and the node serves its streams.
+
+use xmpp_core::jid::BareJid;
+use xmpp_core::router::Router;
+use xmpp_node_api::admin::{DEFAULT_PAGE, Search};
+
+use crate::node::Node;
+
+/// The entries of one step, which takes a fraction of a millisecond.
+const STEP: usize = 256;
+
+/// Users or rooms, in the order of domains and localparts.
+pub(super) type Entries<'a, V> = Box<dyn Iterator<Item = (BareJid<'a>, &'a V)> + 'a>;
+
+/// A search, prepared for comparisons.
+pub(super) struct Filter {
+    text: String,
+    domain: Option<String>,
+    after: String,
+    limit: usize,
+}
+
+impl Filter {
+    pub(super) fn of(search: &Search) -> Self {
+        Self {
+            text: search.text.trim().to_lowercase(),
+            domain: search.domain.as_deref().map(str::to_lowercase),
+            after: search.after.clone().unwrap_or_default(),
+            limit: search.limit.unwrap_or(DEFAULT_PAGE) as usize,
+        }
+    }
+
+    /// All entries on one page.
+    pub(super) fn all() -> Self {
+        Self {
+            limit: usize::MAX,
+            ..Self::of(&Search::default())
+        }
+    }
+
+    /// Whether the address is in the domain, and it or one of the `texts` contains the text.
+    pub(super) fn fits<'a>(
+        &self,
+        jid: BareJid<'_>,
+        texts: impl IntoIterator<Item = &'a String>,
+    ) -> bool {
+        let contains = |it: &String| it.to_lowercase().contains(&self.text);
+        self.domain.as_deref().is_none_or(|it| it == jid.domain())
+            && (jid.as_str().contains(&self.text) || texts.into_iter().any(contains))
+    }
+}
+
+impl Node {
+    /// A page of what `take` makes of the entries, and the address after which the next page begins, if there is one.
+    pub(super) async fn page<V: 'static, T>(
+        &self,
+        filter: &Filter,
+        entries_after: for<'a> fn(&'a Router, &str) -> Entries<'a, V>,
+        take: impl Fn(&Router, BareJid<'_>, &V) -> Option<T>,
+    ) -> (Vec<T>, Option<String>) {
+        let (mut page, mut last_taken) = (Vec::new(), String::new());
+        let mut after = filter.after.clone();
+        loop {
+            {
+                let router = self.streams.applied.router();
+                let mut last = None;
+                for (jid, entry) in entries_after(&router, &after).take(STEP) {
+                    last = Some(jid);
+                    let Some(taken) = take(&router, jid, entry) else {
+                        continue;
+                    };
+                    if page.len() == filter.limit {
+                        return (page, Some(last_taken));
+                    }
+                    page.push(taken);
+                    jid.as_str().clone_into(&mut last_taken);
+                }
+                let Some(last) = last else {
+                    return (page, None);
+                };
+                after = last.to_string();
+            }
+            tokio::task::yield_now().await;
+        }
+    }
+}

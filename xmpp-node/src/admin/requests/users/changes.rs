@@ -1,0 +1,117 @@
+//! Requests that disable and enable a user, end a session, or change a user's display name and groups.
+
+use xmpp_core::jid::Jid;
+use xmpp_core::modules::accounts::{self, DisabledBy};
+use xmpp_core::modules::shared_roster::{self, MEMBERS, Membership};
+use xmpp_core::router::{Command, ConfigureError, Level};
+use xmpp_node_api::admin::{AdminError, ErrorCode};
+
+use crate::consensus::ConsensusError;
+use crate::node::Node;
+
+impl Node {
+    pub(in crate::admin::requests) async fn disable_user(
+        &self,
+        name: &str,
+    ) -> Result<(), AdminError> {
+        let user = jid("name", &self.show_user(name).await?.jid)?;
+        self.change_user(
+            name,
+            accounts::Command::Disable(user, DisabledBy::Administrator).into(),
+        )
+        .await
+    }
+
+    pub(in crate::admin::requests) async fn enable_user(
+        &self,
+        name: &str,
+    ) -> Result<(), AdminError> {
+        let user = jid("name", &self.show_user(name).await?.jid)?;
+        self.change_user(name, accounts::Command::Enable(user).into())
+            .await
+    }
+
+    pub(in crate::admin::requests) async fn end_session(
+        &self,
+        name: &str,
+        resource: &str,
+    ) -> Result<(), AdminError> {
+        let user = self.show_user(name).await?;
+        let client = jid("resource", &format!("{}/{resource}", user.jid))?;
+        let command = accounts::Command::EndSession(client).into();
+        match self.configure_at_level(&command, Level::V0_3).await {
+            // The session has ended already, perhaps by this request.
+            Err(ConsensusError::Refused(ConfigureError::Unknown)) => Ok(()),
+            other => other.map_err(|error| self.level_failure(error, Level::V0_3)),
+        }
+    }
+
+    pub(in crate::admin::requests) async fn set_user(
+        &self,
+        name: &str,
+        display_name: Option<String>,
+        groups: Option<Vec<String>>,
+    ) -> Result<(), AdminError> {
+        let user = self.show_user(name).await?;
+        let new = membership(
+            &display_name.unwrap_or(user.display_name),
+            groups.unwrap_or(user.groups),
+        )?;
+        self.change_user(
+            name,
+            shared_roster::Command::Set(jid("name", &user.jid)?, new).into(),
+        )
+        .await
+    }
+
+    async fn change_user(&self, name: &str, command: Command<'_>) -> Result<(), AdminError> {
+        match self.configure_at_level(&command, Level::V0_3).await {
+            Err(ConsensusError::Refused(ConfigureError::Unknown)) => {
+                Err(self.unknown_user(name).await)
+            }
+            Err(ConsensusError::Refused(ConfigureError::Full)) => {
+                let text = format!(
+                    "groups: one of them has {MEMBERS} members, or shared groups have used their budget"
+                );
+                Err(AdminError::new(ErrorCode::Conflict, text)
+                    .with_fix("split the group; `xmpp cluster limits` shows and raises the budget"))
+            }
+            other => other.map_err(|error| self.level_failure(error, Level::V0_3)),
+        }
+    }
+}
+
+fn jid(field: &str, text: &str) -> Result<Jid, AdminError> {
+    Jid::parse(text)
+        .map_err(|error| AdminError::new(ErrorCode::Invalid, format!("{field}: {error}")))
+}
+
+fn membership(name: &str, groups: Vec<String>) -> Result<Membership, AdminError> {
+    let invalid =
+        |field: &str, rule: &str| AdminError::new(ErrorCode::Invalid, format!("{field}: {rule}"));
+    Membership::new(name, []).map_err(|_| {
+        invalid(
+            "display_name",
+            "must have at most 1023 bytes, and no control characters",
+        )
+    })?;
+    Membership::new(name, groups).map_err(|rule| invalid("groups", rule))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_fault_names_the_display_name_or_the_groups() {
+        let many: Vec<String> = (0..17).map(|it| it.to_string()).collect();
+        for (name, groups, field) in [
+            ("Ann\u{7}", Vec::new(), "display_name: "),
+            ("Ann", vec![String::new()], "groups: "),
+            ("Ann", many, "groups: "),
+        ] {
+            let error = membership(name, groups).expect_err("out of bounds");
+            assert!(error.message.starts_with(field), "{error}");
+        }
+    }
+}

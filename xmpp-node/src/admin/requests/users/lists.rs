@@ -1,0 +1,141 @@
+//! Requests that list, search and show users.
+
+use xmpp_core::jid::BareJid;
+use xmpp_core::modules::{accounts, shared_roster};
+use xmpp_core::router::{self, Router};
+use xmpp_core::scram::Hash;
+use xmpp_node_api::admin::{
+    AdminError, Device, DisabledBy, ErrorCode, Only, Search, User, UserDetails, UserPage,
+};
+use xmpp_node_api::status::NodeId;
+use xmpp_node_api::time::Timestamp;
+use xmpp_node_client::nearest::instead;
+
+use crate::admin::requests::paging::{Entries, Filter};
+use crate::consensus::types::Member;
+use crate::domains::address;
+use crate::node::Node;
+
+impl Node {
+    pub(in crate::admin::requests) async fn list_users(&self) -> Vec<User> {
+        let take = |router: &Router, jid: BareJid<'_>, user: &router::User| {
+            (!user.is_temporary()).then(|| User {
+                name: router.name_of(jid).to_owned(),
+                jid: jid.to_string(),
+                resources: user.sessions.keys().cloned().collect(),
+                waiting: user.offline.len() as u64,
+            })
+        };
+        self.page(&Filter::all(), users_after, take).await.0
+    }
+
+    pub(in crate::admin::requests) async fn find_users(&self, search: &Search) -> UserPage {
+        let (filter, members) = (Filter::of(search), self.consensus.members());
+        let take = |router: &Router, jid: BareJid<'_>, user: &router::User| {
+            let has_state = match search.only {
+                None => true,
+                Some(Only::Online) => !user.sessions.is_empty(),
+                Some(Only::Disabled) => {
+                    accounts::account(router, jid.as_str()).is_some_and(|it| it.disabled.is_some())
+                }
+            };
+            let membership =
+                std::iter::once_with(|| shared_roster::membership(router, jid.as_str()));
+            let texts = membership
+                .flatten()
+                .flat_map(|it| it.groups.iter().chain([&it.name]));
+            (has_state && !user.is_temporary() && filter.fits(jid, texts))
+                .then(|| details(router, jid, user, &members))
+        };
+        let (users, next) = self.page(&filter, users_after, take).await;
+        let total = self.streams.applied.router().lasting_users() as u64;
+        UserPage { users, next, total }
+    }
+
+    pub(in crate::admin::requests) async fn show_user(
+        &self,
+        name: &str,
+    ) -> Result<UserDetails, AdminError> {
+        let name = self.user_name(name)?;
+        let (jid, members) = (
+            address(&name, &self.settings.domain),
+            self.consensus.members(),
+        );
+        let found = {
+            let router = self.streams.applied.router();
+            let user = router.user(&name).filter(|it| !it.is_temporary());
+            user.zip(BareJid::of(&jid))
+                .map(|(user, jid)| details(&router, jid, user, &members))
+        };
+        match found {
+            Some(user) => Ok(user),
+            None => Err(self.unknown_user(&name).await),
+        }
+    }
+
+    /// The error for a name that no user has, with similar ones.
+    pub(super) async fn unknown_user(&self, name: &str) -> AdminError {
+        let take = |router: &Router, jid: BareJid<'_>, user: &router::User| {
+            (!user.is_temporary()).then(|| router.name_of(jid).to_owned())
+        };
+        let (known, _) = self.page(&Filter::all(), users_after, take).await;
+        let typed = name.to_owned();
+        let compare = move || instead(&typed, known.iter().map(String::as_str), "xmpp user list");
+        let fix = tokio::task::spawn_blocking(compare)
+            .await
+            .unwrap_or_default();
+        AdminError::new(
+            ErrorCode::UnknownUser,
+            format!("name: there is no user {name}"),
+        )
+        .with_fix(fix)
+    }
+}
+
+fn users_after<'a>(router: &'a Router, jid: &str) -> Entries<'a, router::User> {
+    Box::new(router.users_after(jid))
+}
+
+fn details(
+    router: &Router,
+    jid: BareJid<'_>,
+    user: &router::User,
+    members: &[(u64, Member)],
+) -> UserDetails {
+    let account = accounts::account(router, jid.as_str())
+        .cloned()
+        .unwrap_or_default();
+    let membership = shared_roster::membership(router, jid.as_str())
+        .cloned()
+        .unwrap_or_default();
+    let member = |id: u64| {
+        let found = members.iter().find(|(known, _)| *known == id);
+        found.map_or_else(|| NodeId(id).to_string(), |(_, it)| it.name.clone())
+    };
+    let devices = user.sessions.iter().filter_map(|(resource, id)| {
+        let session = router.session(*id)?;
+        Some(Device {
+            resource: resource.clone(),
+            node: session.attached.map(|at| member(at.node)),
+            since: Timestamp::from_unix_ms(session.since),
+            queued: session.queue.len() as u64,
+        })
+    });
+    let keys = [(Hash::Sha256, "SCRAM-SHA-256"), (Hash::Sha1, "SCRAM-SHA-1")].into_iter();
+    let keys = keys
+        .filter(|(hash, _)| !user.credentials.sealed.is_empty() && account.lacks != Some(*hash));
+    UserDetails {
+        name: router.name_of(jid).to_owned(),
+        jid: jid.to_string(),
+        display_name: membership.name,
+        groups: membership.groups,
+        disabled: account.disabled.map(|by| match by {
+            accounts::DisabledBy::Directory => DisabledBy::Directory,
+            accounts::DisabledBy::Administrator => DisabledBy::Administrator,
+        }),
+        directory: account.subject.is_some(),
+        keys: keys.map(|(_, name)| name.to_owned()).collect(),
+        devices: devices.collect(),
+        waiting: user.offline.len() as u64,
+    }
+}
