@@ -6,12 +6,15 @@ mod service;
 use std::fmt::Write as _;
 
 use clap::Subcommand;
-use xmpp_node_api::admin::{Request, Response, Room, RoomDetails, RoomSettings, Rooms};
+use xmpp_node_api::admin::{
+    MAX_PAGE, Request, Response, Room, RoomDetails, RoomSettings, Rooms, Search,
+};
 use xmpp_node_client::admin::AdminClient;
 
 use self::change::Change;
 use self::service::ServiceCommand;
 use super::terminal::inline;
+use super::user::{is_unknown, newer};
 use super::{Answer, Failure, Output, done, odd, prompt, typed_name};
 
 #[derive(Debug, Subcommand)]
@@ -41,8 +44,11 @@ pub(super) enum RoomCommand {
     Create(Box<Change>),
     /// Change the settings and affiliations of a room. What is not named stays; `--SWITCH=false` turns a switch off.
     Set(Box<Change>),
-    /// List the rooms of all services.
-    List,
+    /// List the rooms of all services, or search for some.
+    List {
+        /// List only rooms whose address or title contains this text.
+        text: Option<String>,
+    },
     /// Show a room, with those who are in it.
     Show {
         /// Name of the room, or its whole address if it is not in the default service.
@@ -137,8 +143,11 @@ impl RoomCommand {
                 )
                 .await
             }
-            Self::List => {
-                let rooms = list(client).await?;
+            Self::List { text } => {
+                let rooms = match text {
+                    Some(text) => find(client, text).await.map_err(newer)?,
+                    None => list(client).await?,
+                };
                 Answer::of(output, &rooms, || render_all(&rooms))
             }
             Self::Show { name } => match client.call(&Request::ShowRoom { name }).await? {
@@ -205,9 +214,36 @@ fn warning(rooms: &Rooms) -> Option<String> {
 }
 
 pub(super) async fn list(client: &AdminClient) -> Result<Rooms, Failure> {
-    match client.call(&Request::ListRooms {}).await? {
-        Response::Rooms(rooms) => Ok(rooms),
-        other => Err(odd(&other)),
+    match find(client, String::new()).await {
+        Err(failure) if is_unknown(&failure) => match client.call(&Request::ListRooms {}).await? {
+            Response::Rooms(rooms) => Ok(rooms),
+            other => Err(odd(&other)),
+        },
+        other => other,
+    }
+}
+
+/// All pages of a search.
+async fn find(client: &AdminClient, text: String) -> Result<Rooms, Failure> {
+    let mut search = Search {
+        text,
+        limit: Some(MAX_PAGE),
+        ..Search::default()
+    };
+    let mut rooms = Vec::new();
+    loop {
+        let mut page = match client.call(&Request::FindRooms(search.clone())).await? {
+            Response::RoomPage(page) => page,
+            other => return Err(odd(&other)),
+        };
+        rooms.append(&mut page.rooms.rooms);
+        search.after = page.next;
+        if search.after.is_none() {
+            return Ok(Rooms {
+                rooms,
+                ..page.rooms
+            });
+        }
     }
 }
 

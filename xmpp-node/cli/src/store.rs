@@ -6,19 +6,22 @@ use std::time::Duration;
 use bytesize::ByteSize;
 use clap::{Args, Subcommand, ValueEnum};
 use serde_json::json;
-use xmpp_node_api::admin::Request;
+use xmpp_node_api::admin::{Request, Response, Storage};
 use xmpp_node_api::status::{NodeStatus, StoreBackend};
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::progress::step;
 use xmpp_node_client::text::store_text;
 
 use super::chat::require_level;
-use super::{Answer, Failure, Output, managed, prompt};
+use super::user::newer;
+use super::{Answer, Failure, Output, managed, odd, prompt};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum StoreCommand {
     /// Show the database, its size, and whether it keeps up.
     Status,
+    /// Show how much the cluster stores: users, files, databases and budgets.
+    Usage,
     /// Move the store to another database while the cluster runs, or begin it there. Naming the present one ends a move.
     Move(Move),
     /// Go on without the records that no reachable member has. They are lost for good.
@@ -61,6 +64,14 @@ impl StoreCommand {
     ) -> Result<Answer, Failure> {
         match self {
             Self::Status => show(&client.status().await?, "", output),
+            Self::Usage => match client
+                .call(&Request::ShowStorage {})
+                .await
+                .map_err(|it| newer(it.into()))?
+            {
+                Response::Storage(storage) => Answer::of(output, &storage, || usage(&storage)),
+                other => Err(odd(&other)),
+            },
             Self::Move(wanted) => wanted.execute(client, output).await,
             Self::AcceptGap { yes } => {
                 if !yes {
@@ -166,6 +177,54 @@ fn text(status: &NodeStatus) -> String {
     }));
     let others = status.stores().filter(|(name, _)| *name != status.name);
     rows.extend(others.map(|(name, store)| ("Member", format!("{name}: {}", store_text(store)))));
+    rows.iter()
+        .map(|(label, value)| format!("{label:<8}: {value}\n"))
+        .collect()
+}
+
+fn usage(storage: &Storage) -> String {
+    let mut rows = vec![(
+        "Users",
+        format!("{} of {}", storage.users, storage.max_users),
+    )];
+    rows.extend(storage.files.map(|it| {
+        let limit = it
+            .limit
+            .map(|it| format!(", of {} in all", ByteSize(it)))
+            .unwrap_or_default();
+        (
+            "Files",
+            format!(
+                "{} in the store and {} in a bucket{limit}",
+                ByteSize(it.store_bytes),
+                ByteSize(it.bucket_bytes)
+            ),
+        )
+    }));
+    rows.extend(
+        storage
+            .stores
+            .iter()
+            .map(|(name, store)| ("Store", format!("{name}: {}", store_text(store)))),
+    );
+    rows.extend(storage.budgets.iter().map(|(name, it)| {
+        (
+            "Budget",
+            format!("{name}: {} of {}", ByteSize(it.used), ByteSize(it.limit)),
+        )
+    }));
+    rows.extend(
+        storage
+            .free_bytes
+            .map(|it| ("Disk", format!("{} are free on this node", ByteSize(it)))),
+    );
+    rows.push((
+        "Backup",
+        storage.last_backup.map_or_else(
+            || "this node has sent none".to_owned(),
+            |it| format!("this node last sent one on {} UTC", it.shown()),
+        ),
+    ));
     rows.iter()
         .map(|(label, value)| format!("{label:<8}: {value}\n"))
         .collect()

@@ -1,4 +1,4 @@
-//! `xmpp user`: the users and their passwords.
+//! `xmpp user`: the users, their passwords and their sessions.
 //!
 //! A password is never an argument, since every user of the machine can read those. It comes from a file, from standard
 //! input, or from the terminal without an echo.
@@ -10,15 +10,18 @@ use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
 use xmpp_core::jid::Jid;
-use xmpp_node_api::admin::{Request, Response, Secret, User};
+use xmpp_node_api::admin::{Request, Secret};
 use xmpp_node_api::dns_name;
 use xmpp_node_client::admin::AdminClient;
 
 mod import;
+mod list;
 
 use self::import::import;
+use self::list::List;
+pub(crate) use self::list::{is_unknown, newer};
 use super::prompt::{first_reading, unseen};
-use super::{Answer, Failure, Output, done, odd};
+use super::{Answer, Failure, Output, done};
 use xmpp_node_client::nearest::instead;
 
 #[derive(Debug, Subcommand)]
@@ -49,8 +52,50 @@ pub(super) enum UserCommand {
         #[arg(long)]
         replace: bool,
     },
-    /// List the users.
-    List,
+    /// List the users, or search for some.
+    List(List),
+    /// Show a user, with its state and its devices.
+    Show {
+        /// Name or address of the user.
+        #[arg(value_parser = typed_user)]
+        name: String,
+    },
+    /// Set the display name or the shared groups of a user. The members of a group have each other as contacts.
+    #[command(group = clap::ArgGroup::new("change").required(true).multiple(true))]
+    Set {
+        /// Name or address of the user.
+        #[arg(value_parser = typed_user)]
+        name: String,
+        /// The name under which the members of its groups see the user.
+        #[arg(long, value_name = "TEXT", group = "change")]
+        display_name: Option<String>,
+        /// A group of the user; can be given several times. The user leaves all that are not named.
+        #[arg(long, value_name = "NAME", group = "change")]
+        group: Vec<String>,
+        /// Take the user out of all groups.
+        #[arg(long, group = "change", conflicts_with = "group")]
+        no_groups: bool,
+    },
+    /// End the sessions of a user and refuse its log-ins. It keeps its contacts and messages.
+    Disable {
+        /// Name or address of the user.
+        #[arg(value_parser = typed_user)]
+        name: String,
+    },
+    /// Let a disabled user log in again.
+    Enable {
+        /// Name or address of the user.
+        #[arg(value_parser = typed_user)]
+        name: String,
+    },
+    /// End one session of a user. Its client may log in again.
+    EndSession {
+        /// Name or address of the user.
+        #[arg(value_parser = typed_user)]
+        name: String,
+        /// The resource of the device, as `xmpp user show` has it.
+        resource: String,
+    },
     /// Remove a user and close the user's connections.
     Remove {
         /// Name or address of the user.
@@ -78,23 +123,71 @@ impl UserCommand {
                 name,
                 password_file,
             } => {
-                let users = list(client).await?;
-                if !users
-                    .iter()
-                    .any(|user| user.name == name || user.jid == name)
-                {
-                    let known = users.iter().map(|user| &*user.name);
-                    let fix = instead(&name, known, "xmpp user list");
-                    return Err(Failure::refused(format!("no user is named {name}"), fix));
-                }
+                list::require(client, &name).await?;
                 let text = format!("{name} has the new password");
                 let request = put(name, password_file.as_deref(), true)?;
                 done(client, output, &request, &text).await
             }
             Self::Import { file, replace } => import(client, output, &file, replace).await,
-            Self::List => {
-                let users = list(client).await?;
-                Answer::of(output, &users, || users.iter().map(render).collect())
+            Self::List(list) => list.execute(client, output).await,
+            Self::Show { name } => {
+                let user = list::details(client, &name).await.map_err(newer)?;
+                Answer::of(output, &user, || list::render(&user))
+            }
+            Self::Set {
+                name,
+                display_name,
+                group,
+                no_groups,
+            } => {
+                let text = format!("{name} is changed");
+                let groups = (no_groups || !group.is_empty()).then_some(group);
+                done(
+                    client,
+                    output,
+                    &Request::SetUser {
+                        name,
+                        display_name,
+                        groups,
+                    },
+                    &text,
+                )
+                .await
+                .map_err(newer)
+            }
+            Self::Disable { name } => {
+                let text = format!("{name} has no session, and cannot log in");
+                done(client, output, &Request::DisableUser { name }, &text)
+                    .await
+                    .map_err(newer)
+            }
+            Self::Enable { name } => {
+                let text = format!("{name} may log in");
+                done(client, output, &Request::EnableUser { name }, &text)
+                    .await
+                    .map_err(newer)
+            }
+            Self::EndSession { name, resource } => {
+                let user = list::details(client, &name).await.map_err(newer)?;
+                if user.devices.iter().all(|it| it.resource != resource) {
+                    let fix = instead(
+                        &resource,
+                        user.devices.iter().map(|it| &*it.resource),
+                        &format!("xmpp user show {name}"),
+                    );
+                    return Err(Failure::refused(
+                        format!("{name} has no session {resource}"),
+                        fix,
+                    ));
+                }
+                let text = format!("the session {}/{resource} has ended", user.jid);
+                done(
+                    client,
+                    output,
+                    &Request::EndSession { name, resource },
+                    &text,
+                )
+                .await
             }
             Self::Remove { name } => {
                 let text = format!("{name} is refused from now on");
@@ -121,13 +214,6 @@ fn normal(text: &str) -> Option<String> {
     }
 }
 
-async fn list(client: &AdminClient) -> Result<Vec<User>, Failure> {
-    match client.call(&Request::ListUsers {}).await? {
-        Response::Users(users) => Ok(users),
-        other => Err(odd(&other)),
-    }
-}
-
 fn put(name: String, file: Option<&Path>, replace: bool) -> Result<Request, Failure> {
     let password = match file {
         Some(file) => first_reading(file)?,
@@ -151,16 +237,6 @@ pub(super) fn asked_for() -> Result<Secret, Failure> {
         return Err(Failure::Usage("the password is empty".to_owned()));
     }
     Ok(Secret::new(first))
-}
-
-fn render(user: &User) -> String {
-    format!(
-        "***\nUser      : {}\nAddress   : {}\nResources : {}\nWaiting   : {}\n",
-        user.name,
-        user.jid,
-        user.resources.join(", "),
-        user.waiting
-    )
 }
 
 #[cfg(test)]

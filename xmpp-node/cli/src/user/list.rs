@@ -1,0 +1,275 @@
+//! `xmpp user list` and `xmpp user show`.
+
+use clap::{Args, ValueEnum};
+use serde::Serialize;
+use xmpp_node_api::admin::{
+    DisabledBy, ErrorCode, MAX_PAGE, Only, Request, Response, Search, User, UserDetails,
+};
+use xmpp_node_client::admin::{AdminClient, ClientError};
+use xmpp_node_client::nearest::instead;
+
+use crate::terminal::inline;
+use crate::{Answer, Failure, Output, odd, typed_name};
+
+#[derive(Debug, Args)]
+pub(crate) struct List {
+    /// List only users whose address, display name or groups contain this text.
+    text: Option<String>,
+    /// List only the users of this domain.
+    #[arg(long, value_parser = typed_name)]
+    domain: Option<String>,
+    /// List only users in this state.
+    #[arg(long, value_name = "STATE")]
+    only: Option<State>,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum State {
+    /// Users with a session.
+    Online,
+    /// Users who may not log in.
+    Disabled,
+}
+
+/// A user in JSON: the fields of release 0.2.0, and further ones only where they say something.
+#[derive(Serialize)]
+struct Listed<'a> {
+    #[serde(flatten)]
+    user: User,
+    #[serde(skip_serializing_if = "str::is_empty")]
+    display_name: &'a str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    disabled: Option<DisabledBy>,
+}
+
+impl List {
+    pub(super) async fn execute(
+        self,
+        client: &AdminClient,
+        output: Output,
+    ) -> Result<Answer, Failure> {
+        let search = Search {
+            text: self.text.unwrap_or_default(),
+            domain: self.domain,
+            only: self.only.map(|it| match it {
+                State::Online => Only::Online,
+                State::Disabled => Only::Disabled,
+            }),
+            ..Search::default()
+        };
+        let users = match find(client, search.clone()).await {
+            Err(failure) if is_unknown(&failure) && search == Search::default() => {
+                let users = of_older_node(client).await?;
+                return Answer::of(output, &users, || table(users.iter().map(older_row)));
+            }
+            other => other.map_err(newer)?,
+        };
+        let listed = users.iter().map(|it| Listed {
+            user: it.into(),
+            display_name: &it.display_name,
+            disabled: it.disabled,
+        });
+        Answer::of(output, &listed.collect::<Vec<_>>(), || {
+            table(users.iter().map(row))
+        })
+    }
+}
+
+/// All pages of a search.
+async fn find(client: &AdminClient, mut search: Search) -> Result<Vec<UserDetails>, Failure> {
+    let mut users = Vec::new();
+    search.limit = Some(MAX_PAGE);
+    loop {
+        let page = match client.call(&Request::FindUsers(search.clone())).await? {
+            Response::UserPage(page) => page,
+            other => return Err(odd(&other)),
+        };
+        users.extend(page.users);
+        search.after = page.next;
+        if search.after.is_none() {
+            return Ok(users);
+        }
+    }
+}
+
+async fn of_older_node(client: &AdminClient) -> Result<Vec<User>, Failure> {
+    match client.call(&Request::ListUsers {}).await? {
+        Response::Users(users) => Ok(users),
+        other => Err(odd(&other)),
+    }
+}
+
+/// Whether the node is of a release that does not have the request.
+pub(crate) fn is_unknown(failure: &Failure) -> bool {
+    matches!(failure, Failure::Client(ClientError::Refused(error)) if error.code == ErrorCode::UnknownRequest)
+}
+
+/// Explains that failure, and leaves others as they are.
+pub(crate) fn newer(failure: Failure) -> Failure {
+    match is_unknown(&failure) {
+        true => Failure::refused(
+            "the node is of a release that cannot do this",
+            "upgrade it, or ask a member of release 0.3.0 or later",
+        ),
+        false => failure,
+    }
+}
+
+pub(super) async fn details(client: &AdminClient, name: &str) -> Result<UserDetails, Failure> {
+    match client
+        .call(&Request::ShowUser {
+            name: name.to_owned(),
+        })
+        .await?
+    {
+        Response::User(user) => Ok(*user),
+        other => Err(odd(&other)),
+    }
+}
+
+/// Fails unless the user exists.
+pub(super) async fn require(client: &AdminClient, name: &str) -> Result<(), Failure> {
+    let users = match details(client, name).await {
+        Err(failure) if is_unknown(&failure) => of_older_node(client).await?,
+        other => return other.map(drop),
+    };
+    if users
+        .iter()
+        .any(|user| user.name == name || user.jid == name)
+    {
+        return Ok(());
+    }
+    let fix = instead(name, users.iter().map(|user| &*user.name), "xmpp user list");
+    Err(Failure::refused(format!("no user is named {name}"), fix))
+}
+
+type Row = [String; 4];
+
+fn row(user: &UserDetails) -> Row {
+    let devices = user.devices.iter().map(|it| match &it.node {
+        Some(node) => format!("{} at {node}", it.resource),
+        None => format!("{} (may resume)", it.resource),
+    });
+    let state = match user.disabled {
+        Some(_) => "disabled",
+        None => presence(user.devices.len()),
+    };
+    [
+        user.jid.clone(),
+        state.to_owned(),
+        user.waiting.to_string(),
+        devices.collect::<Vec<_>>().join(", "),
+    ]
+}
+
+fn older_row(user: &User) -> Row {
+    [
+        user.jid.clone(),
+        presence(user.resources.len()).to_owned(),
+        user.waiting.to_string(),
+        user.resources.join(", "),
+    ]
+}
+
+const fn presence(sessions: usize) -> &'static str {
+    if sessions == 0 { "offline" } else { "online" }
+}
+
+/// One line for each user. A very long address moves only its own line out of the columns.
+fn table(rows: impl Iterator<Item = Row>) -> String {
+    let heading = ["USER", "STATE", "WAITING", "DEVICES"].map(str::to_owned);
+    let rows: Vec<Row> = [heading].into_iter().chain(rows).collect();
+    let width = rows
+        .iter()
+        .map(|row| row[0].chars().count())
+        .filter(|it| *it <= 48)
+        .max()
+        .unwrap_or_default();
+    let line = |[user, state, waiting, devices]: &Row| {
+        let line = format!("{user:<width$}  {state:<8}  {waiting:>7}  {devices}");
+        inline(line.trim_end()) + "\n"
+    };
+    rows.iter().map(line).collect()
+}
+
+pub(super) fn render(user: &UserDetails) -> String {
+    let state = match user.disabled {
+        Some(DisabledBy::Administrator) => "disabled by an administrator",
+        Some(DisabledBy::Directory) => "disabled, since it has left the directory",
+        None => presence(user.devices.len()),
+    };
+    let log_in = match (user.directory, user.keys.as_slice()) {
+        (true, _) => "by the directory".to_owned(),
+        (false, []) => "no password".to_owned(),
+        (false, keys) => format!("by a password, with keys for {}", keys.join(" and ")),
+    };
+    let rows = [
+        ("User", user.name.clone()),
+        ("Address", user.jid.clone()),
+        ("Name", user.display_name.clone()),
+        ("State", state.to_owned()),
+        ("Log-in", log_in),
+        ("Groups", user.groups.join(", ")),
+        ("Waiting", user.waiting.to_string()),
+    ];
+    let devices = user.devices.iter().map(|it| {
+        let place = it.node.as_ref().map_or_else(
+            || "without a stream".to_owned(),
+            |node| format!("at {node}"),
+        );
+        (
+            "Device",
+            format!(
+                "{}, {place} since {} UTC, {} unconfirmed",
+                it.resource,
+                it.since.shown(),
+                it.queued
+            ),
+        )
+    });
+    let rows = rows
+        .into_iter()
+        .chain(devices)
+        .filter(|(_, value)| !value.is_empty());
+    rows.map(|(label, value)| format!("{label:<8}: {}\n", inline(&value)))
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use xmpp_node_api::admin::Device;
+    use xmpp_node_api::time::Timestamp;
+
+    use super::*;
+
+    #[test]
+    fn each_user_has_one_line_with_the_nodes_of_its_devices() {
+        let device = |resource: &str, node: Option<&str>| Device {
+            resource: resource.to_owned(),
+            node: node.map(str::to_owned),
+            since: Timestamp::from_unix_ms(0),
+            queued: 0,
+        };
+        let ann = UserDetails {
+            jid: "ann@x.test".to_owned(),
+            devices: vec![device("desk", Some("xmpp2")), device("a\nb", None)],
+            ..UserDetails::default()
+        };
+        let bo = UserDetails {
+            jid: "bo@x.test".to_owned(),
+            disabled: Some(DisabledBy::Directory),
+            waiting: 3,
+            ..UserDetails::default()
+        };
+        assert_eq!(
+            table([&ann, &bo].into_iter().map(row))
+                .lines()
+                .collect::<Vec<_>>(),
+            [
+                "USER        STATE     WAITING  DEVICES",
+                "ann@x.test  online          0  desk at xmpp2, a\u{fffd}b (may resume)",
+                "bo@x.test   disabled        3",
+            ]
+        );
+    }
+}
