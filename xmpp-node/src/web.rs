@@ -1,4 +1,4 @@
-//! The web pages of a node: its live status with findings, and the log.
+//! The web pages of a node: its live status with findings, the log, and those that administer the cluster (`admin`).
 //!
 //! The server renders the pages, and also their changes: an open page receives the parts that have changed as HTML, and
 //! replaces them by their ids. So there is one way to show a thing, and the pages work without scripts. The status is
@@ -6,6 +6,7 @@
 //!
 //! Bounds are those of [`xmpp_web`]; `traffic` keeps five minutes.
 
+mod admin;
 mod jitsi;
 mod picture;
 mod status;
@@ -31,7 +32,15 @@ pub(crate) fn about(name: &str) -> About {
         product: "XMPP node",
         name: name.to_owned(),
         version: xmpp_node_api::version::VERSION,
-        pages: &[("/status", "Status"), ("/logs", "Logs")],
+        pages: &[
+            ("/status", "Status"),
+            ("/users", "Users"),
+            ("/rooms", "Rooms"),
+            ("/domains", "Domains"),
+            ("/storage", "Storage"),
+            ("/backups", "Backups"),
+            ("/logs", "Logs"),
+        ],
     }
 }
 
@@ -56,6 +65,7 @@ impl Pages {
             .route("/status", get(page))
             .route("/events", get(events))
             .layer(Extension(Arc::clone(self)))
+            .merge(admin::router(self.node.clone()))
     }
 
     /// Measures traffic, and renders the status for open pages. Never ends.

@@ -1,0 +1,196 @@
+//! The pages that administer users, rooms and domains, and that show storage and backups.
+//!
+//! They know the cluster only by the requests of the admin API, which checks the visitor's role and logs each change. Each change has
+//! a page of its own: GET shows its form, and POST makes the change or shows the form again with the fault. Addresses travel in
+//! the query, since a name such as `..` cannot be a part of a path.
+
+mod backups;
+mod domains;
+mod form;
+mod parts;
+mod rooms;
+mod storage;
+#[cfg(test)]
+mod tests;
+mod users;
+
+use std::sync::Arc;
+
+use axum::Router;
+use axum::extract::{FromRequestParts, Request as HttpRequest};
+use axum::http::StatusCode;
+use axum::http::request::Parts;
+use axum::middleware::{Next, from_fn_with_state};
+use axum::response::{IntoResponse, Response as HttpResponse};
+use maud::{Markup, html};
+use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response};
+use xmpp_web::page::csrf;
+use xmpp_web::{Role, Site, Visitor};
+
+use self::form::Form;
+use crate::admin::http::Caller;
+use crate::admin::{Control, fulfil};
+
+pub(super) fn router(control: Arc<dyn Control>) -> Router {
+    let parts = [
+        users::routes(),
+        rooms::routes(),
+        domains::routes(),
+        storage::routes(),
+        backups::routes(),
+    ];
+    let all = parts.into_iter().fold(Routes::new(), Routes::merge);
+    all.layer(from_fn_with_state(Arc::clone(&control), explain))
+        .with_state(control)
+}
+
+type Routes = Router<Arc<dyn Control>>;
+type Page = Result<HttpResponse, Trouble>;
+
+/// A visitor's access to the cluster.
+struct Admin {
+    control: Arc<dyn Control>,
+    site: Site,
+    visitor: Visitor,
+}
+
+/// A page with one form, which makes one change.
+struct Dialog<'a> {
+    /// The path of its entry in the menu.
+    section: &'a str,
+    heading: &'a str,
+    /// The user, room or domain that it changes.
+    object: &'a str,
+    fields: Markup,
+    button: &'a str,
+    destroys: bool,
+    /// Where "Cancel" leads.
+    back: &'a str,
+}
+
+impl Admin {
+    fn caller(&self) -> Caller {
+        Caller::Web(self.visitor.name().to_owned(), self.visitor.role())
+    }
+
+    fn may_change(&self) -> bool {
+        self.visitor.role() == Role::Admin
+    }
+
+    async fn ask(&self, request: Request) -> Result<Response, AdminError> {
+        fulfil(Arc::clone(&self.control), &self.caller(), request).await
+    }
+
+    /// Makes the request of a form that was sent, and returns whether it is done. If it has failed, the form has the fault.
+    async fn submit(
+        &self,
+        form: &mut Form,
+        request: impl FnOnce(&Form) -> Result<Request, AdminError>,
+    ) -> bool {
+        if !form.is_sent() {
+            return false;
+        }
+        let outcome = match request(form) {
+            Ok(request) => self.ask(request).await,
+            Err(error) => Err(error),
+        };
+        outcome.map_err(|error| form.fail(error)).is_ok()
+    }
+
+    fn page(&self, section: &str, title: &str, main: Markup) -> HttpResponse {
+        self.site.page(&self.visitor, title, section, None, main)
+    }
+
+    fn dialog(&self, form: &Form, dialog: Dialog<'_>) -> Page {
+        if !self.may_change() {
+            return Err(self.read_only().into());
+        }
+        let main = html! {
+            section.card.form aria-labelledby="heading" {
+                h1 id="heading" { (dialog.heading) }
+                @if !dialog.object.is_empty() { p.object { (parts::text(dialog.object)) } }
+                (form.other_fault())
+                form method="post" action=(form.path()) {
+                    (csrf(&self.visitor))
+                    (dialog.fields)
+                    div.actions {
+                        button.danger[dialog.destroys] type="submit" { (dialog.button) }
+                        a.button href=(dialog.back) { "Cancel" }
+                    }
+                }
+            }
+        };
+        Ok((
+            form.status(),
+            self.page(dialog.section, dialog.heading, main),
+        )
+            .into_response())
+    }
+
+    fn read_only(&self) -> AdminError {
+        let fix = format!(
+            "`xmpp web role {} admin` on this node makes it an administrator",
+            self.visitor.name()
+        );
+        AdminError::new(ErrorCode::Forbidden, "your account is read-only").with_fix(fix)
+    }
+
+    /// Links to dialogs, which a read-only account does not see.
+    fn actions(&self, links: Markup) -> Markup {
+        html! { @if self.may_change() { div.actions { (links) } } @else { p.sub { "Your account is read-only." } } }
+    }
+}
+
+impl FromRequestParts<Arc<dyn Control>> for Admin {
+    type Rejection = StatusCode;
+
+    async fn from_request_parts(
+        parts: &mut Parts,
+        control: &Arc<dyn Control>,
+    ) -> Result<Self, StatusCode> {
+        let (site, visitor) = parts
+            .extensions
+            .get::<Site>()
+            .zip(parts.extensions.get::<Visitor>())
+            .ok_or(StatusCode::UNAUTHORIZED)?;
+        Ok(Self {
+            control: Arc::clone(control),
+            site: site.clone(),
+            visitor: visitor.clone(),
+        })
+    }
+}
+
+/// Why a page cannot be shown. [`explain`] makes a page of it.
+#[derive(Clone)]
+struct Trouble(Box<AdminError>);
+
+impl Trouble {
+    /// An answer of the wrong kind.
+    fn odd() -> Self {
+        AdminError::new(ErrorCode::Internal, "the node has answered another request").into()
+    }
+}
+
+impl From<AdminError> for Trouble {
+    fn from(error: AdminError) -> Self {
+        Self(Box::new(error))
+    }
+}
+
+impl IntoResponse for Trouble {
+    fn into_response(self) -> HttpResponse {
+        axum::Extension(self).into_response()
+    }
+}
+
+async fn explain(admin: Admin, request: HttpRequest, next: Next) -> HttpResponse {
+    let mut answer = next.run(request).await;
+    let Some(Trouble(error)) = answer.extensions_mut().remove() else {
+        return answer;
+    };
+    let status = parts::status(&error);
+    let heading = status.canonical_reason().unwrap_or("Error");
+    let main = html! { h1 { (heading) } p.fault role="alert" { (parts::explanation(&error)) } };
+    (status, admin.page("", heading, main)).into_response()
+}

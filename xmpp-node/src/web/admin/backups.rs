@@ -1,0 +1,140 @@
+//! The page that downloads a backup, in the file that `xmpp backup` writes.
+//!
+//! Here the node seals the backup, which takes a second and 256 MiB of memory. It makes one backup at a time.
+
+use std::io::{self, Write};
+
+use axum::http::header;
+use axum::response::IntoResponse as _;
+use axum::routing::get;
+use maud::html;
+use xmpp_backup::age::{Lock, Sealer, seal};
+use xmpp_backup::write_label;
+use xmpp_node_api::admin::{AdminError, Request, Response};
+use xmpp_node_api::backup::Contents;
+use xmpp_node_api::time::Timestamp;
+use xmpp_web::page::{card, csrf, when, with_commands};
+
+use super::form::{Form, invalid};
+use super::storage::storage;
+use super::{Admin, Page, Routes, Trouble};
+use crate::admin::{WriteBackup, backup};
+
+const SECTION: &str = "/backups";
+
+pub(super) fn routes() -> Routes {
+    Routes::new().route(SECTION, get(show).post(show))
+}
+
+async fn show(admin: Admin, mut form: Form) -> Page {
+    if form.is_sent() {
+        match sealed(&admin, &form).await {
+            Ok(write) => return download(&admin, write).await,
+            Err(_) if !admin.may_change() => return Err(admin.read_only().into()),
+            Err(error) => form.fail(error),
+        }
+    }
+    let last = html! {
+        @match storage(&admin).await?.last_backup {
+            Some(made) => p { "This node last sent a backup on " strong { (when(made)) " UTC" } "." },
+            None => p.note { "This node has not sent a backup of this cluster." },
+        }
+        p.sub { (with_commands("A node knows neither whether its backups were kept, nor of those that other members have sent. For backups on a schedule, let a timer run `xmpp backup`.")) }
+    };
+    let fields = form.secret_twice(
+        "passphrase",
+        "Passphrase",
+        "At least 8 characters. Without it, nobody can restore the backup.",
+    );
+    let new = html! {
+        p { (with_commands("The backup has all users, rooms, messages and secrets of the cluster. `xmpp restore` makes a new cluster of it.")) }
+        @if admin.may_change() {
+            (form.other_fault())
+            form method="post" action=(SECTION) { (csrf(&admin.visitor)) (fields) button type="submit" { "Download a backup" } }
+        } @else {
+            p.sub { "Only an administrator can download one." }
+        }
+    };
+    let main = html! { h1 { "Backups" } div.form { (card("last", "Last backup", last)) (card("new", "New backup", new)) } };
+    Ok((form.status(), admin.page(SECTION, "Backups", main)).into_response())
+}
+
+async fn sealed(admin: &Admin, form: &Form) -> Result<WriteBackup, AdminError> {
+    if form.get("passphrase").chars().count() < 8 {
+        return Err(invalid("passphrase", "must have at least 8 characters"));
+    }
+    let lock = Lock::Passphrase(form.typed_twice("passphrase")?.expose().to_owned().into());
+    let write = backup::begin(&*admin.control, &admin.caller()).await?;
+    Ok(Box::new(move |out: &mut dyn Write| {
+        let mut sealing = Sealing {
+            lock,
+            first_line: Vec::new(),
+            plain: Some(out),
+            sealer: None,
+        };
+        write(&mut sealing)?;
+        sealing
+            .sealer
+            .ok_or(io::ErrorKind::UnexpectedEof)?
+            .finish()?
+            .flush()
+    }))
+}
+
+async fn download(admin: &Admin, write: WriteBackup) -> Page {
+    let Response::Status(status) = admin.ask(Request::Status {}).await? else {
+        return Err(Trouble::odd());
+    };
+    let name = file_name(
+        Timestamp::now(),
+        status.cluster_id.as_deref().unwrap_or_default(),
+    );
+    let headers = [
+        (header::CONTENT_TYPE, "application/octet-stream".to_owned()),
+        (
+            header::CONTENT_DISPOSITION,
+            format!("attachment; filename=\"{name}\""),
+        ),
+    ];
+    Ok((headers, backup::body(write)).into_response())
+}
+
+/// The name by which `xmpp restore` finds the newest backup in a folder.
+fn file_name(made: Timestamp, cluster: &str) -> String {
+    let time = made.to_string().replace(['-', ':'], "");
+    format!(
+        "xmpp-{}Z-{cluster}.backup",
+        time.split('.').next().unwrap_or_default()
+    )
+}
+
+/// Seals what a node writes. It waits for the first line, since the label in front of the sealed part comes from that.
+struct Sealing<W: Write> {
+    lock: Lock,
+    first_line: Vec<u8>,
+    plain: Option<W>,
+    sealer: Option<Sealer<W>>,
+}
+
+impl<W: Write> Write for Sealing<W> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        if let Some(sealer) = &mut self.sealer {
+            return sealer.write(bytes);
+        }
+        let end = bytes.iter().position(|it| *it == b'\n');
+        let taken = end.map_or(bytes.len(), |at| at + 1);
+        self.first_line.extend_from_slice(&bytes[..taken]);
+        if let Some(mut out) = self.plain.take_if(|_| end.is_some()) {
+            let contents: Contents = serde_json::from_slice(&self.first_line)?;
+            write_label(&mut out, &contents.label)?;
+            self.sealer
+                .insert(seal(out, &self.lock)?)
+                .write_all(&self.first_line)?;
+        }
+        Ok(taken)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.sealer.as_mut().map_or(Ok(()), Write::flush)
+    }
+}

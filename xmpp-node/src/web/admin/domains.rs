@@ -1,0 +1,219 @@
+//! The list of domains, and the dialogs that add one, change how its users log in, and remove it.
+
+use axum::routing::get;
+use maud::{Markup, html};
+use xmpp_node_api::admin::{
+    AdminError, Domain, DomainPart, DomainStatus, ErrorCode, MAX_PAGE, Request, Response, Search,
+};
+use xmpp_node_api::dns_name;
+use xmpp_web::page::{Mood, badge, when, with_commands};
+
+use super::form::{Form, Kind, invalid};
+use super::parts::{ACTION, about, count, done, report, table, text, url};
+use super::{Admin, Dialog, Page, Routes, Trouble};
+
+const SECTION: &str = "/domains";
+
+const REPORTS: [(&str, &str); 3] = [
+    ("added", "The domain is added."),
+    ("changed", "The ways to log in are saved."),
+    ("removed", "The domain is removed."),
+];
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .route(SECTION, get(list))
+        .route("/domains/add", get(add).post(add))
+        .route("/domain/login", get(change).post(change))
+        .route("/domain/remove", get(remove).post(remove))
+}
+
+async fn all(admin: &Admin) -> Result<Vec<DomainStatus>, Trouble> {
+    match admin.ask(Request::ListDomains {}).await? {
+        Response::Domains(domains) => Ok(domains),
+        _ => Err(Trouble::odd()),
+    }
+}
+
+/// The domain that a form names.
+async fn domain(admin: &Admin, form: &Form) -> Result<DomainStatus, Trouble> {
+    let found = all(admin)
+        .await?
+        .into_iter()
+        .find(|it| it.name == form.get("name"));
+    found.ok_or_else(|| AdminError::new(ErrorCode::UnknownDomain, "there is no such domain").into())
+}
+
+async fn list(admin: Admin, form: Form) -> Page {
+    let row = |domain: DomainStatus| {
+        let link = |path, label: &str| html! { a href=(about(path, &domain.name)) { (label) span.unseen { " " (domain.name) } } };
+        [
+            html! { (domain.name) @if domain.first { " " span.sub { "first domain" } } },
+            log_ins(&domain),
+            html! { @match domain.certificate_expires { Some(end) => { "its own, until " (when(end)) }, None => "that of the node" } },
+            html! {
+                a href=(url("/users", &[("domain", &domain.name)])) { "Users" span.unseen { " of " (domain.name) } }
+                @if admin.may_change() {
+                    (link("/domain/login", "Change"))
+                    @if !domain.first { (link("/domain/remove", "Remove")) }
+                }
+            },
+        ]
+    };
+    let domains = all(&admin).await?;
+    let main = html! {
+        div.title {
+            h1 { "Domains" }
+            (admin.actions(html! { a.button.primary href="/domains/add" { "Add a domain" } }))
+        }
+        (report(&form, &REPORTS))
+        div.card { (table(["Domain", "Log-in", "Certificate", ACTION], domains.into_iter().map(row), "This node belongs to no cluster yet.")) }
+        p.sub { (with_commands("`xmpp domain` sets directories, tokens, certificates and relays.")) }
+    };
+    Ok(admin.page(SECTION, "Domains", main))
+}
+
+fn log_ins(domain: &DomainStatus) -> Markup {
+    let fault = |fault: Option<&str>| html! { @if let Some(fault) = fault { " " (badge(Mood::Bad, "fault")) (text(fault)) } };
+    html! {
+        ul.plain-list {
+            @if let Some(directory) = &domain.directory { li { (text(&directory.place)) (fault(directory.fault.as_ref().map(|it| it.what.as_str()))) } }
+            @if domain.passwords { li { "passwords" } }
+            @if let Some(tokens) = &domain.tokens { li { "tokens: " (text(tokens)) (fault(domain.keys_fault.as_deref())) } }
+            @if domain.anonymous { li { "anybody, without a password" } }
+        }
+    }
+}
+
+fn switches(form: &Form, passwords: bool, anonymous: bool) -> Markup {
+    html! {
+        fieldset {
+            legend { "Who may log in" }
+            (form.checkbox("passwords", "Users with their passwords", passwords))
+            (form.checkbox("anonymous", "Anybody, without a password", anonymous))
+        }
+    }
+}
+
+/// The request that sets what the form has, and keeps the rest.
+fn put(form: &Form, name: String, present: Option<&DomainStatus>) -> Request {
+    let domain = Domain {
+        name,
+        passwords: form.is_checked("passwords"),
+        anonymous: form.is_checked("anonymous"),
+        resources: present.and_then(|it| it.resources),
+        ..Domain::default()
+    };
+    let keep = vec![
+        DomainPart::Tokens,
+        DomainPart::Certificate,
+        DomainPart::Relays,
+        DomainPart::Directory,
+    ];
+    Request::PutDomain {
+        domain: Box::new(domain),
+        keep,
+    }
+}
+
+async fn add(admin: Admin, mut form: Form) -> Page {
+    let (known, name) = (all(&admin).await?, dns_name::normal(&form.trimmed("name")));
+    let request = |form: &Form| match known.iter().any(|it| it.name == name) {
+        true => Err(invalid("name", "the cluster has this domain already")),
+        false => Ok(put(form, name, None)),
+    };
+    if admin.submit(&mut form, request).await {
+        return done(SECTION, "", "added");
+    }
+    let fields = html! {
+        (form.field(Kind::Name, "name", "Domain", "", "Such as branch.example.test. Clients need DNS records and a certificate for it."))
+        (switches(&form, true, false))
+    };
+    admin.dialog(
+        &form,
+        Dialog {
+            section: SECTION,
+            heading: "Add a domain",
+            object: "",
+            fields,
+            button: "Add the domain",
+            destroys: false,
+            back: SECTION,
+        },
+    )
+}
+
+async fn change(admin: Admin, mut form: Form) -> Page {
+    let domain = domain(&admin, &form).await?;
+    if admin
+        .submit(&mut form, |form| {
+            Ok(put(form, domain.name.clone(), Some(&domain)))
+        })
+        .await
+    {
+        return done(SECTION, "", "changed");
+    }
+    let fields = html! {
+        (form.hidden("name"))
+        @if !domain.replicated { p.note { "What you save here replaces the settings for this domain in the files of all nodes." } }
+        (switches(&form, domain.passwords, domain.anonymous))
+        p.sub { "A directory, tokens, a certificate and relays stay as they are." }
+    };
+    admin.dialog(
+        &form,
+        Dialog {
+            section: SECTION,
+            heading: "Change the ways to log in",
+            object: &domain.name,
+            fields,
+            button: "Save",
+            destroys: false,
+            back: SECTION,
+        },
+    )
+}
+
+async fn remove(admin: Admin, mut form: Form) -> Page {
+    let name = domain(&admin, &form).await?.name;
+    let search = Search {
+        domain: Some(name.clone()),
+        limit: Some(MAX_PAGE),
+        ..Search::default()
+    };
+    let Response::UserPage(page) = admin.ask(Request::FindUsers(search)).await? else {
+        return Err(Trouble::odd());
+    };
+    let users = !page.users.is_empty();
+    let request = |form: &Form| match users && form.trimmed("confirm") != name {
+        true => Err(invalid("confirm", "this is not the name of the domain")),
+        false => Ok(Request::RemoveDomain {
+            name: name.clone(),
+            users,
+        }),
+    };
+    if admin.submit(&mut form, request).await {
+        return done(SECTION, "", "removed");
+    }
+    let fields = html! {
+        (form.hidden("name"))
+        @if page.users.is_empty() { p { "The domain has no users. Its settings are lost, and all sessions there end." } } @else {
+            p {
+                "The domain has " strong { @if page.next.is_some() { "more than " } (count(page.users.len() as u64, "user")) }
+                ". They are removed too, and lose all that they have. This cannot be undone."
+            }
+            (form.field(Kind::Name, "confirm", "Type the name of the domain to remove its users", "", ""))
+        }
+    };
+    admin.dialog(
+        &form,
+        Dialog {
+            section: SECTION,
+            heading: "Remove this domain?",
+            object: &name,
+            fields,
+            button: "Remove the domain",
+            destroys: true,
+            back: SECTION,
+        },
+    )
+}

@@ -1,0 +1,128 @@
+//! The list of rooms, and the page of one room.
+
+mod changes;
+mod settings;
+
+use axum::routing::get;
+use maud::{Markup, html};
+use xmpp_node_api::admin::{Request, Response, Room, RoomDetails};
+use xmpp_web::page::{Mood, badge, card, when};
+
+use super::form::Form;
+use super::parts::{
+    ACTION, about, count, number, pager, report, search, search_form, table, text, url,
+};
+use super::{Admin, Page, Routes, Trouble};
+
+const SECTION: &str = "/rooms";
+
+pub(super) fn routes() -> Routes {
+    changes::routes()
+        .route(SECTION, get(list))
+        .route("/room", get(show))
+}
+
+async fn list(admin: Admin, form: Form) -> Page {
+    let Response::RoomPage(page) = admin.ask(Request::FindRooms(search(&form))).await? else {
+        return Err(Trouble::odd());
+    };
+    let row = |room: &Room| {
+        [
+            html! { a href=(about("/room", &room.jid)) { (text(&room.jid)) } },
+            html! { @if !room.title.is_empty() { (text(&room.title)) } },
+            html! { (number(room.occupants)) },
+            kind(room),
+        ]
+    };
+    let is_served = !page.rooms.services.is_empty();
+    let none = match page.total {
+        _ if !is_served => "The cluster offers no rooms. `xmpp room serve` switches them on.",
+        0 => "There are no rooms yet.",
+        _ => "No room fits this search.",
+    };
+    let main = html! {
+        div.title {
+            h1 { "Rooms " span.sub { (count(page.total, "room")) " in all" } }
+            @if is_served { (admin.actions(html! { a.button.primary href="/rooms/add" { "Create a room" } })) }
+        }
+        (report(&form, &[("destroyed", "The room is destroyed.")]))
+        (search_form(&form, "Address or title", &[("", "All"), ("online", "With occupants")]))
+        div.card { (table(["Address", "Title", "Occupants", "Kind"], page.rooms.rooms.iter().map(row), none)) }
+        (pager(&form, page.next.as_deref()))
+    };
+    Ok(admin.page(SECTION, "Rooms", main))
+}
+
+fn kind(room: &Room) -> Markup {
+    let kinds = [
+        (
+            true,
+            if room.persistent {
+                "persistent"
+            } else {
+                "temporary"
+            },
+        ),
+        (room.members_only, "members only"),
+        (room.password, "with a password"),
+        (!room.public, "hidden"),
+    ];
+    let kinds: Vec<&str> = kinds
+        .into_iter()
+        .filter_map(|(is, kind)| is.then_some(kind))
+        .collect();
+    html! {
+        (kinds.join(", ")) " "
+        @if room.locked { (badge(Mood::Watch, "locked")) }
+        @if room.ownerless { (badge(Mood::Watch, "no owner")) }
+    }
+}
+
+/// The room that a form names.
+async fn room(admin: &Admin, form: &Form) -> Result<RoomDetails, Trouble> {
+    match admin
+        .ask(Request::ShowRoom {
+            name: form.trimmed("name"),
+        })
+        .await?
+    {
+        Response::Room(details) => Ok(details),
+        _ => Err(Trouble::odd()),
+    }
+}
+
+async fn show(admin: Admin, form: Form) -> Page {
+    let details = room(&admin, &form).await?;
+    let jid = &details.room.jid;
+    let actions = html! {
+        a.button href=(about("/room/settings", jid)) { "Change settings" }
+        a.button href=(about("/room/affiliation", jid)) { "Add an affiliation" }
+        a.button.danger href=(about("/room/destroy", jid)) { "Destroy" }
+    };
+    let occupants = details
+        .occupants
+        .iter()
+        .map(|it| [text(&it.nick), text(&it.jid), html! { (it.role) }]);
+    let affiliations = details.affiliations.iter().map(|it| {
+        let change = url("/room/affiliation", &[("name", jid), ("affiliations", &it.jid), ("affiliation", &it.affiliation)]);
+        [
+            text(&it.jid),
+            html! { (it.affiliation) },
+            html! { @if admin.may_change() { a href=(change) { "Change" span.unseen { " that of " (text(&it.jid)) } } } },
+        ]
+    });
+    let main = html! {
+        h1 { (text(jid)) }
+        (report(&form, &changes::REPORTS))
+        p.lead { "Created " (when(details.room.created)) " UTC; " (kind(&details.room)) }
+        (admin.actions(actions))
+        div.columns {
+            div {
+                (card("occupants", "Occupants", table(["Nick", "Address", "Role"], occupants, "Nobody is in the room.")))
+                (card("affiliations", "Affiliations", table(["Address", "Affiliation", ACTION], affiliations, "Nobody has an affiliation.")))
+            }
+            div { (card("settings", "Settings", settings::shown(&details))) }
+        }
+    };
+    Ok(admin.page(SECTION, jid, main))
+}

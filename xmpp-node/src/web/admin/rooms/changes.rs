@@ -1,0 +1,168 @@
+//! The dialogs that create, change and destroy a room.
+
+use axum::routing::get;
+use maud::{Markup, html};
+use xmpp_node_api::admin::{AffiliationName, Affiliations, Request, Room, RoomSettings};
+
+use super::{SECTION, room, settings};
+use crate::web::admin::form::{Form, Kind, invalid};
+use crate::web::admin::parts::{about, count, done};
+use crate::web::admin::{Admin, Dialog, Page, Routes};
+
+pub(super) const REPORTS: [(&str, &str); 3] = [
+    ("created", "The room is created."),
+    ("settings", "The settings are saved."),
+    ("affiliation", "The affiliation is saved."),
+];
+
+const AFFILIATIONS: [(&str, &str); 5] = [
+    ("member", "Member: may enter"),
+    ("admin", "Admin: may also ban"),
+    ("owner", "Owner: may do everything"),
+    ("outcast", "Outcast: is banned"),
+    ("none", "None"),
+];
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .route("/rooms/add", get(create).post(create))
+        .route("/room/settings", get(configure).post(configure))
+        .route("/room/affiliation", get(affiliate).post(affiliate))
+        .route("/room/destroy", get(destroy).post(destroy))
+}
+
+async fn create(admin: Admin, mut form: Form) -> Page {
+    let name = form.trimmed("name");
+    let request = |form: &Form| {
+        let given = |name| Some(form.trimmed(name)).filter(|it| !it.is_empty());
+        let settings = RoomSettings {
+            title: given("settings.title"),
+            members_only: form.is_checked("settings.members_only").then_some(true),
+            ..RoomSettings::default()
+        };
+        let owner = given("affiliations").map(|it| (it, AffiliationName::Owner));
+        Ok(Request::CreateRoom {
+            name: name.clone(),
+            settings,
+            affiliations: owner.into_iter().collect(),
+        })
+    };
+    if admin.submit(&mut form, request).await {
+        return done("/room", &name, "created");
+    }
+    let fields = html! {
+        (form.field(Kind::Name, "name", "Name or address", "", "A name such as board belongs to the default room service."))
+        (form.field(Kind::Text, "settings.title", "Title", "", ""))
+        (form.field(Kind::Name, "affiliations", "Owner", "", "The address of a user. Without an owner, only administrators can change the room."))
+        (form.checkbox("settings.members_only", "Only members may enter", false))
+    };
+    admin.dialog(
+        &form,
+        Dialog {
+            section: SECTION,
+            heading: "Create a room",
+            object: "",
+            fields,
+            button: "Create the room",
+            destroys: false,
+            back: SECTION,
+        },
+    )
+}
+
+async fn configure(admin: Admin, mut form: Form) -> Page {
+    let details = room(&admin, &form).await?;
+    let request = |form: &Form| {
+        let settings = settings::change(form)?;
+        Ok(Request::SetRoom {
+            name: details.room.jid.clone(),
+            settings,
+            affiliations: Affiliations::new(),
+        })
+    };
+    if admin.submit(&mut form, request).await {
+        return done("/room", &details.room.jid, "settings");
+    }
+    dialog(
+        &admin,
+        &form,
+        &details.room,
+        ("Change settings", "Save", false),
+        settings::fields(&form, &details),
+    )
+}
+
+async fn affiliate(admin: Admin, mut form: Form) -> Page {
+    let room = room(&admin, &form).await?.room;
+    let request = |form: &Form| {
+        let affiliation = serde_json::from_value(form.get("affiliation").into())
+            .map_err(|_| invalid("affiliation", "must be one of the list"))?;
+        let affiliations = [(form.trimmed("affiliations"), affiliation)].into();
+        Ok(Request::SetRoom {
+            name: room.jid.clone(),
+            settings: RoomSettings::default(),
+            affiliations,
+        })
+    };
+    if admin.submit(&mut form, request).await {
+        return done("/room", &room.jid, "affiliation");
+    }
+    let fields = html! {
+        (form.field(Kind::Name, "affiliations", "Address", form.get("affiliations"), "That of a user, or a whole domain."))
+        (form.field(Kind::Choice(&AFFILIATIONS), "affiliation", "Affiliation", form.get("affiliation"), "An occupant who may no longer enter must leave at once."))
+    };
+    dialog(
+        &admin,
+        &form,
+        &room,
+        ("Set an affiliation", "Save", false),
+        fields,
+    )
+}
+
+async fn destroy(admin: Admin, mut form: Form) -> Page {
+    let room = room(&admin, &form).await?.room;
+    if admin
+        .submit(&mut form, |_| {
+            Ok(Request::DestroyRoom {
+                name: room.jid.clone(),
+            })
+        })
+        .await
+    {
+        return done(SECTION, "", "destroyed");
+    }
+    let fields = html! { p { "The room ends for " (count(room.occupants, "occupant")) ", with its settings, affiliations and archive. This cannot be undone." } };
+    dialog(
+        &admin,
+        &form,
+        &room,
+        ("Destroy this room?", "Destroy the room", true),
+        fields,
+    )
+}
+
+fn dialog(
+    admin: &Admin,
+    form: &Form,
+    room: &Room,
+    (heading, button, destroys): (&str, &str, bool),
+    fields: Markup,
+) -> Page {
+    let (fields, back) = (
+        html! { (form.hidden("name")) (fields) },
+        &about("/room", &room.jid),
+    );
+    admin.dialog(
+        form,
+        Dialog {
+            section: SECTION,
+            heading,
+            object: &room.jid,
+            fields,
+            button,
+            destroys,
+            back,
+        },
+    )
+}

@@ -1,0 +1,183 @@
+//! The settings of a room: as a list, as fields, and as the change that the fields ask for.
+
+use maud::{Markup, html};
+use xmpp_node_api::admin::{AdminError, RoleName, RoomDetails, RoomSettings, Secret};
+use xmpp_web::page::rows;
+
+use crate::web::admin::form::{Form, Kind, invalid};
+use crate::web::admin::parts::text;
+
+/// The name of a field, its label, and its setting.
+type Switch = (
+    &'static str,
+    &'static str,
+    fn(&mut RoomSettings) -> &mut Option<bool>,
+);
+
+const SWITCHES: [Switch; 8] = [
+    ("settings.persistent", "Stays when it is empty", |it| {
+        &mut it.persistent
+    }),
+    ("settings.public", "Is in the list of rooms", |it| {
+        &mut it.public
+    }),
+    ("settings.members_only", "Only members may enter", |it| {
+        &mut it.members_only
+    }),
+    ("settings.moderated", "Visitors may not speak", |it| {
+        &mut it.moderated
+    }),
+    ("settings.non_anonymous", "All see real addresses", |it| {
+        &mut it.non_anonymous
+    }),
+    ("settings.change_subject", "All may set the subject", |it| {
+        &mut it.change_subject
+    }),
+    ("settings.allow_invites", "Members may invite", |it| {
+        &mut it.allow_invites
+    }),
+    ("settings.logged", "Says that it is logged", |it| {
+        &mut it.logged
+    }),
+];
+
+/// The roles that occupants have, from the highest down.
+const ROLES: [(RoleName, &str); 3] = [
+    (RoleName::Moderator, "moderators"),
+    (RoleName::Participant, "participants"),
+    (RoleName::Visitor, "visitors"),
+];
+
+/// The lowest roles that may send private messages.
+const SENDERS: [(RoleName, (&str, &str)); 4] = [
+    (RoleName::Visitor, ("visitor", "Everybody")),
+    (
+        RoleName::Participant,
+        ("participant", "Participants and moderators"),
+    ),
+    (RoleName::Moderator, ("moderator", "Moderators")),
+    (RoleName::None, ("none", "Nobody")),
+];
+
+fn senders(settings: &RoomSettings) -> (&'static str, &'static str) {
+    let found = SENDERS
+        .iter()
+        .find(|(role, _)| Some(*role) == settings.private_messages);
+    found.map(|(_, option)| *option).unwrap_or_default()
+}
+
+fn is_seen(settings: &RoomSettings, role: RoleName) -> bool {
+    settings
+        .broadcast_presence
+        .iter()
+        .flatten()
+        .any(|it| *it == role)
+}
+
+pub(super) fn shown(details: &RoomDetails) -> Markup {
+    let mut settings = details.settings.clone();
+    let some = |value: Option<&str>| html! { @match value.filter(|it| !it.is_empty()) { Some(value) => (text(value)), None => "None" } };
+    let yes = |is: bool| html! { @if is { "Yes" } @else { "No" } };
+    let seen: Vec<&str> = ROLES
+        .iter()
+        .filter(|(role, _)| is_seen(&settings, *role))
+        .map(|(_, name)| *name)
+        .collect();
+    let others = [
+        ("Title", some(settings.title.as_deref())),
+        ("Description", some(settings.description.as_deref())),
+        (
+            "Most occupants",
+            html! { (settings.max_occupants.unwrap_or_default()) },
+        ),
+        ("Private messages from", html! { (senders(&settings).1) }),
+        ("All see the presence of", some(Some(&seen.join(", ")))),
+        ("Needs a password", yes(details.room.password)),
+    ];
+    let switches =
+        SWITCHES.map(|(_, label, setting)| (label, yes(*setting(&mut settings) == Some(true))));
+    rows(others.into_iter().chain(switches))
+}
+
+pub(super) fn fields(form: &Form, details: &RoomDetails) -> Markup {
+    let mut settings = details.settings.clone();
+    let most = settings.max_occupants.unwrap_or_default().to_string();
+    let password = if details.room.password {
+        "Leave it empty to keep the present one."
+    } else {
+        "The room has none. Leave it empty to keep it so."
+    };
+    let before = before(form).unwrap_or_else(|| settings.clone());
+    html! {
+        input type="hidden" name="before" value=(serde_json::to_string(&before).unwrap_or_default());
+        (form.field(Kind::Text, "settings.title", "Title", settings.title.as_deref().unwrap_or_default(), ""))
+        (form.field(Kind::Lines, "settings.description", "Description", settings.description.as_deref().unwrap_or_default(), ""))
+        (form.field(Kind::Number, "settings.max_occupants", "Most occupants", &most, "1 to 1000."))
+        (form.field(Kind::Choice(&SENDERS.map(|it| it.1)), "settings.private_messages", "Private messages from", senders(&settings).0, ""))
+        (form.field(Kind::Secret, "settings.password", "New password", "", password))
+        @if details.room.password { (form.checkbox("no_password", "Ask for no password any more", false)) }
+        fieldset {
+            legend { "Rules" }
+            @for (name, label, setting) in SWITCHES { (form.checkbox(name, label, *setting(&mut settings) == Some(true))) }
+        }
+        fieldset {
+            legend { "All see the presence of" }
+            @for (role, name) in ROLES { (form.checkbox(name, name, is_seen(&settings, role))) }
+        }
+    }
+}
+
+/// The settings with which the form was first shown.
+fn before(form: &Form) -> Option<RoomSettings> {
+    serde_json::from_str(form.get("before")).ok()
+}
+
+/// The settings that the visitor has changed. What an owner has changed in others meanwhile stays.
+pub(super) fn change(form: &Form) -> Result<RoomSettings, AdminError> {
+    fn new<T: PartialEq>(wanted: T, present: Option<&T>) -> Option<T> {
+        (Some(&wanted) != present).then_some(wanted)
+    }
+    let mut present = before(form).unwrap_or_default();
+    let most = form
+        .trimmed("settings.max_occupants")
+        .parse()
+        .map_err(|_| invalid("settings.max_occupants", "must be 1 to 1000"))?;
+    let senders = SENDERS
+        .iter()
+        .find(|(_, (value, _))| *value == form.get("settings.private_messages"));
+    let (senders, _) =
+        senders.ok_or_else(|| invalid("settings.private_messages", "must be one of the list"))?;
+    let seen = ROLES
+        .iter()
+        .filter(|(_, name)| form.is_checked(name))
+        .map(|(role, _)| *role);
+    let password = match (
+        form.get("settings.password"),
+        form.is_checked("no_password"),
+    ) {
+        ("", false) => None,
+        (password, false) | (password @ "", true) => Some(Secret::new(password.to_owned())),
+        (_, true) => {
+            return Err(invalid(
+                "settings.password",
+                "must be empty if the room is to ask for none",
+            ));
+        }
+    };
+    let mut change = RoomSettings {
+        title: new(form.trimmed("settings.title"), present.title.as_ref()),
+        description: new(
+            form.trimmed("settings.description"),
+            present.description.as_ref(),
+        ),
+        password,
+        max_occupants: new(most, present.max_occupants.as_ref()),
+        private_messages: new(*senders, present.private_messages.as_ref()),
+        broadcast_presence: new(seen.collect(), present.broadcast_presence.as_ref()),
+        ..RoomSettings::default()
+    };
+    for (name, _, setting) in SWITCHES {
+        *setting(&mut change) = new(form.is_checked(name), setting(&mut present).as_ref());
+    }
+    Ok(change)
+}

@@ -1,0 +1,122 @@
+//! The page with the storage in use.
+
+use axum::routing::get;
+use bytesize::ByteSize;
+use maud::{Markup, html};
+use xmpp_node_api::admin::{Request, Response, Storage};
+use xmpp_web::page::{Mood, badge, card, rows, with_commands};
+
+use super::parts::{number, table};
+use super::{Admin, Page, Routes, Trouble};
+
+pub(super) fn routes() -> Routes {
+    Routes::new().route("/storage", get(show))
+}
+
+pub(super) async fn storage(admin: &Admin) -> Result<Box<Storage>, Trouble> {
+    match admin.ask(Request::ShowStorage {}).await? {
+        Response::Storage(storage) => Ok(storage),
+        _ => Err(Trouble::odd()),
+    }
+}
+
+async fn show(admin: Admin) -> Page {
+    let storage = storage(&admin).await?;
+    let stores = storage.stores.iter().map(|(member, store)| {
+        let state = match store.fault() {
+            Some(fault) => html! { (badge(Mood::Bad, "fault")) "It " (fault) },
+            None => badge(Mood::Good, "complete"),
+        };
+        [
+            html! { (member) },
+            html! { (store.backend) },
+            html! { (ByteSize(store.bytes)) },
+            state,
+        ]
+    });
+    let stores = table(
+        ["Member", "Database", "Size", "State"],
+        stores,
+        "The cluster has no store. `xmpp chat enable` begins one.",
+    );
+    let labels: Vec<String> = storage.budgets.keys().map(|it| label(it)).collect();
+    let budgets = labels.iter().zip(storage.budgets.values());
+    let budgets =
+        budgets.map(|(label, it)| (label.as_str(), usage(label, it.used, it.limit, bytes)));
+    let budgets = html! {
+        p.sub { (with_commands("Each node holds this in memory. `xmpp cluster limits --budget` raises a budget.")) }
+        (rows(budgets))
+    };
+    let main = html! {
+        h1 { "Storage" }
+        div.columns {
+            div { (card("totals", "Users, files and disk", totals(&storage))) (card("stores", "Store of messages and files", stores)) }
+            div { (card("budgets", "Budgets", budgets)) }
+        }
+    };
+    Ok(admin.page("/storage", "Storage", main))
+}
+
+fn totals(storage: &Storage) -> Markup {
+    let files = html! {
+        @match storage.files {
+            None => "Users cannot upload files.",
+            Some(files) => {
+                @let all = files.store_bytes + files.bucket_bytes;
+                @match files.limit { Some(limit) => (usage("files", all, limit, bytes)), None => { (bytes(all)) ", without a limit" } }
+                @if files.bucket_bytes > 0 { div.sub { (bytes(files.bucket_bytes)) " are in the bucket." } }
+            },
+        }
+    };
+    rows([
+        (
+            "Users",
+            usage("users", storage.users, storage.max_users, number),
+        ),
+        ("Uploaded files", files),
+        (
+            "Disk of this node",
+            html! { @match storage.free_bytes { Some(free) => { (bytes(free)) " are free" }, None => "Unknown" } },
+        ),
+    ])
+}
+
+/// What a module stores, and the name that the command line has for it.
+fn label(module: &str) -> String {
+    let stored = match module {
+        "archive" => "Archive preferences",
+        "blocking" => "Blocked addresses",
+        "caps" => "Features of clients",
+        "jitsi" => "Conferences",
+        "last_activity" => "Last status",
+        "muc" => "Rooms",
+        "pep" => "Profiles and keys",
+        "presence" => "Presence",
+        "private_xml" => "Data of clients",
+        "push" => "Push registrations",
+        "roster" => "Contacts",
+        "shared_roster" => "Groups",
+        "store" => "Journal",
+        "upload" => "Upload slots",
+        _ => return module.to_owned(),
+    };
+    format!("{stored} ({module})")
+}
+
+fn bytes(value: u64) -> String {
+    ByteSize(value).to_string()
+}
+
+/// How much of a limit is used. Like the doctor, it warns from four fifths on.
+fn usage(name: &str, used: u64, limit: u64, shown: fn(u64) -> String) -> Markup {
+    let high = limit - limit / 5;
+    html! {
+        div.usage {
+            meter value=(used) max=(limit) high=(high) aria-label=(format!("Use of {name}")) {}
+            span {
+                (shown(used)) " of " (shown(limit)) " "
+                @if used >= limit { (badge(Mood::Bad, "full")) } @else if used >= high { (badge(Mood::Watch, "nearly full")) }
+            }
+        }
+    }
+}

@@ -1,0 +1,162 @@
+//! The list of users, and the page of one user.
+
+mod changes;
+
+use axum::routing::get;
+use maud::{Markup, html};
+use xmpp_node_api::admin::{DisabledBy, Request, Response, UserDetails};
+use xmpp_web::page::{Mood, badge, card, rows, when};
+
+use super::form::Form;
+use super::parts::{
+    ACTION, about, count, number, pager, report, search, search_form, table, text, url,
+};
+use super::{Admin, Page, Routes, Trouble};
+
+const SECTION: &str = "/users";
+
+pub(super) fn routes() -> Routes {
+    changes::routes()
+        .route(SECTION, get(list))
+        .route("/user", get(show))
+}
+
+async fn list(admin: Admin, form: Form) -> Page {
+    let Response::UserPage(page) = admin.ask(Request::FindUsers(search(&form))).await? else {
+        return Err(Trouble::odd());
+    };
+    let row = |user: &UserDetails| {
+        let mut nodes: Vec<&str> = user
+            .devices
+            .iter()
+            .filter_map(|it| it.node.as_deref())
+            .collect();
+        nodes.sort_unstable();
+        nodes.dedup();
+        [
+            html! { a href=(about("/user", &user.jid)) { (text(&user.jid)) } },
+            html! { @if !user.display_name.is_empty() { (text(&user.display_name)) } },
+            state(user),
+            html! { @if !user.devices.is_empty() { (user.devices.len()) @if !nodes.is_empty() { " at " (nodes.join(", ")) } } },
+            html! { @if user.waiting > 0 { (number(user.waiting)) } },
+        ]
+    };
+    let none = if page.total == 0 {
+        "There are no users yet."
+    } else {
+        "No user fits this search."
+    };
+    let columns = [
+        "Address",
+        "Display name",
+        "State",
+        "Devices",
+        "Waiting messages",
+    ];
+    let main = html! {
+        div.title {
+            h1 { "Users " span.sub { (count(page.total, "user")) " in all" } }
+            (admin.actions(html! { a.button.primary href="/users/add" { "Add a user" } }))
+        }
+        (report(&form, &[("removed", "The user is removed.")]))
+        (search_form(&form, "Address, display name or group", &[("", "All"), ("online", "With a session"), ("disabled", "Disabled")]))
+        div.card { (table(columns, page.users.iter().map(row), none)) }
+        (pager(&form, page.next.as_deref()))
+    };
+    Ok(admin.page(SECTION, "Users", main))
+}
+
+/// The user that a form names.
+async fn user(admin: &Admin, form: &Form) -> Result<Box<UserDetails>, Trouble> {
+    match admin
+        .ask(Request::ShowUser {
+            name: form.trimmed("name"),
+        })
+        .await?
+    {
+        Response::User(user) => Ok(user),
+        _ => Err(Trouble::odd()),
+    }
+}
+
+async fn show(admin: Admin, form: Form) -> Page {
+    let user = user(&admin, &form).await?;
+    let link = |path, label: &str| html! { a.button href=(about(path, &user.jid)) { (label) } };
+    let actions = html! {
+        (link("/user/password", "Set a password"))
+        (link("/user/groups", "Change name and groups"))
+        @if user.disabled.is_some() { (link("/user/enable", "Enable")) } @else { (link("/user/disable", "Disable")) }
+        a.button.danger href=(about("/user/remove", &user.jid)) { "Remove" }
+    };
+    let main = html! {
+        h1 { (text(&user.jid)) }
+        (report(&form, &changes::REPORTS))
+        (admin.actions(actions))
+        (card("account", "Account", account(&user)))
+        (card("devices", "Devices", devices(&user, admin.may_change())))
+    };
+    Ok(admin.page(SECTION, &user.jid, main))
+}
+
+fn state(user: &UserDetails) -> Markup {
+    match user.disabled {
+        Some(_) => badge(Mood::Bad, "disabled"),
+        None if user.devices.iter().any(|it| it.node.is_some()) => badge(Mood::Good, "connected"),
+        None if user.devices.is_empty() => badge(Mood::Plain, "offline"),
+        None => badge(Mood::Watch, "may resume"),
+    }
+}
+
+fn account(user: &UserDetails) -> Markup {
+    let by = match user.disabled {
+        Some(DisabledBy::Administrator) => "by an administrator",
+        Some(DisabledBy::Directory) => "because the user has left the directory",
+        None => "",
+    };
+    let log_in = html! {
+        @if user.directory { "By the directory" }
+        @else if user.keys.is_empty() { "No password" }
+        @else { "By a password " span.sub { "with keys for " (user.keys.join(" and ")) } }
+    };
+    let groups = html! {
+        @if user.groups.is_empty() { "None" }
+        @for (at, group) in user.groups.iter().enumerate() {
+            @if at > 0 { ", " }
+            a href=(url(SECTION, &[("text", group)])) { (text(group)) }
+        }
+    };
+    rows([
+        ("State", html! { (state(user)) (by) }),
+        ("Log-in", log_in),
+        (
+            "Display name",
+            html! { @if user.display_name.is_empty() { "None" } @else { (text(&user.display_name)) } },
+        ),
+        ("Shared groups", groups),
+        ("Waiting messages", html! { (number(user.waiting)) }),
+    ])
+}
+
+fn devices(user: &UserDetails, may_change: bool) -> Markup {
+    let rows = user.devices.iter().map(|device| {
+        let end = url("/user/end", &[("name", &user.jid), ("resource", &device.resource)]);
+        [
+            text(&device.resource),
+            html! { @match &device.node { Some(node) => (node), None => (badge(Mood::Watch, "none, may resume")) } },
+            when(device.since),
+            html! { (number(device.queued)) },
+            html! { @if may_change { a href=(end) { "End the session" span.unseen { " of " (text(&device.resource)) } } } },
+        ]
+    });
+    table(
+        [
+            "Resource",
+            "Node",
+            "Since (UTC)",
+            "Unconfirmed stanzas",
+            ACTION,
+        ],
+        rows,
+        "No device has a session.",
+    )
+}

@@ -1,0 +1,233 @@
+//! The dialogs that add, change and remove a user.
+
+use axum::routing::get;
+use maud::{Markup, html};
+use xmpp_node_api::admin::{AdminError, DisabledBy, Request, UserDetails};
+
+use super::{SECTION, user};
+use crate::web::admin::form::{Form, Kind};
+use crate::web::admin::parts::{about, done, text};
+use crate::web::admin::{Admin, Dialog, Page, Routes};
+
+pub(super) const REPORTS: [(&str, &str); 6] = [
+    ("added", "The user is added."),
+    ("password", "The user has the new password."),
+    ("groups", "Name and groups are saved."),
+    ("disabled", "The user is disabled."),
+    ("enabled", "The user may log in again."),
+    ("ended", "The session has ended."),
+];
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .route("/users/add", get(add).post(add))
+        .route("/user/password", get(password).post(password))
+        .route("/user/groups", get(groups).post(groups))
+        .route("/user/disable", get(disable).post(disable))
+        .route("/user/enable", get(enable).post(enable))
+        .route("/user/end", get(end).post(end))
+        .route("/user/remove", get(remove).post(remove))
+}
+
+async fn add(admin: Admin, mut form: Form) -> Page {
+    let name = form.trimmed("name");
+    if admin.submit(&mut form, |form| put(form, false)).await {
+        return done("/user", &name, "added");
+    }
+    let fields = html! {
+        (form.field(Kind::Name, "name", "Name or address", "", "A name such as ann belongs to the first domain."))
+        (form.secret_twice("password", "Password", ""))
+    };
+    admin.dialog(
+        &form,
+        Dialog {
+            section: SECTION,
+            heading: "Add a user",
+            object: "",
+            fields,
+            button: "Add the user",
+            destroys: false,
+            back: SECTION,
+        },
+    )
+}
+
+fn put(form: &Form, replace: bool) -> Result<Request, AdminError> {
+    Ok(Request::PutUser {
+        name: form.trimmed("name"),
+        password: form.typed_twice("password")?,
+        replace,
+    })
+}
+
+async fn password(admin: Admin, mut form: Form) -> Page {
+    let user = user(&admin, &form).await?;
+    if admin.submit(&mut form, |form| put(form, true)).await {
+        return done("/user", &user.jid, "password");
+    }
+    let fields = html! {
+        @if user.directory { p.note { "With a password of its own, this user no longer logs in by the directory." } }
+        (form.secret_twice("password", "New password", "Devices that are connected stay connected. To cut them off, disable the user and enable it again."))
+    };
+    dialog(
+        &admin,
+        &form,
+        &user,
+        ("Set a password", "Set the password", false),
+        fields,
+    )
+}
+
+async fn groups(admin: Admin, mut form: Form) -> Page {
+    let user = user(&admin, &form).await?;
+    let request = |form: &Form| {
+        let groups = form
+            .get("groups")
+            .lines()
+            .map(str::trim)
+            .filter(|it| !it.is_empty());
+        Ok(Request::SetUser {
+            name: user.jid.clone(),
+            display_name: Some(form.trimmed("display_name")),
+            groups: Some(groups.map(str::to_owned).collect()),
+        })
+    };
+    if admin.submit(&mut form, request).await {
+        return done("/user", &user.jid, "groups");
+    }
+    let fields = html! {
+        @if user.directory { p.note { "This user belongs to the directory, which may replace what you set here." } }
+        (form.field(Kind::Text, "display_name", "Display name", &user.display_name, "The members of the user's groups see this name."))
+        (form.field(Kind::Lines, "groups", "Shared groups", &user.groups.join("\n"), "One on each line. The members of a group have each other as contacts."))
+    };
+    dialog(
+        &admin,
+        &form,
+        &user,
+        ("Change name and groups", "Save", false),
+        fields,
+    )
+}
+
+async fn disable(admin: Admin, mut form: Form) -> Page {
+    let user = user(&admin, &form).await?;
+    if admin
+        .submit(&mut form, |_| {
+            Ok(Request::DisableUser {
+                name: user.jid.clone(),
+            })
+        })
+        .await
+    {
+        return done("/user", &user.jid, "disabled");
+    }
+    let fields = html! { p { "All sessions of the user end, and it cannot log in until you enable it. It keeps its contacts and messages." } };
+    dialog(
+        &admin,
+        &form,
+        &user,
+        ("Disable this user?", "Disable the user", true),
+        fields,
+    )
+}
+
+async fn enable(admin: Admin, mut form: Form) -> Page {
+    let user = user(&admin, &form).await?;
+    if admin
+        .submit(&mut form, |_| {
+            Ok(Request::EnableUser {
+                name: user.jid.clone(),
+            })
+        })
+        .await
+    {
+        return done("/user", &user.jid, "enabled");
+    }
+    let fields = html! {
+        @if user.disabled == Some(DisabledBy::Directory) { p.note { "This user has left the directory. It cannot log in until it is there again, or has a password." } }
+        p { "The user may log in again, and then gets the messages that wait." }
+    };
+    dialog(
+        &admin,
+        &form,
+        &user,
+        ("Enable this user?", "Enable the user", false),
+        fields,
+    )
+}
+
+async fn end(admin: Admin, mut form: Form) -> Page {
+    let (user, resource) = (user(&admin, &form).await?, form.get("resource").to_owned());
+    if admin
+        .submit(&mut form, |_| {
+            Ok(Request::EndSession {
+                name: user.jid.clone(),
+                resource: resource.clone(),
+            })
+        })
+        .await
+    {
+        return done("/user", &user.jid, "ended");
+    }
+    let fields = html! {
+        (form.hidden("resource"))
+        p { "The device " strong { (text(&resource)) } " loses its connection and leaves its rooms. It can log in again, unless you set a new password first." }
+    };
+    dialog(
+        &admin,
+        &form,
+        &user,
+        ("End this session?", "End the session", true),
+        fields,
+    )
+}
+
+async fn remove(admin: Admin, mut form: Form) -> Page {
+    let user = user(&admin, &form).await?;
+    if admin
+        .submit(&mut form, |_| {
+            Ok(Request::RemoveUser {
+                name: user.jid.clone(),
+            })
+        })
+        .await
+    {
+        return done(SECTION, "", "removed");
+    }
+    let fields = html! {
+        p { "The user loses all that it has: contacts, archive, files and waiting messages. This cannot be undone." }
+        p { "To keep all that, " a href=(about("/user/disable", &user.jid)) { "disable the user" } "." }
+    };
+    dialog(
+        &admin,
+        &form,
+        &user,
+        ("Remove this user?", "Remove the user", true),
+        fields,
+    )
+}
+
+fn dialog(
+    admin: &Admin,
+    form: &Form,
+    user: &UserDetails,
+    (heading, button, destroys): (&str, &str, bool),
+    fields: Markup,
+) -> Page {
+    let (fields, back) = (
+        html! { (form.hidden("name")) (fields) },
+        &about("/user", &user.jid),
+    );
+    admin.dialog(
+        form,
+        Dialog {
+            section: SECTION,
+            heading,
+            object: &user.jid,
+            fields,
+            button,
+            destroys,
+            back,
+        },
+    )
+}
