@@ -156,3 +156,17 @@ def test_without_the_package_no_node_runs_and_its_data_stays(host):
     do(host, "xmpp enable")
     eventually(lambda: leads(host), "it is there again")
     assert "Callbridge : cb1" in do(host, "xmpp callbridge list")
+
+
+def test_one_command_makes_a_cluster_that_systemd_runs(host):
+    do(host, "xmpp reset --yes --force")
+    assert "xmpp join 127.0.0.1:7222/" in do(host, "xmpp init example.test --listen lo")
+    assert (shown(host, "ActiveState"), shown(host, "UnitFileState")) == ("active", "enabled")
+    # The node renews its certificate with no other system calls than the service allows.
+    pid, own, ca = shown(host, "MainPID"), "/var/lib/xmpp/domain-node.crt", "/var/lib/xmpp/domain-ca"
+    do(host, "openssl req -new -key /var/lib/xmpp/domain-node.key -subj /CN=expired -out /root/expired.csr")
+    do(host, f"openssl x509 -req -in /root/expired.csr -CA {ca}.crt -CAkey {ca}.key -set_serial 1 -days -1 -out {own}")
+    do(host, f"systemctl reload {UNIT}")
+    eventually(lambda: do(host, f"openssl x509 -in {own} -checkend 86400"), "it is renewed")
+    assert shown(host, "MainPID") == pid
+    assert set(do(host, "find /var/lib/xmpp -printf %u\\n").split()) == {"xmpp"}

@@ -11,8 +11,8 @@
 //!        ◄───── answers ──        drive()   ◄──────      drive()       ◄── answers
 //! ```
 //! In reading order: `frame` and `outbox` (bytes), `hello` and `handshake` (identities), `connection` (one socket),
-//! `pipe`, `client`, `stream`, `link` and `dialer` (the side that dials), `service` and `server` (the side that
-//! accepts), `registry` and `event` (the state of all links), `round_trip` (which all timeouts of a link follow).
+//! `pipe`, `client`, `stream`, `link` and `dialer` (the side that dials), `service`, `server` and `enrolment` (the
+//! side that accepts), `registry` and `event` (the state of all links), `round_trip` (which all timeouts of a link follow).
 //!
 //! # Bounds
 //! | What | Bound | Past it |
@@ -32,6 +32,7 @@
 mod client;
 mod connection;
 mod dialer;
+mod enrolment;
 mod event;
 mod frame;
 mod handshake;
@@ -66,6 +67,7 @@ use registry::Registry;
 use server::{Refusals, Server};
 
 pub use connection::{CLOSE_TIMEOUT, PAUSE_READING_BYTES};
+pub use enrolment::ENROLMENT;
 pub use event::{Direction, DownReason, LinkEvent, LinkState, PeerStatus};
 pub use frame::{FrameError, MAX_BODY_BYTES, MAX_FRAME_BYTES, MAX_HELLO_BYTES, count_frames};
 pub use handshake::DialError;

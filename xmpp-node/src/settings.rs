@@ -203,6 +203,7 @@ impl Settings {
         });
         // If there is no trust, `config.faults` has reported it.
         let tls = trust.map_or_else(|| Err(Vec::new()), |trust| Tls::load(files(trust)));
+        let tls = tls.map(|tls| tls.with_ca_dir(config.cluster.ca_dir.as_ref().map(at)));
         match (tls, sealing_key, web) {
             (Ok(tls), Ok(sealing_key), Ok(web)) if faults.is_empty() => Ok(Self {
                 name: config.node.name,

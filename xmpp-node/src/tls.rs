@@ -6,6 +6,7 @@
 //! | clients 5222 | the same | none, or one of `clients.client_ca` if the client has one | 1.2, 1.3 |
 //! | clients 5221 | the same, with the ALPN `xmpp-client` (XEP-0368) | as at 5222 | 1.2, 1.3 |
 //! | peer 7222 | `peer.certificate` | one of the internal CA with the role `node/<name>`, or one of `peer.trust` | 1.3 |
+//! | the same, for an [`invitation`] | `peer.certificate` | none | 1.3 |
 //! | admin 8443 | `peer.certificate` | one of the internal CA with any role | 1.3 |
 //!
 //! Bridges and clients see only the files of `[component]`, or the certificate of the domain that a client asks for. The other two ports accept only certificates of the
@@ -18,6 +19,9 @@
 //!
 //! [`Tls`] has the certificates in force. [`Tls::reload`] replaces all of them or none, and open connections go on.
 
+pub mod authorities;
+pub mod invitation;
+
 mod client_certificates;
 mod contents;
 mod end_point;
@@ -28,8 +32,9 @@ mod reload;
 mod swapped;
 mod verify;
 
-use std::sync::Arc;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use arc_swap::ArcSwap;
 use rustls::client::danger::ServerCertVerifier;
@@ -49,6 +54,7 @@ use self::client_certificates::ClientCertificates;
 pub use self::client_certificates::{addresses, is_valid_for, validity};
 pub use self::contents::check_bundle;
 pub use self::files::{ComponentFiles, PeerFiles, TlsFiles, Trust};
+use self::invitation::Register;
 use self::material::{Material, PeerMaterial, Trusted};
 use self::pins::PinJudge;
 pub use self::pins::fingerprint;
@@ -78,6 +84,8 @@ pub struct Tls {
     component_status: ArcSwap<CertificateStatus>,
     watched: WatchedFile,
     failures: AtomicU64,
+    ca_dir: Option<PathBuf>,
+    invitations: Mutex<Register>,
 }
 
 impl Tls {
@@ -103,7 +111,32 @@ impl Tls {
             watched,
             failures: AtomicU64::new(0),
             files,
+            ca_dir: None,
+            invitations: Mutex::default(),
         })
+    }
+
+    /// Names the directory of the cluster's [`authorities`], if the node has them.
+    pub(crate) fn with_ca_dir(self, ca_dir: Option<PathBuf>) -> Self {
+        Self { ca_dir, ..self }
+    }
+
+    pub(crate) fn ca_dir(&self) -> Option<&Path> {
+        self.ca_dir.as_deref()
+    }
+
+    pub(crate) fn invitations(&self) -> MutexGuard<'_, Register> {
+        let invitations = self.invitations.lock();
+        invitations.unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The peer port's configuration for invited hosts, which have no certificate yet; `None`: this node invites nobody.
+    pub(crate) fn enrolment_server(&self) -> Option<Arc<ServerConfig>> {
+        self.ca_dir.as_ref()?;
+        let anybody = WebPkiClientVerifier::no_client_auth();
+        let mut config = internal_server(anybody, &self.peer.load().key);
+        config.alpn_protocols = vec![crate::peer::ENROLMENT.to_vec()];
+        Some(Arc::new(config))
     }
 
     /// The certificate that components and clients are shown.

@@ -410,6 +410,10 @@ pub struct Cluster {
     /// digits. Default none: the first node makes one, and each new member gets it from the cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sealing_key: Option<PathBuf>,
+    /// Directory with the [CAs](pki.md#the-clusters-own-cas) that `xmpp init` has made. With it the node can invite hosts, and
+    /// renews its certificate for clients. Default none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ca_dir: Option<PathBuf>,
 }
 
 const fn any(port: u16) -> SocketAddr {

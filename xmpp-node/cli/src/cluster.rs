@@ -15,6 +15,7 @@ use xmpp_node_api::admin::{Member, Request};
 
 use super::home::cluster_file::ClusterFile;
 use super::home::{Home, process};
+use super::host::records;
 use super::level::{self, LevelCommand};
 use super::target::Target;
 use super::{Answer, Failure, Output, done, enable, join, managed, recover, setup};
@@ -30,6 +31,8 @@ const LOOK: Duration = Duration::from_millis(50);
 pub(super) enum ClusterCommand {
     /// Show the state of the cluster, or what this node knows of it if the quorum is lost.
     Status,
+    /// Print the DNS records that lead clients, bridges and browsers to all members.
+    Dns,
     /// Make the disabled node wait for `cluster initialize` or `cluster join` when it starts.
     Enable,
     /// Make the disabled node a cluster of its own when it starts, without resilience.
@@ -100,10 +103,12 @@ impl ClusterCommand {
             | Self::Contacts(_)
             | Self::Recover { .. }
             | Self::TransferLeader { .. } => {}
+            Self::Dns => managed::refuse("what DNS must say")?,
             _ => managed::refuse("who is in the cluster, and how its members trust each other,")?,
         }
         let client = &target.client()?;
         match self {
+            Self::Dns => records::show(client, output).await,
             Self::Enable => clustered(&target.home()?, true, output),
             Self::Disable => clustered(&target.home()?, false, output),
             Self::Trust { bundle } => setup::trust(&target.home()?, &bundle, output),

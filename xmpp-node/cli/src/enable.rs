@@ -17,14 +17,12 @@ use super::home::systemd::Unit;
 use super::home::{Home, node_file, process};
 use super::{Answer, Failure, Output, cluster};
 use xmpp_node::settings::Settings;
+use xmpp_node::tls::authorities;
 
 /// Runs `xmpp enable`.
 pub(super) async fn enable(home: &Home, output: Output) -> Result<Answer, Failure> {
     let file = ClusterFile::read(home)?;
-    complete(home)?;
-    Settings::load(&home.path(node_file::NAME)).map_err(|error| {
-        Failure::refused(error.to_string(), "mend what is named, then xmpp enable")
-    })?;
+    check(home)?;
     let client = client(home);
     let ran = process::holder(home)?.is_some();
     if !ran && home.cluster_id().is_none() {
@@ -81,6 +79,21 @@ pub(super) async fn start(home: &Home, client: &AdminClient) -> Result<(), Failu
     told(wait, process::wait_for(answers, || started.ended())).await?;
     Unit::tell_if_passed_over(home);
     Ok(())
+}
+
+/// Checks that the node can start.
+pub(super) fn check(home: &Home) -> Result<(), Failure> {
+    complete(home)?;
+    let file = NodeFile::open_or_new(home)?;
+    if let (Some(dir), Some(domain)) = (file.text("cluster", "ca_dir"), file.text("xmpp", "domain"))
+    {
+        // A node that was off for months has missed its renewal. If this fails, the check below or the node says what matters.
+        let _ = authorities::renew(&home.path(dir), domain, jiff::Timestamp::now());
+    }
+    let settings = Settings::load(&home.path(node_file::NAME));
+    settings.map(drop).map_err(|error| {
+        Failure::refused(error.to_string(), "mend what is named, then xmpp enable")
+    })
 }
 
 /// Checks that the configuration is complete, in the order of the commands that set it.
@@ -151,7 +164,7 @@ async fn begin(
 }
 
 /// Whether the node votes. Until then the cluster may still refuse it.
-async fn votes(client: &AdminClient) -> bool {
+pub(super) async fn votes(client: &AdminClient) -> bool {
     let status = client.status().await;
     status.is_ok_and(|status| {
         matches!(

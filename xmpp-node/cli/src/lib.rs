@@ -30,6 +30,7 @@ mod domain;
 mod enable;
 mod fixes;
 mod home;
+mod host;
 mod import;
 mod jitsi;
 mod join;
@@ -72,6 +73,9 @@ use self::data::DataCommand;
 use self::doctor::DoctorCommand;
 use self::domain::DomainCommand;
 pub(crate) use self::home::give;
+use self::host::init::InitCommand;
+use self::host::invite::InviteCommand;
+use self::host::join::JoinCommand;
 use self::import::ImportCommand;
 use self::jitsi::JitsiCommand;
 use self::rescue::RescueCommand;
@@ -115,6 +119,12 @@ pub(crate) enum Output {
 
 #[derive(Debug, Subcommand)]
 enum Command {
+    /// Begin a new cluster on this host, with certificates and all that chat needs, and invite further hosts.
+    Init(InitCommand),
+    /// Make this host a member of the cluster that has invited it.
+    Join(JoinCommand),
+    /// Make an invitation for further hosts, or revoke all.
+    Invite(InviteCommand),
     /// Set the XMPP domain, which begins the configuration of a node, or manage further domains.
     Domain(DomainCommand),
     /// Set the interface for bridges, clients and other nodes.
@@ -272,6 +282,12 @@ impl Cli {
             return overview::overview(target, output).await;
         };
         match command {
+            Command::Init(command) => command.execute(&home("the cluster")?, output).await,
+            Command::Join(command) => command.execute(&home("the cluster")?, output).await,
+            Command::Invite(command) => {
+                managed::refuse("who is in the cluster")?;
+                command.execute(&target.client()?, output).await
+            }
             Command::Domain(command) => command.execute(target, output).await,
             Command::Listen(command) => command.execute(&home("where the node listens")?, output),
             Command::Certs(command) => command.execute(&home("the certificate")?, output),

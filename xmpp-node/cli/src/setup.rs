@@ -197,6 +197,11 @@ impl CertsCommand {
         let own = file.text("component", "certificate").map(str::to_owned);
         let lonely =
             file.text("peer", "ca").is_none() && (file.text("peer", "trust") == own.as_deref());
+        // Members that were invited know each other by the certificates of their own CA.
+        let sections: &[&str] = match file.has("cluster", "ca_dir") && file.has("peer", "ca") {
+            true => &["component"],
+            false => &["component", "peer"],
+        };
         let Some(certificate) = self.certificate else {
             if self.key != "none" {
                 return Err(Failure::Usage(
@@ -204,8 +209,7 @@ impl CertsCommand {
                 ));
             }
             for key in ["certificate", "key", "chain"] {
-                file.unset("component", key);
-                file.unset("peer", key);
+                sections.iter().for_each(|section| file.unset(section, key));
             }
             if lonely {
                 file.unset("peer", "trust");
@@ -236,7 +240,7 @@ impl CertsCommand {
         ] {
             path.map(|path| home.adopt(path)).transpose()?;
         }
-        for section in ["component", "peer"] {
+        for section in sections {
             file.set(section, "certificate", text(&certificate)?);
             file.set(section, "key", text(&key)?);
         }

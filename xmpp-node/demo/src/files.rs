@@ -134,6 +134,7 @@ pub(super) fn config(site: &Site, seeds: &[&Site], pki: &Pki) -> Result<Config, 
                 .map(|seed| peer(seed))
                 .collect::<Result<_, _>>()?,
             sealing_key: None,
+            ca_dir: None,
         },
         limits: Limits::default(),
         timing: Timing::default(),

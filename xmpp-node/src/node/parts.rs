@@ -1,6 +1,8 @@
 //! Derives from the settings what each part of a node needs: listeners, files, times, bounds, and certificates of the
 //! peer port.
 
+mod browsers;
+
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,6 +16,7 @@ use tracing::warn;
 use xmpp_core::{framer, router};
 use xmpp_node_api::config::{Limits, Listener, OnConflict};
 
+use super::Node;
 use crate::admission::Bounds;
 use crate::connection::{Rates, Resources, StreamLimits};
 use crate::consensus::{Local, Timing};
@@ -63,8 +66,18 @@ pub(super) fn peer_port(address: SocketAddr) -> anyhow::Result<peer::TcpListener
     Ok(peer::TcpListener::bind(address))
 }
 
-/// The ports of components and clients, at all addresses.
-pub(super) fn ports(settings: &Settings) -> anyhow::Result<Vec<(TcpListener, Port, Proxies)>> {
+impl Node {
+    /// The ports of components and clients, at all addresses.
+    pub(super) fn ports(&self) -> anyhow::Result<Vec<(TcpListener, Port, Proxies)>> {
+        let for_browsers = browsers::server(&self.settings.tls, &self.streams);
+        open_ports(&self.settings, for_browsers)
+    }
+}
+
+fn open_ports(
+    settings: &Settings,
+    for_browsers: Arc<ServerConfig>,
+) -> anyhow::Result<Vec<(TcpListener, Port, Proxies)>> {
     let (listen, clients, tls) = (&settings.listen, &settings.clients, &settings.tls);
     let of_bridges = Proxies {
         trusted: settings.bridge_proxies.clone(),
@@ -92,7 +105,7 @@ pub(super) fn ports(settings: &Settings) -> anyhow::Result<Vec<(TcpListener, Por
         ),
         (
             clients.websocket_listen,
-            Port::WebSocket(tls.browser_server().into()),
+            Port::WebSocket(for_browsers.into()),
             of_clients(Listener::WebSocket),
         ),
         (clients.http_listen, Port::Http, of_clients(Listener::Http)),
@@ -284,6 +297,10 @@ pub(super) struct PeerPort(pub(super) Arc<Tls>);
 impl peer::PeerTls for PeerPort {
     fn server(&self) -> Arc<ServerConfig> {
         self.0.peer_server()
+    }
+
+    fn enrolment_server(&self) -> Option<Arc<ServerConfig>> {
+        self.0.enrolment_server()
     }
 
     fn client(&self, node: Option<&str>) -> Arc<ClientConfig> {

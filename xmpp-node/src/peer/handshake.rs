@@ -10,7 +10,7 @@ use rustls::{AlertDescription, CertificateError, CommonState};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::watch;
 use tokio::time::timeout;
-use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
+use tokio_rustls::{TlsConnector, TlsStream, server};
 use xmpp_node_api::status::{LinkCause, LinkFailure};
 
 use super::connection::{CLOSE_TIMEOUT, Opened};
@@ -21,7 +21,6 @@ use super::hello::{Hello, Refusal};
 use super::identity::{Certified, PeerTls};
 use super::outbox::WRITE_BYTES;
 use super::socket::TcpStream;
-use crate::workers::{Rank, Requester};
 
 /// Why there is no connection to a node.
 #[derive(Debug, thiserror::Error)]
@@ -208,16 +207,13 @@ pub(super) struct Guest {
     ours: Arc<Hello>,
 }
 
-/// The side that accepted, up to its decision.
+/// The side that accepted, from the end of TLS up to its decision.
 pub(super) async fn receive(
-    tcp: TcpStream,
+    mut stream: server::TlsStream<TcpStream>,
     tls: &dyn PeerTls,
     mut local: watch::Receiver<Arc<Hello>>,
 ) -> Result<Guest, DialError> {
     let ours = local.borrow_and_update().clone();
-    tcp.set_nodelay(true)?;
-    let handshake = TlsAcceptor::from(tls.server()).accept(tcp);
-    let mut stream = Requester::new(Rank::Node, None).drive(handshake).await?;
     stream.get_mut().1.set_buffer_limit(Some(WRITE_BYTES));
     let certified = certified(stream.get_ref().1, tls);
     let mut stream = TlsStream::from(stream);

@@ -21,6 +21,11 @@ pub trait PeerTls: Send + Sync + 'static {
     /// For connections that come in. Must ask for a client certificate and verify it.
     fn server(&self) -> Arc<ServerConfig>;
 
+    /// For hosts that come with an invitation, and so without a certificate; `None`: there are none.
+    fn enrolment_server(&self) -> Option<Arc<ServerConfig>> {
+        None
+    }
+
     /// For connections that we dial, to the node of that name where it is known. Must verify the
     /// server's certificate and present ours.
     fn client(&self, node: Option<&str>) -> Arc<ClientConfig>;

@@ -18,6 +18,7 @@ use xmpp_web::log::Repeats;
 
 use super::connection::{Opened, Shared, drive};
 use super::dialer::Dialer;
+use super::enrolment;
 use super::event::DownReason;
 use super::handshake::{self, DialError};
 use super::hello::Refusal;
@@ -81,7 +82,7 @@ impl Server {
         let stop = self.stop.child_token();
         let opening = timeout(
             self.dialer.settings.handshake_timeout,
-            self.open(tcp, &stop),
+            self.open(tcp, from, &stop),
         );
         let opened = tokio::select! {
             opened = opening => opened.unwrap_or(Err(DialError::Timeout)),
@@ -89,7 +90,8 @@ impl Server {
         };
         drop(place);
         let (opened, held) = match opened {
-            Ok(opened) => opened,
+            Ok(Some(opened)) => opened,
+            Ok(None) => return,
             Err(error) => return self.refusals.tell(from, &error),
         };
         self.refusals.forget(from);
@@ -107,13 +109,18 @@ impl Server {
     }
 
     /// Does the handshake. The peer is in the registry before it gets our hello, since it may tell other
-    /// nodes about the connection at once.
+    /// nodes about the connection at once. `None`: it was no node, but an invited host.
     async fn open(
         &self,
         tcp: TcpStream,
+        from: IpAddr,
         stop: &CancellationToken,
-    ) -> Result<(Opened, Held), DialError> {
-        let guest = handshake::receive(tcp, &*self.dialer.tls, self.dialer.local.clone()).await?;
+    ) -> Result<Option<(Opened, Held)>, DialError> {
+        let tls = &*self.dialer.tls;
+        let Some(stream) = enrolment::accept(tcp, from, tls, &*self.service).await? else {
+            return Ok(None);
+        };
+        let guest = handshake::receive(stream, tls, self.dialer.local.clone()).await?;
         let hello = guest.hello().clone();
         let admitted = match self.service.admit(&hello) {
             Ok(()) => self.registry.incoming_up(&hello, stop.clone()),
@@ -126,7 +133,7 @@ impl Server {
                     admission,
                     released: false,
                 };
-                Ok((guest.welcome().await?, held))
+                Ok(Some((guest.welcome().await?, held)))
             }
             Err(refusal) => Err(guest.refuse(refusal).await),
         }

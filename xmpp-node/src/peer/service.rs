@@ -1,6 +1,7 @@
 //! The trait that answers a node's peers, and the side of a connection that accepted it.
 
 use std::collections::HashMap;
+use std::net::IpAddr;
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::task::{Context, Poll};
@@ -38,6 +39,12 @@ pub trait Service: Send + Sync + 'static {
     /// The reason, which is sent to the peer.
     fn admit(&self, _from: &Hello) -> Result<(), String> {
         Ok(())
+    }
+
+    /// Answers a host that has shown no certificate, if [`PeerTls::enrolment_server`](super::PeerTls::enrolment_server) lets such
+    /// hosts in.
+    fn enrol(&self, _from: IpAddr, _request: &[u8]) -> BoxFuture<'static, Bytes> {
+        Box::pin(std::future::ready(Bytes::new()))
     }
 
     /// Answers a request, whose kind is not 0. Runs in a task of its own, at most [`MAX_REQUESTS`] a connection, and is

@@ -1,4 +1,5 @@
-//! Checks every ten seconds, and on SIGHUP, whether certificates have changed, and puts the new ones in force.
+//! Checks every ten seconds, and on SIGHUP, whether certificates have changed, and puts the new ones in force. Before that,
+//! it renews the certificate of a node that has the cluster's [`authorities`].
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,7 +9,7 @@ use tokio::time::{MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
 use xmpp_node_api::config::Fault;
 
-use super::Tls;
+use super::{Tls, authorities};
 
 /// Keeps `tls` up to date until `stop`. It calls `report` after each check, to set metrics.
 ///
@@ -22,7 +23,7 @@ pub async fn watch(
     let mut hangup = signal(SignalKind::hangup())?;
     let mut ticks = interval(INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let mut known = None;
+    let (mut known, mut unrenewed) = (None, None);
     warn(&tls);
     loop {
         tokio::select! {
@@ -31,10 +32,28 @@ pub async fn watch(
             _ = hangup.recv() => {}
         }
         let reader = Arc::clone(&tls);
-        let outcome = tokio::task::spawn_blocking(move || reader.reload()).await;
-        known = note(outcome.unwrap_or(Ok(false)), known);
+        let check = move || (renew(&reader, unrenewed), reader.reload());
+        let outcome;
+        (unrenewed, outcome) = tokio::task::spawn_blocking(check)
+            .await
+            .unwrap_or((None, Ok(false)));
+        known = note(outcome, known);
         report(&tls);
     }
+}
+
+/// Renews what is due, and returns why it cannot. That is logged unless it was `known` before.
+fn renew(tls: &Tls, known: Option<String>) -> Option<String> {
+    let (domain, now) = (&tls.files.component.domain, jiff::Timestamp::now());
+    let renewed = authorities::renew(tls.ca_dir()?, domain, now);
+    if matches!(renewed, Ok(true)) {
+        tracing::info!("the certificate for clients was renewed");
+    }
+    let fault = format!("{:#}", renewed.err()?);
+    if known.as_ref() != Some(&fault) {
+        tracing::warn!(%fault, "the certificate for clients cannot be renewed");
+    }
+    Some(fault)
 }
 
 /// Logs what is dubious in the files that have just come into force.

@@ -7,7 +7,7 @@ use rustls::ServerConfig;
 use rustls::server::{ClientHello, ResolvesServerCert};
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 
-use super::end_point;
+use super::{end_point, is_valid_for};
 
 /// Gives each handshake the certificate in force.
 #[derive(Debug)]
@@ -41,6 +41,11 @@ impl Shown {
     pub(super) fn new(key: Arc<CertifiedKey>) -> Self {
         let end_point = key.cert.first().and_then(|leaf| end_point::hash(leaf));
         Self { key, end_point }
+    }
+
+    /// The certificate, if it is valid for a DNS name.
+    pub(crate) fn valid_for(&self, name: &str) -> Option<Arc<CertifiedKey>> {
+        is_valid_for(self.key.cert.first()?, name).then(|| Arc::clone(&self.key))
     }
 
     /// The configuration of a port, with this certificate in place of the node's.

@@ -19,6 +19,17 @@ pub(crate) struct ClusterFile {
     /// the node may leave it to join another. It may leave no other cluster in this way.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) alone: Option<String>,
+    /// The command that has begun to set the node up and has not finished, so that it may be repeated.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) unfinished: Option<Unfinished>,
+}
+
+/// A command that sets up a whole node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Unfinished {
+    Init,
+    Join,
 }
 
 impl ClusterFile {

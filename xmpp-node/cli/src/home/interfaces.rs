@@ -40,8 +40,7 @@ pub(crate) fn address(home: &Home, given: &[Named], interface: &str) -> Result<I
     if let Ok(address) = interface.parse() {
         return Ok(address);
     }
-    let system = if_addrs::get_if_addrs()
-        .map_err(|error| Failure::Local(format!("the system's interfaces: {error}")))?;
+    let system = system()?;
     let own = system.iter().filter(|found| found.name == interface);
     let own = own.map(if_addrs::Interface::ip).filter(usable);
     // IPv4 is preferred, since most names in DNS have an IPv4 address.
@@ -55,6 +54,21 @@ pub(crate) fn address(home: &Home, given: &[Named], interface: &str) -> Result<I
             names.join(", ")
         ))
     })
+}
+
+/// The names of the system's interfaces that are up and have an address which other hosts can use.
+pub(crate) fn outward() -> Result<Vec<String>, Failure> {
+    let all = system()?.into_iter();
+    let outward = all.filter(|it| it.is_oper_up() && !it.is_loopback() && usable(&it.ip()));
+    let mut names: Vec<String> = outward.map(|it| it.name).collect();
+    names.sort_unstable();
+    names.dedup();
+    Ok(names)
+}
+
+fn system() -> Result<Vec<if_addrs::Interface>, Failure> {
+    if_addrs::get_if_addrs()
+        .map_err(|error| Failure::Local(format!("the system's interfaces: {error}")))
 }
 
 fn all<'a>(source: &str, entries: impl Iterator<Item = &'a str>) -> Result<Vec<Named>, Failure> {

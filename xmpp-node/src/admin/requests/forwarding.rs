@@ -8,6 +8,7 @@
 //!
 //! Bounds: [`MAX_BYTES`] for a request, and [`PATIENCE`] for its answer. The link bounds their number.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -17,6 +18,7 @@ use serde_json::Value;
 use tokio::time::{sleep, timeout};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response};
 
+use super::invitation::REVOKE;
 use crate::bosh::{self, Bosh};
 use crate::consensus::health::HEALTH;
 use crate::node::Node;
@@ -109,7 +111,7 @@ impl Node {
     }
 }
 
-/// Answers a node's peers: these requests, those for its health and those of BOSH itself, and all others by consensus.
+/// Answers a node's peers: these requests, those for its health, of BOSH and about invitations itself, and all others by consensus.
 pub(crate) struct Answers {
     pub(crate) node: Arc<Node>,
     pub(crate) bosh: Arc<Bosh>,
@@ -119,6 +121,11 @@ pub(crate) struct Answers {
 impl Service for Answers {
     fn admit(&self, from: &Hello) -> Result<(), String> {
         self.consensus.admit(from)
+    }
+
+    fn enrol(&self, from: IpAddr, request: &[u8]) -> BoxFuture<'static, Bytes> {
+        let (node, request) = (Arc::clone(&self.node), serde_json::from_slice(request).ok());
+        Box::pin(async move { node.enrol(from, request).await })
     }
 
     fn request(&self, from: &Hello, kind: u8, body: Bytes) -> BoxFuture<'static, Bytes> {
@@ -136,6 +143,9 @@ impl Service for Answers {
         }
         if kind == bosh::KIND {
             return Box::pin(std::future::ready(self.bosh.receive(&body)));
+        }
+        if kind == REVOKE {
+            return Box::pin(std::future::ready(self.node.revoke().to_string().into()));
         }
         if kind != ADMIN {
             return self.consensus.request(from, kind, body);

@@ -1,0 +1,255 @@
+"""`xmpp init`, `xmpp join` and `xmpp invite` with real nodes, each at a loopback address of its own."""
+
+import json
+import shutil
+import socket
+import ssl
+import subprocess
+from collections.abc import Iterator
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+
+import pytest
+from cryptography import x509
+
+from conftest import binaries, free_offset
+from harness import CEILING, Authority, wait_until
+
+DOMAIN = "example.test"
+
+
+class Site:
+    """Nodes with directories side by side; node `n` is `xmpp<n>` at 127.0.31.n."""
+
+    def __init__(self, directory: Path) -> None:
+        self.directory, self.offset, self.xmpp = directory, free_offset(), binaries() / "xmpp"
+
+    def home(self, n: int) -> Path:
+        return self.directory / f"xmpp{n}"
+
+    def at(self, n: int, port: int) -> tuple[str, int]:
+        return f"127.0.31.{n}", port + self.offset
+
+    def line(self, n: int, *words: object) -> list[str]:
+        if words[0] in ("init", "join"):
+            usual = {"--name": f"xmpp{n}", "--listen": f"127.0.31.{n}", "--port-offset": self.offset}
+            words += tuple(word for pair in usual.items() if pair[0] not in words for word in pair)
+        return [str(word) for word in (self.xmpp, "--node", self.home(n), *words)]
+
+    def run(self, n: int, *words: object, given: str = "") -> subprocess.CompletedProcess:
+        return subprocess.run(self.line(n, *words), input=given, capture_output=True, text=True, timeout=6 * CEILING)
+
+    def do(self, n: int, *words: object, given: str = "") -> dict:
+        done = self.run(n, *words, "-o", "json", given=given)
+        assert done.returncode == 0, done
+        return json.loads(done.stdout)
+
+    def refused(self, n: int, *words: object, code: int = 1) -> str:
+        """What a command says that fails and changes none of the files that commands write."""
+        before = self.files(n)
+        done = self.run(n, *words)
+        assert (done.returncode, self.files(n)) == (code, before), done
+        assert "\nFix: " in done.stderr
+        return done.stderr
+
+    def files(self, n: int) -> dict[str, bytes]:
+        return {path.name: path.read_bytes() for path in self.home(n).glob("*") if path.is_file()}
+
+    def shown(self, n: int, port: int, ca: Path | str, name: str = DOMAIN) -> x509.Certificate:
+        """The certificate at a port, which OpenSSL has verified; strictly, if it is of the cluster's own CA."""
+        context = ssl.create_default_context(cafile=ca)
+        context.verify_flags = ssl.VERIFY_X509_STRICT if str(ca).endswith("domain-ca.crt") else ssl.VERIFY_DEFAULT
+        with socket.create_connection(self.at(n, port), CEILING) as tcp, context.wrap_socket(tcp, server_hostname=name) as tls:
+            return x509.load_der_x509_certificate(tls.getpeercert(binary_form=True))
+
+    def stop(self) -> None:
+        for home in self.directory.glob("xmpp?"):
+            subprocess.run([binaries() / "xmpp", "--node", home, "disable"], capture_output=True, timeout=6 * CEILING)
+
+
+@pytest.fixture
+def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
+    # A socket's path is short.
+    site = Site(tmp_path_factory.mktemp("site"))
+    yield site
+    site.stop()
+
+
+def test_every_member_can_invite_when_the_first_host_is_lost(site: Site) -> None:
+    made = site.do(1, "init", DOMAIN)
+    site.do(2, "join", made["invitation"])
+    records = site.do(3, "join", given=made["invitation"] + "\n")["records"]
+    assert records == site.do(1, "cluster", "dns")["records"]
+    words = [line.split() for line in records]
+    for n in (1, 2, 3):
+        assert [f"chat.{DOMAIN}.", "3600", "IN", "A", f"127.0.31.{n}"] in words
+        assert [f"_xmpps-client._tcp.{DOMAIN}.", "3600", "IN", "SRV", "10", "50", str(5221 + site.offset), f"xmpp{n}.{DOMAIN}."] in words
+        site.shown(n, 5443, made["ca_file"], f"chat.{DOMAIN}")
+        assert (site.home(n) / "state/web-passwords").read_text() == (site.home(1) / "state/web-passwords").read_text()
+    assert len({site.files(n)["internal-node.key"] for n in (1, 2, 3)}) == 3
+    assert {path.stat().st_mode & 0o777 for path in site.home(2).glob("*.key")} == {0o600}
+    assert site.do(3, "chat", "show")["missing"] == []
+
+    of_third = site.do(3, "invite")["invitation"]
+    assert site.do(2, "invite", "--revoke") == {"revoked": 2}
+    assert "was revoked" in site.refused(4, "join", of_third)
+    logs = "".join(path.read_text() for path in site.directory.glob("*/log/*"))
+    assert "an invited host got its certificate" in logs and " ERROR " not in logs
+    for secret in (made["invitation"][-32:], of_third[-32:], made["web_password"], "PRIVATE KEY"):
+        assert secret not in logs
+
+    site.do(1, "disable")
+    shutil.rmtree(site.home(1))
+    assert "must be open" in site.refused(4, "join", made["invitation"])
+    wait_until(lambda: (site.do(2, "status").get("leader") or {})["name"] != "xmpp1", "another member leads")
+    revoked = site.run(2, "invite", "--revoke")
+    assert revoked.returncode == 1 and "did not answer: xmpp1" in revoked.stdout
+    printed = site.directory / "printed"
+    printed.write_text(site.run(3, "invite").stdout)
+    assert site.do(4, "join", "--invitation-file", printed, "--name", "xmpp1")["voters"] == 3
+    assert "127.0.31.1" not in str(site.do(4, "cluster", "dns"))
+    site.shown(4, 5221, site.home(2) / "domain-ca.crt")
+
+
+def test_what_cannot_work_is_explained_and_changes_nothing(site: Site) -> None:
+    good = site.do(1, "init", DOMAIN)["invitation"]
+    address, pin, secret = good.split("/")
+    brief = site.do(1, "invite", "--valid-for", "1s")
+    wrong = f"{address}/{pin}/{'x' * 32}"
+    for words, code, expected in [
+        (["join", good[:-1]], 2, "is cut off"),
+        (["join", secret], 2, "is no invitation"),
+        (["join", wrong], 1, "is unknown"),
+        (["join", f"{address}/{'0' * 64}/{secret}"], 1, "its secret was not sent"),
+        (["join", f"127.0.31.1:{5221 + site.offset}/{pin}/{secret}"], 1, "the handshake failed"),
+        (["join", good, "--name", "xmpp1"], 1, "a running member has the name xmpp1"),
+        (["join", good, "--listen", "127.0.31.1"], 1, "--port-offset"),
+        (["join", good, "--listen", "0.0.0.0"], 2, "no address that others reach"),
+        (["init", "not_a domain"], 2, "the domain"),
+        (["init", DOMAIN, "--upload-url", "chat"], 2, "--upload-url"),
+        (["init", DOMAIN, "--certificate-file", "missing.crt", "--key-file", "missing.key"], 2, "missing.crt"),
+    ]:
+        said = site.refused(2, *words, code=code)
+        assert expected in said and secret not in said, words
+    assert not site.home(2).exists()
+    assert "has a node already" in site.refused(1, "init", DOMAIN)
+    assert "has a node already" in site.refused(1, "join", good)
+    site.do(3, "domain", DOMAIN, "--name", "xmpp3")
+    assert "has a node already" in site.refused(3, "join", good)
+
+    def answer(request: str) -> str:
+        context = ssl.create_default_context(cafile=site.home(1) / "internal-ca.crt")
+        context.check_hostname = False
+        context.set_alpn_protocols(["xmpp-cluster-enrol/1"])
+        with socket.create_connection(site.at(1, 7222), CEILING) as tcp, context.wrap_socket(tcp) as tls:
+            # The node reads no more than this.
+            tls.sendall(request.ljust(8192).encode())
+            return json.loads(tls.makefile().read())["Err"]["message"]
+
+    assert "cannot read the request" in answer("[" * 8000)
+    assert "cannot read the request" in answer(json.dumps({"secret": secret, "name": "a/b", "certificate_request": ""}))
+    assert "the certificate request" in answer(json.dumps({"secret": secret, "name": "b", "certificate_request": "none"}))
+
+    wait_until(lambda: datetime.now(UTC) > datetime.fromisoformat(brief["expires"]), "its time is over")
+    assert "has expired at" in site.refused(2, "join", brief["invitation"])
+    wait_until(lambda: "too many wrong invitations" in site.refused(2, "join", wrong), "the address must wait")
+
+
+def interrupt(site: Site, n: int, *words: str) -> str:
+    """Kills a command as soon as its node belongs to the cluster."""
+    identity, marks = site.home(n) / "state/identity.json", site.home(n) / "cluster.json"
+    with subprocess.Popen(site.line(n, *words), stdout=subprocess.DEVNULL) as command:
+        while command.poll() is None and not (identity.exists() and json.loads(identity.read_text())["cluster_id"]):
+            pass
+        command.kill()
+    assert command.returncode in (0, -9)
+    if "unfinished" not in marks.read_text():
+        # On a busy machine the kill can come late. This is what it would have left just before the end.
+        marks.write_text(json.dumps({"clustered": True, "unfinished": words[0]}))
+    return json.loads(identity.read_text())["cluster_id"]
+
+
+def test_a_command_that_failed_or_was_killed_can_be_repeated(site: Site) -> None:
+    broken = site.directory / "broken"
+    broken.mkdir()
+    shutil.copy(site.xmpp, broken)
+    (broken / "xmpp-node").symlink_to("/bin/false")
+    failed = subprocess.run([broken / "xmpp", *site.line(1, "init", "typo.test")[1:]], capture_output=True, text=True)
+    assert failed.returncode == 1 and "repeat this command" in failed.stderr
+
+    cluster = interrupt(site, 1, "init", DOMAIN)
+    assert "has a node already" in site.refused(1, "init", "another.test")
+    made = site.do(1, "init", DOMAIN)
+    assert made["cluster_id"] == cluster and site.do(1, "chat", "show")["missing"] == []
+
+    assert interrupt(site, 2, "join", made["invitation"]) == cluster
+    assert "has a node already" in site.refused(2, "init", DOMAIN)
+    assert site.do(2, "join", made["invitation"])["voters"] == 2
+    assert "has a node already" in site.refused(2, "join", made["invitation"])
+
+
+@pytest.mark.slow
+def test_a_host_that_the_cluster_cannot_reach_is_told_so_and_can_correct_its_address(site: Site) -> None:
+    invitation = site.do(1, "init", DOMAIN)["invitation"]
+    failed = site.run(2, "join", invitation, "--advertise", "127.0.31.9")
+    assert failed.returncode == 1 and f"cannot reach it at 127.0.31.9:{7222 + site.offset}" in failed.stderr
+    assert site.do(2, "join", invitation)["voters"] == 2
+    assert [peer["address"] for peer in site.do(1, "status")["peers"]] == [f"127.0.31.2:{7222 + site.offset}"]
+
+
+def test_a_given_certificate_and_its_renewal_reach_every_member(site: Site) -> None:
+    public = Authority(site.directory, "public")
+
+    def issued(name: str) -> tuple:
+        certificate, key = public.issue(name, f"DNS:{DOMAIN},DNS:chat.{DOMAIN}")
+        return "--certificate-file", certificate, "--key-file", key
+
+    def is_shown(name: str) -> bool:
+        places = [(5221, DOMAIN), (5443, DOMAIN), (5443, f"chat.{DOMAIN}")]
+        return all(site.shown(2, port, public.certificate, host).subject.rfc4514_string() == f"CN={name}" for port, host in places)
+
+    made = site.do(1, "init", DOMAIN, *issued("first"))
+    site.do(2, "join", made["invitation"])
+    wait_until(lambda: is_shown("first"), "the member shows the certificate")
+    site.do(1, "domain", "set", DOMAIN, *issued("second"))
+    wait_until(lambda: is_shown("second"), "the member shows the renewed one")
+    site.shown(2, 5223, made["ca_file"])
+
+
+def test_a_node_renews_its_own_certificate_and_takes_another_one(site: Site) -> None:
+    made = site.do(1, "init", DOMAIN)
+    own = Authority.__new__(Authority)
+    own.directory, own.name = site.home(1), "domain-ca"
+
+    def is_fresh() -> bool:
+        return site.shown(1, 5221, made["ca_file"]).not_valid_after_utc > datetime.now(UTC) + timedelta(days=360)
+
+    site.do(1, "disable")
+    own.shorten(site.home(1) / "domain-node.crt", -60)
+    site.do(1, "enable")
+    assert is_fresh()
+    own.shorten(site.home(1) / "domain-node.crt", 3600)
+    site.do(1, "reload")
+    # In place of the ten seconds until the node looks by itself.
+    subprocess.run(["kill", "-HUP", (site.home(1) / "state/lock").read_text().strip()], check=True)
+    wait_until(is_fresh, "it is renewed")
+
+    other = Authority(site.directory, "other")
+    site.do(1, "certs", *reversed(other.issue("given", f"DNS:{DOMAIN}")))
+    site.do(1, "disable")
+    site.do(1, "enable")
+    site.shown(1, 5223, other.certificate)
+
+
+@pytest.mark.slow
+def test_a_backup_begins_a_cluster_that_can_invite(site: Site) -> None:
+    site.do(1, "init", DOMAIN)
+    site.do(1, "user", "add", "juliet", given="a password\n")
+    key, backup = site.directory / "backup.key", site.directory / "xmpp.backup"
+    recipient = site.do(1, "backup", "key", key)["recipient"]
+    site.do(1, "backup", backup, "--recipient", recipient)
+    site.do(1, "disable")
+    site.do(2, "init", DOMAIN, "--for-restore")
+    site.do(2, "restore", backup, "--identity", key)
+    site.do(3, "join", site.do(2, "invite")["invitation"])
+    assert "juliet" in site.run(3, "user", "list").stdout

@@ -1,0 +1,217 @@
+//! `xmpp init`, `xmpp join` and `xmpp invite` set up a whole cluster with one command on each host. This file has what the first two
+//! share: they refuse a directory that has a node, write all files of a new one, and start it.
+//!
+//! `cluster.json` says which of them has begun and not finished. Only then may it run again, and it keeps what the node has by then.
+
+pub(super) mod init;
+pub(super) mod invite;
+pub(super) mod join;
+pub(super) mod records;
+
+mod ports;
+
+use std::net::{IpAddr, SocketAddr};
+
+use clap::Args;
+use xmpp_node::tls::authorities::{Authorities, DOMAIN_NODE, INTERNAL_CA, INTERNAL_NODE, NodeKey};
+use xmpp_node_api::address::HostPort;
+use xmpp_node_api::config::name_fault;
+use xmpp_node_client::admin::{AdminClient, ClientError};
+
+use crate::home::cluster_file::{ClusterFile, Unfinished};
+use crate::home::node_file::NodeFile;
+use crate::home::{Home, interfaces, process};
+use crate::{Failure, enable, typed_name};
+
+/// What a host may have other than is guessed.
+#[derive(Debug, Args)]
+struct Options {
+    /// Name of this node, unique in the cluster [default: that of the host].
+    #[arg(long, value_parser = typed_name)]
+    name: Option<String>,
+    /// Interface or IP address at which the node listens [default: that of the default route; when joining, that which leads to the cluster].
+    #[arg(long, value_name = "INTERFACE")]
+    listen: Option<String>,
+    /// Address at which others reach this node, if it is not the one at which it listens.
+    #[arg(long, value_name = "HOST[:PORT]")]
+    advertise: Option<String>,
+    /// Add this to the number of every port, so that several nodes can share an address.
+    #[arg(long, value_name = "NUMBER", default_value_t = 0, value_parser = clap::value_parser!(u16).range(..=ports::MAX_OFFSET))]
+    port_offset: u16,
+}
+
+/// The directory of a node that is being set up.
+struct Host<'a> {
+    home: &'a Home,
+    file: NodeFile,
+    cluster: ClusterFile,
+    name: String,
+    /// The address that the options name, or that a member has already.
+    address: Option<IpAddr>,
+    advertise: Option<HostPort>,
+    port_offset: u16,
+    /// Whether an earlier run has made the node part of a cluster.
+    is_member: bool,
+    /// Whether that run has given the cluster another address.
+    has_moved: bool,
+}
+
+/// The keys and certificates of a new node.
+struct Credentials {
+    authorities: Authorities,
+    key: NodeKey,
+    certificate: String,
+}
+
+impl<'a> Host<'a> {
+    /// Checks the options, and that `command` may use the directory. It changes nothing.
+    fn open(home: &'a Home, options: Options, command: Unfinished) -> Result<Self, Failure> {
+        if let Some(rule) = options.name.as_deref().and_then(name_fault) {
+            return Err(Failure::Usage(format!("--name {rule}")));
+        }
+        let found = NodeFile::open(home)?;
+        let is_member = home.cluster_id().is_some();
+        let has_node = is_member
+            || process::holder(home)?.is_some()
+            || home.path("state/identity.json").exists()
+            || found.as_ref().is_some_and(|it| it.has("xmpp", "domain"));
+        match ClusterFile::read(home)?.unfinished {
+            None if has_node => return Err(occupied(home)),
+            Some(begun) if begun != command && is_member => return Err(occupied(home)),
+            _ => {}
+        }
+        let cluster = ClusterFile {
+            clustered: true,
+            unfinished: Some(command),
+            ..ClusterFile::default()
+        };
+        let mut file = match (found, &options.name) {
+            (Some(file), _) => file,
+            (None, Some(name)) => NodeFile::empty(home, name)?,
+            (None, None) => NodeFile::open_or_new(home).map_err(|_| {
+                Failure::Usage(
+                    "the host's name cannot be the node's: give one by --name".to_owned(),
+                )
+            })?,
+        };
+        let known = file.text("node", "name").unwrap_or_default().to_owned();
+        let name = options.name.unwrap_or_else(|| known.clone());
+        if is_member && name != known {
+            return Err(occupied(home));
+        }
+        file.set("node", "name", name.as_str());
+        let address = match &options.listen {
+            Some(interface) => Some(interfaces::address(home, &[], interface)?),
+            None if is_member => socket(&file, "peer").map(|it| it.ip()),
+            None => None,
+        };
+        if let Some(address) = address.filter(IpAddr::is_unspecified) {
+            return Err(Failure::Usage(format!(
+                "--listen: {address} is no address that others reach; name an interface or its address"
+            )));
+        }
+        let advertise = options.advertise.map(|text| {
+            HostPort::parse_or_port(&text, ports::PEER + options.port_offset)
+                .map_err(|error| Failure::Usage(format!("--advertise: {error}")))
+        });
+        Ok(Self {
+            home,
+            file,
+            cluster,
+            name,
+            address,
+            advertise: advertise.transpose()?,
+            port_offset: options.port_offset,
+            is_member,
+            has_moved: false,
+        })
+    }
+
+    /// Writes the files of the node. A member keeps its `credentials`.
+    async fn configure(
+        &mut self,
+        domain: &str,
+        address: IpAddr,
+        credentials: Option<Credentials>,
+    ) -> Result<(), Failure> {
+        if process::holder(self.home)?.is_some() {
+            enable::stop(self.home).await?;
+        }
+        let file = &mut self.file;
+        for (section, key, socket) in ports::free(address, self.port_offset)? {
+            file.set(section, key, socket.to_string());
+        }
+        let own = SocketAddr::new(address, ports::PEER + self.port_offset).to_string();
+        let advertise = self.advertise.as_ref().map_or(own, ToString::to_string);
+        self.has_moved = self.is_member && file.text("peer", "advertise") != Some(&advertise);
+        for (section, key, value) in [
+            ("xmpp", "domain", domain),
+            ("component", "certificate", DOMAIN_NODE.certificate),
+            ("component", "key", DOMAIN_NODE.key),
+            ("peer", "advertise", &advertise),
+            ("peer", "certificate", INTERNAL_NODE.certificate),
+            ("peer", "key", INTERNAL_NODE.key),
+            ("peer", "ca", INTERNAL_CA.certificate),
+            ("cluster", "ca_dir", "."),
+        ] {
+            file.set(section, key, value);
+        }
+        // This comes first, so that the command may be repeated whatever else is written.
+        self.cluster.save(self.home)?;
+        if let Some(it) = credentials {
+            let dir = self.home.dir();
+            let installed = it
+                .authorities
+                .install(dir, domain, &it.key, &it.certificate);
+            installed.map_err(failed)?;
+        }
+        file.save()
+    }
+
+    /// Starts the node as `xmpp enable` does.
+    async fn start(&self) -> Result<AdminClient, Failure> {
+        enable::check(self.home)?;
+        let client = enable::client(self.home);
+        enable::start(self.home, &client).await?;
+        Ok(client)
+    }
+
+    /// From now on the directory has a node like any other.
+    fn finish(&mut self) -> Result<(), Failure> {
+        self.cluster.unfinished = None;
+        self.cluster.save(self.home)
+    }
+
+    /// The URL of the node's web pages.
+    fn web_pages(&self) -> String {
+        let address = self.file.text("web", "listen").unwrap_or_default();
+        format!("https://{address}")
+    }
+}
+
+fn socket(file: &NodeFile, section: &str) -> Option<SocketAddr> {
+    file.text(section, "listen")?.parse().ok()
+}
+
+fn occupied(home: &Home) -> Failure {
+    Failure::refused(
+        format!(
+            "{} has a node already; nothing was changed",
+            home.dir().display()
+        ),
+        "`xmpp` shows its settings, and `xmpp invite` invites further hosts; --node names another directory, and `xmpp reset` deletes this node",
+    )
+}
+
+/// The failure of a step after the node's files were written.
+fn unfinished(failure: Failure) -> Failure {
+    let mut error = failure.as_error();
+    error.fix = error
+        .fix
+        .map(|fix| format!("{fix}; then repeat this command, which goes on where it has stopped"));
+    Failure::Client(ClientError::Refused(error))
+}
+
+fn failed(error: anyhow::Error) -> Failure {
+    Failure::Local(format!("{error:#}"))
+}

@@ -1,0 +1,234 @@
+//! The DNS records that lead clients, bridges and browsers to all members, as lines of a zone file.
+//!
+//! A node knows all of its own ports, but only one of each other member. So it takes the others to differ from its own by as much
+//! as that one, as they do with `--port-offset`.
+
+use std::net::{IpAddr, SocketAddr};
+
+use serde::Serialize;
+use xmpp_node_api::address::HostPort;
+use xmpp_node_api::admin::{Request, Response};
+use xmpp_node_api::status::NodeStatus;
+use xmpp_node_client::admin::AdminClient;
+
+use crate::{Answer, Failure, Output, odd};
+
+/// The records of a cluster.
+#[derive(Debug, Serialize)]
+pub(super) struct Records {
+    /// The lines. One that begins with `;` is a comment on what cannot be known here.
+    records: Vec<String>,
+}
+
+/// The domain, and the ports of the node that was asked.
+struct Served<'a> {
+    domain: &'a str,
+    /// The name and the port of each service with SRV records.
+    services: Vec<(&'static str, u16)>,
+    /// The host of the URL for files, if that leads to the nodes themselves and not to a proxy.
+    browsers: Option<String>,
+}
+
+struct Member<'a> {
+    name: &'a str,
+    host: &'a str,
+    /// How much higher its ports are.
+    offset: i32,
+}
+
+/// Runs `xmpp cluster dns`.
+pub(crate) async fn show(client: &AdminClient, output: Output) -> Result<Answer, Failure> {
+    let records = Records::of(client).await?;
+    Answer::of(output, &records, || records.lines())
+}
+
+impl Records {
+    pub(super) async fn of(client: &AdminClient) -> Result<Self, Failure> {
+        let url = match client.call(&Request::ShowChat {}).await? {
+            Response::Chat(chat) => chat.upload.map(|it| it.url),
+            other => return Err(odd(&other)),
+        };
+        let status = client.status().await?;
+        let serves = status.serves.as_ref();
+        let serves = serves.ok_or_else(|| Failure::Local("the node names no ports".to_owned()))?;
+        let port = |it: Option<SocketAddr>| it.map(|it| it.port());
+        let services = [
+            ("_xmpp-client", serves.client),
+            ("_xmpps-client", serves.client_direct),
+            ("_xmpp-component", Some(serves.component)),
+        ];
+        let websocket = port(status.web_apps.as_ref().and_then(|it| it.websocket));
+        let browsers = url.as_deref().and_then(https_host);
+        let served = Served {
+            domain: &serves.domain,
+            services: services
+                .into_iter()
+                .filter_map(|(name, at)| Some((name, port(at)?)))
+                .collect(),
+            browsers: browsers.and_then(|(host, at)| (Some(at) == websocket).then_some(host)),
+        };
+        let own = serves.client.unwrap_or(serves.component).port();
+        Ok(Self::new(&served, &members(&status, own)))
+    }
+
+    fn new(served: &Served<'_>, members: &[Member<'_>]) -> Self {
+        let domain = served.domain;
+        let line = |name: &str, kind: &str, data: &str| {
+            let width = domain.len() + "_xmpp-component._tcp..".len();
+            format!("{:width$} {TTL} IN {kind} {data}", format!("{name}."))
+        };
+        let address = |name: &str, member: &Member<'_>| match member.host.parse() {
+            Ok(IpAddr::V4(_)) => Some(line(name, "A", member.host)),
+            Ok(IpAddr::V6(_)) => Some(line(name, "AAAA", member.host)),
+            Err(_) => None,
+        };
+        let mut records: Vec<String> = members
+            .iter()
+            .filter_map(|it| address(&it.target(domain), it))
+            .collect();
+        for (service, port) in &served.services {
+            records.extend(members.iter().map(|it| {
+                let port = i32::from(*port) + it.offset;
+                let data = format!("10 50 {port} {}.", it.target(domain));
+                line(&format!("{service}._tcp.{domain}"), "SRV", &data)
+            }));
+        }
+        if let Some(name) = &served.browsers {
+            // A URL has one port, so members with another one are left out.
+            for member in members.iter().filter(|it| it.offset == 0) {
+                let unknown = || format!("; {name}. also needs the address of {}", member.host);
+                let record = address(name, member).unwrap_or_else(unknown);
+                if !records.contains(&record) {
+                    records.push(record);
+                }
+            }
+        }
+        Self { records }
+    }
+
+    /// The records after a sentence about them.
+    pub(super) fn text(&self) -> String {
+        format!("Publish these DNS records:\n{}", self.lines())
+    }
+
+    fn lines(&self) -> String {
+        self.records.iter().map(|it| format!("{it}\n")).collect()
+    }
+}
+
+impl Member<'_> {
+    /// The name of its host in DNS.
+    fn target(&self, domain: &str) -> String {
+        if self.host.parse::<IpAddr>().is_err() {
+            return self.host.trim_end_matches('.').to_owned();
+        }
+        let suffix = format!(".{domain}");
+        format!("{}{suffix}", self.name.trim_end_matches(&suffix))
+    }
+}
+
+/// All members by their names. `own` is the port of this node that corresponds to `served_port` of the others.
+fn members(status: &NodeStatus, own: u16) -> Vec<Member<'_>> {
+    let others = status.peers.iter().map(|peer| {
+        let peer_ports = (peer.address.port(), status.address.port());
+        let (theirs, ours) = peer.served_port.map_or(peer_ports, |port| (port, own));
+        Member {
+            name: &peer.name,
+            host: peer.address.host(),
+            offset: i32::from(theirs) - i32::from(ours),
+        }
+    });
+    let itself = Member {
+        name: &status.name,
+        host: status.address.host(),
+        offset: 0,
+    };
+    let mut all: Vec<_> = others.chain([itself]).collect();
+    all.sort_by_key(|it| it.name);
+    all
+}
+
+/// The DNS name and the port in a URL of HTTPS.
+pub(super) fn https_host(url: &str) -> Option<(String, u16)> {
+    let authority = url.strip_prefix("https://")?.split('/').next()?;
+    let address = HostPort::parse_or_port(authority, 443).ok()?;
+    let is_name = address.host().parse::<IpAddr>().is_err();
+    is_name.then(|| (address.host().to_lowercase(), address.port()))
+}
+
+/// Seconds; short enough that a replaced host is found on the same day.
+const TTL: u32 = 3_600;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_kind_of_address_gets_its_records() {
+        let served = Served {
+            domain: "a.test",
+            services: vec![("_xmpp-client", 5222)],
+            browsers: Some("chat.a.test".to_owned()),
+        };
+        let srv = "_xmpp-client._tcp.a.test. SRV 10 50";
+        for (name, host, offset, expected) in [
+            (
+                "one",
+                "192.0.2.1",
+                0,
+                format!("one.a.test. A 192.0.2.1|{srv} 5222 one.a.test.|chat.a.test. A 192.0.2.1"),
+            ),
+            (
+                "one.a.test",
+                "2001:db8::1",
+                0,
+                format!(
+                    "one.a.test. AAAA 2001:db8::1|{srv} 5222 one.a.test.|chat.a.test. AAAA 2001:db8::1"
+                ),
+            ),
+            (
+                "chat",
+                "192.0.2.1",
+                0,
+                format!("chat.a.test. A 192.0.2.1|{srv} 5222 chat.a.test."),
+            ),
+            (
+                "one",
+                "192.0.2.1",
+                -100,
+                format!("one.a.test. A 192.0.2.1|{srv} 5122 one.a.test."),
+            ),
+            (
+                "one",
+                "b.test",
+                0,
+                format!("{srv} 5222 b.test.|; chat.a.test. also needs the address of b.test"),
+            ),
+        ] {
+            let lines = Records::new(&served, &[Member { name, host, offset }]).records;
+            let found = lines.join("|").replace(" 3600 IN", "");
+            assert_eq!(
+                found.split_whitespace().collect::<Vec<_>>().join(" "),
+                expected
+            );
+        }
+    }
+
+    #[test]
+    fn only_a_name_in_a_url_of_https_needs_records() {
+        for (url, expected) in [
+            (
+                "https://Chat.a.test:5443/files",
+                Some(("chat.a.test", 5443)),
+            ),
+            ("https://a.test", Some(("a.test", 443))),
+            ("https://192.0.2.1:5443", None),
+            ("http://a.test:5443", None),
+        ] {
+            assert_eq!(
+                https_host(url),
+                expected.map(|(host, port)| (host.to_owned(), port))
+            );
+        }
+    }
+}

@@ -1,0 +1,46 @@
+//! The certificate that the port for browsers shows to somebody who asks for a name that is no XMPP domain, such as the host in the
+//! URL for files: that of the first domain if it is valid for the name, and otherwise the node's.
+
+use std::sync::Arc;
+
+use rustls::ServerConfig;
+use rustls::server::{ClientHello, ResolvesServerCert};
+use rustls::sign::CertifiedKey;
+
+use crate::connection::StreamContext;
+use crate::tls::Tls;
+
+#[derive(Debug)]
+struct ByName {
+    streams: Arc<StreamContext>,
+    own: Arc<dyn ResolvesServerCert>,
+}
+
+/// The configuration of that port.
+pub(super) fn server(tls: &Tls, streams: &Arc<StreamContext>) -> Arc<ServerConfig> {
+    let mut config = Arc::unwrap_or_clone(tls.browser_server());
+    config.cert_resolver = Arc::new(ByName {
+        streams: Arc::clone(streams),
+        own: config.cert_resolver,
+    });
+    Arc::new(config)
+}
+
+impl ByName {
+    fn of_first_domain(&self, name: &str) -> Option<Arc<CertifiedKey>> {
+        let (domains, router) = (&self.streams.domains, self.streams.applied.router());
+        if router.domains().contains_key(name) {
+            return None;
+        }
+        let first = domains.get(&router, &self.streams.server.domain)?;
+        drop(router);
+        first.certificate.as_ref()?.0.valid_for(name)
+    }
+}
+
+impl ResolvesServerCert for ByName {
+    fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
+        let found = hello.server_name().and_then(|it| self.of_first_domain(it));
+        found.or_else(|| self.own.resolve(hello))
+    }
+}

@@ -1,0 +1,209 @@
+//! The invitations that this node has made, and the wrong ones that it was shown.
+//!
+//! They are in memory only, as hashes, so a restart ends them. Those that have expired or were revoked stay, so that the refusal
+//! can say why.
+//!
+//! Bounds: the last [`KEPT`] invitations. After [`FREE_ATTEMPTS`] wrong ones an address must wait, first a second and at most a
+//! minute; [`SOURCES`] addresses are remembered.
+
+use std::collections::VecDeque;
+use std::hash::{BuildHasher as _, RandomState};
+use std::net::IpAddr;
+use std::time::Duration;
+
+use ring::digest::{Digest, SHA256, digest};
+use subtle::ConstantTimeEq as _;
+use xmpp_node_api::admin::{AdminError, ErrorCode, Secret};
+use xmpp_node_api::time::Timestamp;
+use xmpp_web::backoff::{Expires, Table, delay};
+
+/// See the module documentation.
+#[derive(Debug, Default)]
+pub(crate) struct Register {
+    made: VecDeque<Made>,
+    wrong: Table<Wrong, SOURCES>,
+    hasher: RandomState,
+}
+
+#[derive(Debug)]
+struct Made {
+    hash: Digest,
+    /// A node can leave its cluster and join another one without a restart.
+    cluster: String,
+    expires: Timestamp,
+    is_revoked: bool,
+}
+
+#[derive(Debug, Default)]
+struct Wrong {
+    count: u32,
+    last_ms: u64,
+}
+
+/// Why an invitation is not accepted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum Refusal {
+    #[error(
+        "the invitation is unknown: it was copied wrongly, or the member that made it has restarted since"
+    )]
+    Unknown,
+    #[error("the invitation has expired at {} UTC", .0.shown())]
+    Expired(Timestamp),
+    #[error("the invitation was revoked")]
+    Revoked,
+    #[error("too many wrong invitations came from this address")]
+    Throttled { seconds: u64 },
+}
+
+impl Register {
+    pub(crate) fn add(&mut self, secret: &Secret, cluster: &str, expires: Timestamp) {
+        if self.made.len() == KEPT {
+            self.made.pop_front();
+        }
+        self.made.push_back(Made {
+            hash: hash(secret),
+            cluster: cluster.to_owned(),
+            expires,
+            is_revoked: false,
+        });
+    }
+
+    /// Ends all invitations, and returns how many were valid.
+    pub(crate) fn revoke(&mut self, now: Timestamp) -> u32 {
+        let mut count = 0;
+        for made in &mut self.made {
+            if !made.is_revoked && now < made.expires {
+                made.is_revoked = true;
+                count += 1;
+            }
+        }
+        count
+    }
+
+    /// Whether a host at the address `from` may join `cluster`.
+    pub(crate) fn admit(
+        &mut self,
+        secret: &Secret,
+        cluster: &str,
+        from: IpAddr,
+        now: Timestamp,
+    ) -> Result<(), Refusal> {
+        let (source, now_ms) = (self.hasher.hash_one(from), now.unix_ms());
+        if let Some(wrong) = self.wrong.get(source) {
+            let passed = Duration::from_millis(now_ms.abs_diff(wrong.last_ms));
+            let wait = delay(wrong.count, FREE_ATTEMPTS, FIRST_WAIT, LONGEST_WAIT);
+            if let Some(wait) = wait.filter(|wait| passed < *wait) {
+                let seconds = wait.as_secs() - passed.as_secs();
+                return Err(Refusal::Throttled { seconds });
+            }
+        }
+        let shown = hash(secret);
+        let is_shown = |it: &&Made| bool::from(it.hash.as_ref().ct_eq(shown.as_ref()));
+        let found = self.made.iter().find(is_shown);
+        match found.filter(|it| it.cluster == cluster) {
+            Some(made) if made.is_revoked => Err(Refusal::Revoked),
+            Some(made) if made.expires <= now => Err(Refusal::Expired(made.expires)),
+            Some(_) => {
+                self.wrong.remove(source);
+                Ok(())
+            }
+            None => {
+                let wrong = self.wrong.entry(source, Wrong::default());
+                (wrong.count, wrong.last_ms) = (wrong.count.saturating_add(1), now_ms);
+                Err(Refusal::Unknown)
+            }
+        }
+    }
+}
+
+impl Expires for Wrong {
+    fn expires(&self) -> impl Ord {
+        self.last_ms
+    }
+}
+
+impl From<Refusal> for AdminError {
+    fn from(refusal: Refusal) -> Self {
+        let fix = match refusal {
+            Refusal::Throttled { seconds } => format!("try again in {seconds} s"),
+            _ => "`xmpp invite` on any member makes a new one".to_owned(),
+        };
+        Self::new(ErrorCode::Forbidden, refusal.to_string()).with_fix(fix)
+    }
+}
+
+fn hash(secret: &Secret) -> Digest {
+    digest(&SHA256, secret.expose().as_bytes())
+}
+
+const KEPT: usize = 64;
+const SOURCES: usize = 1_024;
+const FREE_ATTEMPTS: u32 = 5;
+const FIRST_WAIT: Duration = Duration::from_secs(1);
+const LONGEST_WAIT: Duration = Duration::from_secs(60);
+
+#[cfg(test)]
+mod tests {
+    use std::net::Ipv4Addr;
+
+    use super::*;
+
+    const fn at(seconds: u64) -> Timestamp {
+        Timestamp::from_unix_ms(seconds * 1_000)
+    }
+
+    fn secret(text: &str) -> Secret {
+        Secret::new(text.to_owned())
+    }
+
+    fn host(number: u8) -> IpAddr {
+        Ipv4Addr::new(192, 0, 2, number).into()
+    }
+
+    #[test]
+    fn an_invitation_admits_hosts_to_its_cluster_until_it_expires_or_is_revoked() {
+        let mut register = Register::default();
+        register.add(&secret("old"), "ours", at(10));
+        register.add(&secret("revoked"), "ours", at(100));
+        assert_eq!((register.revoke(at(20)), register.revoke(at(20))), (1, 0));
+        register.add(&secret("valid"), "ours", at(100));
+        for (shown, cluster, now, expected) in [
+            ("valid", "ours", 30, Ok(())),
+            ("valid", "ours", 99, Ok(())),
+            ("valid", "ours", 100, Err(Refusal::Expired(at(100)))),
+            ("valid", "another", 30, Err(Refusal::Unknown)),
+            ("old", "ours", 30, Err(Refusal::Expired(at(10)))),
+            ("revoked", "ours", 30, Err(Refusal::Revoked)),
+            ("vali", "ours", 30, Err(Refusal::Unknown)),
+            ("", "ours", 30, Err(Refusal::Unknown)),
+        ] {
+            let found = register.admit(&secret(shown), cluster, host(1), at(now));
+            assert_eq!(found, expected, "{shown} for {cluster} at {now}");
+        }
+    }
+
+    #[test]
+    fn after_five_wrong_invitations_only_their_address_must_wait() {
+        let mut register = Register::default();
+        register.add(&secret("valid"), "ours", at(100));
+        let mut show = |text, from, now| register.admit(&secret(text), "ours", host(from), at(now));
+        for _ in 0..5 {
+            assert_eq!(show("wrong", 1, 0), Err(Refusal::Unknown));
+        }
+        assert_eq!(show("valid", 1, 0), Err(Refusal::Throttled { seconds: 1 }));
+        assert_eq!(show("valid", 2, 0), Ok(()));
+        assert_eq!(show("wrong", 1, 1), Err(Refusal::Unknown));
+        assert_eq!(show("valid", 1, 1), Err(Refusal::Throttled { seconds: 2 }));
+        assert_eq!(show("valid", 1, 3), Ok(()));
+    }
+
+    #[test]
+    fn only_the_last_invitations_are_kept() {
+        let mut register = Register::default();
+        for number in 0..=KEPT {
+            register.add(&secret(&number.to_string()), "ours", at(100));
+        }
+        let mut show = |text| register.admit(&secret(text), "ours", host(1), at(0));
+        assert_eq!((show("0"), show("1")), (Err(Refusal::Unknown), Ok(())));
+    }
+}
