@@ -1,0 +1,320 @@
+//! Makes the records of each user and room of its sorted pieces. A list is cut after about [`RECORD_BYTES`].
+
+use std::collections::BTreeMap;
+use std::mem::take;
+
+use xmpp_node_api::admin::transfer::{
+    Contact, Message, PepNode, Record, RecordData, RoomData, UserData,
+};
+use xmpp_node_api::time::Timestamp;
+
+use crate::piece::{Collector, NOT_PERSISTENT, Piece, domain_of};
+use crate::sorter::Entry;
+use crate::{Error, Remarks, vcard4};
+
+const RECORD_BYTES: usize = 256 << 10;
+/// More contacts than a roster may have, so that the node names those that are too many.
+const RECORD_CONTACTS: usize = 2000;
+
+/// All that an owner has but messages.
+#[derive(Default)]
+struct Head {
+    user: Option<UserData>,
+    room: Option<Box<RoomData>>,
+    contacts: BTreeMap<String, Contact>,
+    roster_groups: Vec<(String, String)>,
+    shared_groups: Vec<(String, String)>,
+    blocked: Vec<String>,
+    rules: Vec<(String, Option<String>)>,
+    default_list: Option<String>,
+    vcard: Option<String>,
+    nodes: BTreeMap<String, PepNode>,
+    others: Vec<RecordData>,
+    /// Whether it has more than a place in shared groups, which anybody may be given.
+    exists: bool,
+}
+
+/// The messages for the next record.
+#[derive(Default)]
+struct Messages {
+    list: Vec<Message>,
+    bytes: usize,
+    is_archive: bool,
+    /// The id of the last message, its time in the source, and the time that it has got.
+    last: (String, u64, u64),
+}
+
+struct Assembler<'a> {
+    source: &'a Collector,
+    take: &'a mut dyn FnMut(Record) -> bool,
+    is_wanted: bool,
+    remarks: Remarks,
+    owner: String,
+    /// `None` once its records were given.
+    head: Option<Head>,
+    has_owner: bool,
+    messages: Messages,
+}
+
+pub(crate) fn records(
+    source: &Collector,
+    take: &mut dyn FnMut(Record) -> bool,
+) -> Result<Remarks, Error> {
+    let (remarks, owner, messages) = (source.remarks.clone(), String::new(), Messages::default());
+    let mut assembler = Assembler {
+        source,
+        take,
+        is_wanted: true,
+        remarks,
+        owner,
+        head: None,
+        has_owner: false,
+        messages,
+    };
+    let mut sorted = source.sorter.sorted()?;
+    while let Some(entry) = sorted.next()?.filter(|_| assembler.is_wanted) {
+        assembler.add(entry);
+    }
+    assembler.end_owner();
+    Ok(assembler.remarks)
+}
+
+impl Assembler<'_> {
+    fn add(&mut self, Entry { owner, time, piece }: Entry) {
+        if owner != self.owner {
+            self.end_owner();
+            (self.owner, self.head) = (owner, Some(Head::default()));
+        }
+        if let Some(head) = &mut self.head {
+            head.exists |= !matches!(piece, Piece::Member(..));
+        }
+        match (piece, &mut self.head) {
+            (Piece::Waiting(stanza, time), _) => {
+                self.message(false, String::new(), time / 1000, stanza)
+            }
+            (Piece::Archived(id, stanza), _) => self.message(true, id, time / 1000, stanza),
+            (piece, Some(head)) => head.add(piece),
+            (_, None) => {}
+        }
+    }
+
+    fn end_owner(&mut self) {
+        self.end_head();
+        self.end_messages();
+        self.messages = Messages::default();
+    }
+
+    fn give(&mut self, data: RecordData) {
+        self.is_wanted = self.is_wanted
+            && (self.take)(Record {
+                owner: self.owner.clone(),
+                data,
+            });
+    }
+
+    fn leave_out(&mut self, what: &str) {
+        self.remarks.left_out.add(what, &self.owner);
+    }
+
+    fn message(&mut self, is_archive: bool, id: String, given: u64, stanza: String) {
+        self.end_head();
+        if !self.has_owner {
+            return self.leave_out(NOT_PERSISTENT);
+        }
+        if is_archive != self.messages.is_archive {
+            self.end_messages();
+            self.messages = Messages {
+                is_archive,
+                ..Messages::default()
+            };
+        }
+        let (last_id, last_given, last_time) = &self.messages.last;
+        if is_archive && id == *last_id && given == *last_given {
+            return self.remarks.notes.add(
+                "archived messages that the source has twice are taken once",
+                &self.owner,
+            );
+        }
+        // An archive is in the order of its milliseconds, and Prosody knows only seconds. The ids of this server begin with their times.
+        let is_fixed =
+            given < *last_given || id.len() == 28 && id.starts_with(&format!("{given:012x}"));
+        let time = if is_fixed {
+            given
+        } else {
+            given.max(last_time + 1)
+        };
+        self.messages.last = (id.clone(), given, time);
+        self.messages.bytes += stanza.len() + id.len();
+        self.messages.list.push(Message {
+            id,
+            time: Timestamp::from_unix_ms(time),
+            stanza,
+        });
+        if self.messages.bytes >= RECORD_BYTES {
+            self.end_messages();
+        }
+    }
+
+    fn end_messages(&mut self) {
+        self.messages.bytes = 0;
+        match take(&mut self.messages.list) {
+            list if list.is_empty() => {}
+            list if self.messages.is_archive => self.give(RecordData::Archive(list)),
+            list => self.give(RecordData::Waiting(list)),
+        }
+    }
+
+    fn end_head(&mut self) {
+        let Some(mut head) = self.head.take() else {
+            return;
+        };
+        let is_room =
+            self.source.room_domains.contains(domain_of(&self.owner)) && head.user.is_none();
+        self.has_owner = if is_room {
+            head.room.is_some()
+        } else {
+            head.exists
+        };
+        match head.room.take() {
+            Some(room) => self.give(RecordData::Room(room)),
+            None if self.has_owner => self.user(&mut head),
+            None if is_room && head.vcard.is_some() => return self.leave_out(NOT_PERSISTENT),
+            None if is_room => return,
+            None => {
+                return self.leave_out("members of shared groups who are no users of the source");
+            }
+        }
+        for (jid, group) in head.roster_groups {
+            head.contacts
+                .entry(jid)
+                .and_modify(|it| it.groups.push(group));
+        }
+        let mut contacts = head.contacts.into_values().peekable();
+        while contacts.peek().is_some() {
+            self.give(RecordData::Contacts(
+                contacts.by_ref().take(RECORD_CONTACTS).collect(),
+            ));
+        }
+        for (list, jid) in head.rules {
+            match jid.filter(|_| head.default_list.as_ref() == Some(&list)) {
+                Some(jid) => head.blocked.push(jid),
+                None => self.leave_out("rules of privacy lists (XEP-0016) that do more or less than to block an address"),
+            }
+        }
+        if !head.blocked.is_empty() {
+            self.give(RecordData::Blocked(head.blocked));
+        }
+        let converted = || vcard4::converted(&head.nodes.get(vcard4::NODE)?.items.last()?.payload);
+        head.others
+            .extend(head.vcard.or_else(converted).map(RecordData::Vcard));
+        head.others.into_iter().for_each(|it| self.give(it));
+        head.nodes.into_values().for_each(|it| self.node(it));
+    }
+
+    fn user(&mut self, head: &mut Head) {
+        let (mut user, groups) = (head.user.take().unwrap_or_default(), &self.source.groups);
+        for (key, name) in take(&mut head.shared_groups) {
+            user.groups
+                .extend(groups.get(&key).map(|it| it.label.clone()));
+            if !name.is_empty() {
+                user.display_name = name;
+            }
+        }
+        let of_all = groups
+            .values()
+            .filter(|it| it.all_of.as_deref() == Some(domain_of(&self.owner)));
+        user.groups.extend(of_all.map(|it| it.label.clone()));
+        user.groups.sort();
+        user.groups.dedup();
+        if user.scram_sha_1.is_none() && user.scram_sha_256.is_none() && user.password.is_none() {
+            self.remarks.notes.add(
+                "users have no password: they need the directory, or `xmpp user password`",
+                &self.owner,
+            );
+        }
+        self.give(RecordData::User(user));
+    }
+
+    fn node(&mut self, mut node: PepNode) {
+        let (items, mut bytes) = (take(&mut node.items), 0);
+        if items.len() > 1 {
+            node.config
+                .entry("pubsub#max_items".to_owned())
+                .or_insert_with(|| vec!["max".to_owned()]);
+        }
+        for item in items {
+            if bytes >= RECORD_BYTES {
+                let items = take(&mut node.items);
+                self.give(RecordData::Node(PepNode {
+                    items,
+                    ..node.clone()
+                }));
+                bytes = 0;
+            }
+            bytes += item.payload.len();
+            node.items.push(item);
+        }
+        self.give(RecordData::Node(node));
+    }
+}
+
+impl Head {
+    fn add(&mut self, piece: Piece) {
+        match piece {
+            Piece::Data(data) => self.add_data(*data),
+            Piece::RosterGroup(jid, group) => self.roster_groups.push((jid, group)),
+            Piece::Member(key, name) => self.shared_groups.push((key, name)),
+            Piece::Rule(list, jid) => self.rules.push((list, jid)),
+            Piece::DefaultList(name) => self.default_list = Some(name),
+            Piece::Link(..) | Piece::Waiting(..) | Piece::Archived(..) => {}
+        }
+    }
+
+    fn add_data(&mut self, data: RecordData) {
+        match data {
+            RecordData::User(new) => {
+                let old = self.user.take().unwrap_or_default();
+                self.user = Some(UserData {
+                    scram_sha_1: new.scram_sha_1.or(old.scram_sha_1),
+                    scram_sha_256: new.scram_sha_256.or(old.scram_sha_256),
+                    password: new.password.or(old.password),
+                    disabled: new.disabled || old.disabled,
+                    groups: [old.groups, new.groups].concat(),
+                    display_name: old.display_name.max(new.display_name),
+                });
+            }
+            RecordData::Room(room) => self.room = Some(room),
+            RecordData::Contacts(contacts) => {
+                contacts.into_iter().for_each(|it| self.add_contact(it))
+            }
+            RecordData::Blocked(jids) => self.blocked.extend(jids),
+            RecordData::Vcard(card) => self.vcard = Some(card),
+            RecordData::Node(new) => {
+                let node = self.nodes.entry(new.name.clone()).or_default();
+                node.name = new.name;
+                node.config.extend(new.config);
+                node.members.extend(new.members);
+                node.outcasts.extend(new.outcasts);
+                node.subscribers.extend(new.subscribers);
+                node.items.extend(new.items);
+            }
+            other => self.others.push(other),
+        }
+    }
+
+    /// Sources list a request apart from the item of its sender.
+    fn add_contact(&mut self, new: Contact) {
+        let merged = match self.contacts.remove(&new.jid) {
+            None => new,
+            Some(old) => {
+                let (item, other) = if new.unlisted { (old, new) } else { (new, old) };
+                Contact {
+                    pending_in: item.pending_in || other.pending_in,
+                    request: item.request.or(other.request),
+                    ..item
+                }
+            }
+        };
+        self.contacts.insert(merged.jid.clone(), merged);
+    }
+}

@@ -1,0 +1,137 @@
+//! A room as ejabberd stores it: a list of options, among which are its affiliations and its subject.
+
+use xmpp_node_api::admin::transfer::{RecordData, RoomData};
+use xmpp_node_api::admin::{RoleName, RoomSettings, Secret};
+
+use super::jid;
+use crate::Error;
+use crate::erlang::Term;
+use crate::piece::{self, Collector};
+
+/// The options that are taken, and those that mean nothing to people.
+const KNOWN: [&str; 25] = [
+    "affiliations",
+    "allow_change_subj",
+    "allow_private_messages",
+    "allow_user_invites",
+    "allowpm",
+    "anonymous",
+    "description",
+    "hibernation_time",
+    "logging",
+    "max_users",
+    "members_by_default",
+    "members_only",
+    "moderated",
+    "password",
+    "password_protected",
+    "persistent",
+    "presence_broadcast",
+    "public",
+    "roles",
+    "salt",
+    "subject",
+    "subject_author",
+    "title",
+    "vcard",
+    "vcard_xupdate",
+];
+/// The usual values of other options. All that are not listed are usually empty or false.
+const USUAL: [(&str, &str); 9] = [
+    ("allow_private_messages_from_visitors", "anyone"),
+    ("allow_query_users", "true"),
+    ("allow_visitor_nickchange", "true"),
+    ("allow_visitor_status", "true"),
+    ("allow_voice_requests", "true"),
+    ("lang", "en"),
+    ("mam", "true"),
+    ("public_list", "true"),
+    ("voice_request_min_interval", "1800"),
+];
+
+pub(super) fn read(owner: &str, options: &Term, out: &mut Collector) -> Result<(), Error> {
+    let (subject, author) = (options.get("subject"), options.get("subject_author"));
+    let mut room = RoomData {
+        settings: settings(options)?,
+        // Later releases have a text for each language, and the address beside the nick.
+        subject: subject
+            .items()
+            .first()
+            .map_or(subject, |it| it.at(2))
+            .text()?
+            .to_owned(),
+        subject_by: author.items().first().unwrap_or(author).text()?.to_owned(),
+        ..RoomData::default()
+    };
+    for entry in options.get("affiliations").items() {
+        let (jid, name) = (
+            jid(entry.at(0))?,
+            entry.at(1).items().first().unwrap_or_else(|| entry.at(1)),
+        );
+        room.affiliations
+            .extend(piece::affiliation(name.text()?).map(|it| (jid, it)));
+    }
+    for option in options.items() {
+        let (name, value) = (option.at(0).text()?, option.at(1));
+        let is_usual = match USUAL.iter().find(|it| it.0 == name) {
+            _ if KNOWN.contains(&name) => true,
+            Some((_, usual)) => value.text()? == *usual || value.text()?.is_empty(),
+            None => value.items().is_empty() && matches!(value.text()?, "" | "false" | "undefined"),
+        };
+        if !is_usual {
+            out.leave_out(&piece::room_setting(name), owner);
+        }
+    }
+    out.data(owner, RecordData::Room(room.into()))?;
+    match options.get("vcard").text()? {
+        "" => Ok(()),
+        card => out.data(owner, RecordData::Vcard(card.to_owned())),
+    }
+}
+
+fn settings(options: &Term) -> Result<RoomSettings, Error> {
+    let flag = |key| {
+        options
+            .get(key)
+            .text()
+            .ok()
+            .and_then(|it| it.parse::<bool>().ok())
+    };
+    let text = |key| options.get(key).text().map(str::to_owned);
+    let roles: Vec<_> = options
+        .get("presence_broadcast")
+        .texts()?
+        .iter()
+        .filter_map(|it| piece::role(it))
+        .collect();
+    let private_messages = match options.get("allowpm").text()? {
+        _ if flag("allow_private_messages") == Some(false) => Some(RoleName::None),
+        name => piece::role(name.trim_end_matches('s')),
+    };
+    Ok(RoomSettings {
+        title: Some(text("title")?),
+        description: Some(text("description")?),
+        password: Some(Secret::new(if flag("password_protected") == Some(true) {
+            text("password")?
+        } else {
+            String::new()
+        })),
+        max_occupants: options
+            .get("max_users")
+            .number()
+            .map(|it| it.clamp(1, 1000) as u32),
+        persistent: Some(true),
+        public: flag("public"),
+        members_only: flag("members_only"),
+        // By default, a room of ejabberd is moderated but lets everybody speak.
+        moderated: flag("moderated").map(|it| {
+            it && (flag("members_by_default") == Some(false) || flag("members_only") == Some(true))
+        }),
+        non_anonymous: flag("anonymous").map(|it| !it),
+        change_subject: flag("allow_change_subj"),
+        allow_invites: flag("allow_user_invites"),
+        logged: flag("logging"),
+        private_messages,
+        broadcast_presence: Some(roles).filter(|it| !it.is_empty()),
+    })
+}

@@ -1,0 +1,226 @@
+//! The children of `<user/>` in XEP-0227, and those of a room.
+
+use xmpp_node_api::admin::transfer::{Contact, PepNode, RecordData, UserData};
+
+use super::{DRAFT, EXTENSION, PIE, PRIVACY, PRIVATE, PUBSUB_OWNER, ROSTER, SCRAM};
+use crate::piece::{self, Collector, Piece, domain_of};
+use crate::xml::{CLIENT, Element, MAM};
+use crate::{Error, keys};
+
+pub(super) fn account(owner: &str, user: &Element, out: &mut Collector) -> Result<(), Error> {
+    // Prosody writes further properties of an account as attributes with a prefix.
+    let disabled = user
+        .attributes
+        .iter()
+        .any(|it| it.0.ends_with(":disabled") && it.1 != "false");
+    out.add(
+        owner,
+        Piece::user(UserData {
+            disabled,
+            ..UserData::default()
+        }),
+    )?;
+    let password = user.attribute("password").unwrap_or_default();
+    // Before the standard had an element for keys, ejabberd wrote them in place of the password.
+    match password
+        .strip_prefix("scram:")
+        .map(|it| it.split(',').collect::<Vec<_>>())
+        .as_deref()
+    {
+        Some([.., stored, server, salt, iterations]) => out.keys(
+            owner,
+            keys::from_base64([salt, stored, server]),
+            iterations.parse().ok(),
+        ),
+        _ => out.password(owner, password),
+    }
+}
+
+pub(super) fn part(owner: &str, part: Element, out: &mut Collector) -> Result<(), Error> {
+    match (part.name.as_str(), part.namespace.as_str()) {
+        ("scram-credentials", SCRAM) => {
+            let texts = ["salt", "stored-key", "server-key"].map(|it| part.text_of(it));
+            out.keys(
+                owner,
+                keys::from_base64(texts.each_ref().map(String::as_str)),
+                part.text_of("iter-count").trim().parse().ok(),
+            )
+        }
+        ("query", ROSTER) => out.data(
+            owner,
+            RecordData::Contacts(part.named("item").map(contact).collect::<Result<_, _>>()?),
+        ),
+        ("presence", CLIENT | PIE | DRAFT) if part.attribute("type") == Some("subscribe") => {
+            let jid = part
+                .required("from")?
+                .split('/')
+                .next()
+                .unwrap_or_default()
+                .to_owned();
+            out.data(
+                owner,
+                RecordData::Contacts(vec![piece::request(&jid, Some(part))]),
+            )
+        }
+        ("vCard", "vcard-temp") => out.data(owner, RecordData::Vcard(part.xml())),
+        ("query", PRIVATE) => part
+            .children()
+            .try_for_each(|it| out.data(owner, RecordData::Private(it.xml()))),
+        ("query", PRIVACY) => privacy(owner, &part, out),
+        ("pubsub", PUBSUB_OWNER) => part.children().try_for_each(|it| node(owner, it, out)),
+        ("prefs", MAM) => out.data(owner, RecordData::ArchivePreferences(part.xml())),
+        ("account", EXTENSION) => {
+            let (disabled, groups) = (
+                part.attribute("disabled") == Some("true"),
+                part.named("group").map(Element::text).collect(),
+            );
+            let display_name = part.attribute("name").unwrap_or_default().to_owned();
+            out.add(
+                owner,
+                Piece::user(UserData {
+                    disabled,
+                    groups,
+                    display_name,
+                    ..UserData::default()
+                }),
+            )
+        }
+        ("config", EXTENSION) => {
+            let room = serde_json::from_str(&part.text())
+                .map_err(|_| "<config/> of a room is damaged, or of a later release")?;
+            out.data(owner, RecordData::Room(room))
+        }
+        _ => {
+            unknown(owner, &part, out);
+            Ok(())
+        }
+    }
+}
+
+pub(super) fn unknown(owner: &str, element: &Element, out: &mut Collector) {
+    out.leave_out(
+        &format!(
+            "elements <{} xmlns='{}'/>, which are not known here",
+            element.name, element.namespace
+        ),
+        owner,
+    );
+}
+
+fn contact(item: &Element) -> Result<Contact, Error> {
+    let value = |name| item.attribute(name).unwrap_or_default();
+    Ok(Contact {
+        groups: item.named("group").map(Element::text).collect(),
+        pending_out: value("ask") == "subscribe",
+        approved: matches!(value("approved"), "true" | "1"),
+        ..piece::contact(item.required("jid")?, value("name"), value("subscription"))
+    })
+}
+
+fn privacy(owner: &str, query: &Element, out: &mut Collector) -> Result<(), Error> {
+    if let Some(name) = query.child("default").and_then(|it| it.attribute("name")) {
+        out.add(owner, Piece::DefaultList(name.to_owned()))?;
+    }
+    for list in query.named("list") {
+        for rule in list.named("item") {
+            let blocks = rule.attribute("type") == Some("jid")
+                && rule.attribute("action") == Some("deny")
+                && rule.children().next().is_none();
+            let jid = rule
+                .attribute("value")
+                .filter(|_| blocks)
+                .map(str::to_owned);
+            out.add(owner, Piece::Rule(list.required("name")?.to_owned(), jid))?;
+        }
+    }
+    Ok(())
+}
+
+fn node(owner: &str, part: &Element, out: &mut Collector) -> Result<(), Error> {
+    let mut node = PepNode {
+        name: part.required("node")?.to_owned(),
+        ..PepNode::default()
+    };
+    match part.name.as_str() {
+        "configure" => {
+            for field in part.named("x").flat_map(|it| it.named("field")) {
+                let values: Vec<_> = field.named("value").map(Element::text).collect();
+                // Prosody writes a field without a value for its default.
+                let name = field
+                    .attribute("var")
+                    .filter(|it| *it != "FORM_TYPE" && !values.is_empty());
+                node.config.extend(name.map(|it| (it.to_owned(), values)));
+            }
+            node.config
+                .entry("pubsub#access_model".to_owned())
+                .or_insert_with(|| vec!["presence".to_owned()]);
+        }
+        "affiliations" => {
+            for it in part.named("affiliation") {
+                out.affiliate(
+                    owner,
+                    &mut node,
+                    it.required("jid")?,
+                    it.required("affiliation")?,
+                );
+            }
+        }
+        "subscriptions" => {
+            for it in part.named("subscription") {
+                // Prosody misspells the attribute.
+                match it
+                    .attribute("subscription")
+                    .or_else(|| it.attribute("subscribed"))
+                {
+                    Some("subscribed") => node.subscribers.push(it.required("jid")?.to_owned()),
+                    _ => out.leave_out("subscriptions to PEP that were not approved", owner),
+                }
+            }
+        }
+        _ => unknown(owner, part, out),
+    }
+    out.add(owner, Piece::node(node))
+}
+
+pub(super) fn item(
+    owner: &str,
+    node: &str,
+    item: &Element,
+    out: &mut Collector,
+) -> Result<(), Error> {
+    let Some(payload) = item.children().next() else {
+        out.leave_out("items of PEP without a payload", owner);
+        return Ok(());
+    };
+    out.add(
+        owner,
+        Piece::item(node, item.required("id")?.to_owned(), payload.xml()),
+    )
+}
+
+pub(super) fn waiting(
+    owner: &str,
+    message: Element,
+    time: u64,
+    out: &mut Collector,
+) -> Result<(), Error> {
+    out.add(owner, Piece::waiting(message, domain_of(owner), time))
+}
+
+pub(super) fn archived(owner: &str, result: &Element, out: &mut Collector) -> Result<(), Error> {
+    let forwarded = |name| result.child("forwarded").and_then(|it| it.child(name));
+    let time = forwarded("delay").and_then(|it| piece::micros(it.attribute("stamp")?));
+    let time =
+        time.ok_or("an archived message lacks a <delay/> whose stamp is as 2026-01-31T12:00:00Z")?;
+    let message = forwarded("message").ok_or("a <result/> of an archive lacks its <message/>")?;
+    let text = if message.namespace == CLIENT {
+        message.xml()
+    } else {
+        message.clone().moved_to(CLIENT).xml()
+    };
+    out.add_at(
+        owner,
+        time,
+        Piece::Archived(result.required("id")?.to_owned(), text),
+    )
+}

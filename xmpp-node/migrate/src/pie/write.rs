@@ -1,0 +1,324 @@
+//! Writes records as XEP-0227. Prosody reads only the first element of each kind, so all nodes of a user are gathered in memory.
+
+use std::io::{self, Write};
+
+use xmpp_node_api::admin::transfer::{
+    Contact, Message, PepNode, Record, RecordData, ScramKeys, UserData,
+};
+
+use super::{
+    ARCHIVE, EXTENSION, FORWARD, PIE, PRIVACY, PRIVATE, PUBSUB, PUBSUB_OWNER, ROSTER, SCRAM,
+};
+use crate::xml::{CLIENT, DELAY, Element, MAM};
+
+const FORMS: &str = "jabber:x:data";
+
+/// One document. It takes the records of a user or a room in the order of an export, and those of a domain one after another.
+pub struct Writer<W> {
+    out: W,
+    host: Option<String>,
+    /// The end tag of the open user or room.
+    end_tag: Option<&'static str>,
+    has_archive: bool,
+    private: String,
+    waiting: String,
+    nodes: Vec<PepNode>,
+}
+
+impl<W: Write> Writer<W> {
+    /// Begins a document.
+    ///
+    /// # Errors
+    /// Those of `out`.
+    pub fn new(mut out: W) -> io::Result<Self> {
+        writeln!(
+            out,
+            "<?xml version='1.0' encoding='UTF-8'?>\n<server-data xmlns='{PIE}'>"
+        )?;
+        let (private, waiting, nodes) = Default::default();
+        Ok(Self {
+            out,
+            host: None,
+            end_tag: None,
+            has_archive: false,
+            private,
+            waiting,
+            nodes,
+        })
+    }
+
+    /// Adds a record.
+    ///
+    /// # Errors
+    /// Those of the output.
+    pub fn add(&mut self, Record { owner, data }: Record) -> io::Result<()> {
+        match data {
+            RecordData::User(user) => {
+                self.begin(&owner, Element::new("user", PIE), "</user>")?;
+                account(&user)
+                    .iter()
+                    .try_for_each(|it| self.line(&it.xml()))
+            }
+            RecordData::Room(room) => {
+                self.begin(&owner, Element::new("room", EXTENSION), "</room>")?;
+                self.line(
+                    &Element::new("config", EXTENSION)
+                        .with_text(&serde_json::to_string(&room)?)
+                        .xml(),
+                )
+            }
+            RecordData::Contacts(contacts) => {
+                self.line(
+                    &Element::new("query", ROSTER)
+                        .with(contacts.iter().filter(|it| !it.unlisted).map(item))
+                        .xml(),
+                )?;
+                contacts
+                    .iter()
+                    .filter(|it| it.pending_in)
+                    .try_for_each(|it| self.line(&request(it)))
+            }
+            RecordData::Blocked(jids) => self.line(&privacy(&jids).xml()),
+            RecordData::Vcard(text) | RecordData::ArchivePreferences(text) => self.line(&text),
+            RecordData::Archive(messages) => self.archive(&messages),
+            RecordData::Private(text) => {
+                self.private.push_str(&text);
+                Ok(())
+            }
+            RecordData::Waiting(messages) => {
+                messages.iter().try_for_each(|it| self.wait(&owner, it))
+            }
+            RecordData::Node(node) => {
+                match self.nodes.last_mut().filter(|it| it.name == node.name) {
+                    Some(last) => last.items.extend(node.items),
+                    None => self.nodes.push(node),
+                }
+                Ok(())
+            }
+        }
+    }
+
+    /// Ends the document, and returns the output.
+    ///
+    /// # Errors
+    /// Those of the output.
+    pub fn finish(mut self) -> io::Result<W> {
+        self.end_owner()?;
+        self.line(if self.host.is_some() {
+            "</host>\n</server-data>"
+        } else {
+            "</server-data>"
+        })?;
+        self.out.flush().map(|()| self.out)
+    }
+
+    fn line(&mut self, text: &str) -> io::Result<()> {
+        writeln!(self.out, "{text}")
+    }
+
+    fn begin(&mut self, owner: &str, element: Element, end_tag: &'static str) -> io::Result<()> {
+        self.end_owner()?;
+        let (name, host) = owner.split_once('@').unwrap_or(("", owner));
+        if self.host.as_deref() != Some(host) {
+            if self.host.replace(host.to_owned()).is_some() {
+                self.line("</host>")?;
+            }
+            self.line(
+                &Element::new("host", PIE)
+                    .with_attribute("jid", host)
+                    .start_tag(),
+            )?;
+        }
+        self.end_tag = Some(end_tag);
+        self.line(&element.with_attribute("name", name).start_tag())
+    }
+
+    fn wait(&mut self, owner: &str, message: &Message) -> io::Result<()> {
+        let stanza = Element::parse(&message.stanza).map_err(io::Error::other)?;
+        let stamp = delay(message).with_attribute("from", crate::piece::domain_of(owner));
+        self.waiting.push_str(&stanza.with([stamp]).xml());
+        Ok(())
+    }
+
+    fn archive(&mut self, messages: &[Message]) -> io::Result<()> {
+        if !std::mem::replace(&mut self.has_archive, true) {
+            self.line(&Element::new("archive", ARCHIVE).start_tag())?;
+        }
+        for it in messages {
+            let result = Element::new("result", MAM)
+                .with_attribute("id", &it.id)
+                .start_tag();
+            writeln!(
+                self.out,
+                "{result}<forwarded xmlns='{FORWARD}'>{}{}</forwarded></result>",
+                delay(it).xml(),
+                it.stanza
+            )?;
+        }
+        Ok(())
+    }
+
+    fn end_owner(&mut self) -> io::Result<()> {
+        if std::mem::take(&mut self.has_archive) {
+            self.line("</archive>")?;
+        }
+        let nodes = std::mem::take(&mut self.nodes);
+        let gathered = [
+            ("query", PRIVATE, std::mem::take(&mut self.private)),
+            ("offline-messages", PIE, std::mem::take(&mut self.waiting)),
+            (
+                "pubsub",
+                PUBSUB_OWNER,
+                nodes.iter().flat_map(settings).map(|it| it.xml()).collect(),
+            ),
+            ("pubsub", PUBSUB, nodes.iter().map(items).collect()),
+        ];
+        for (name, namespace, content) in gathered.iter().filter(|it| !it.2.is_empty()) {
+            writeln!(self.out, "<{name} xmlns='{namespace}'>{content}</{name}>")?;
+        }
+        self.end_tag.take().map_or(Ok(()), |it| self.line(it))
+    }
+}
+
+fn account(user: &UserData) -> Vec<Element> {
+    let keys = |mechanism, keys: &ScramKeys| {
+        let iterations = keys.iterations.to_string();
+        let texts = [
+            ("iter-count", &*iterations),
+            ("salt", &keys.salt),
+            ("server-key", keys.server_key.expose()),
+            ("stored-key", keys.stored_key.expose()),
+        ];
+        let children = texts.map(|(name, text)| Element::new(name, SCRAM).with_text(text));
+        Element::new("scram-credentials", SCRAM)
+            .with_attribute("mechanism", mechanism)
+            .with(children)
+    };
+    let more = Element::new("account", EXTENSION)
+        .with_attribute("disabled", if user.disabled { "true" } else { "" })
+        .with_attribute("name", &user.display_name)
+        .with(
+            user.groups
+                .iter()
+                .map(|it| Element::new("group", EXTENSION).with_text(it)),
+        );
+    let more = Some(more).filter(|it| !it.attributes.is_empty() || !it.content.is_empty());
+    let (sha_1, sha_256) = (user.scram_sha_1.as_ref(), user.scram_sha_256.as_ref());
+    [
+        sha_1.map(|it| keys("SCRAM-SHA-1", it)),
+        sha_256.map(|it| keys("SCRAM-SHA-256", it)),
+        more,
+    ]
+    .into_iter()
+    .flatten()
+    .collect()
+}
+
+fn item(contact: &Contact) -> Element {
+    let subscription = match (contact.to, contact.from) {
+        (true, true) => "both",
+        (true, false) => "to",
+        (false, true) => "from",
+        (false, false) => "none",
+    };
+    Element::new("item", ROSTER)
+        .with_attribute("jid", &contact.jid)
+        .with_attribute("name", &contact.name)
+        .with_attribute("subscription", subscription)
+        .with_attribute("ask", if contact.pending_out { "subscribe" } else { "" })
+        .with_attribute("approved", if contact.approved { "true" } else { "" })
+        .with(
+            contact
+                .groups
+                .iter()
+                .map(|it| Element::new("group", ROSTER).with_text(it)),
+        )
+}
+
+fn request(contact: &Contact) -> String {
+    let plain = || {
+        Element::new("presence", CLIENT)
+            .with_attribute("type", "subscribe")
+            .with_attribute("from", &contact.jid)
+            .xml()
+    };
+    contact.request.clone().unwrap_or_else(plain)
+}
+
+/// XEP-0227 has blocked addresses only as a privacy list (XEP-0191, 5).
+fn privacy(jids: &[String]) -> Element {
+    let named = |name| Element::new(name, PRIVACY).with_attribute("name", "blocklist");
+    let rules = jids.iter().enumerate().map(|(order, jid)| {
+        let rule = Element::new("item", PRIVACY)
+            .with_attribute("type", "jid")
+            .with_attribute("value", jid);
+        rule.with_attribute("action", "deny")
+            .with_attribute("order", &order.to_string())
+    });
+    Element::new("query", PRIVACY).with([named("default"), named("list").with(rules)])
+}
+
+fn delay(message: &Message) -> Element {
+    Element::new("delay", DELAY).with_attribute("stamp", &message.time.to_string())
+}
+
+fn settings(node: &PepNode) -> impl Iterator<Item = Element> {
+    let of_node = |name| Element::new(name, PUBSUB_OWNER).with_attribute("node", &node.name);
+    let field = |name: &str, values: &[String]| {
+        Element::new("field", FORMS)
+            .with_attribute("var", name)
+            .with(
+                values
+                    .iter()
+                    .map(|it| Element::new("value", FORMS).with_text(it)),
+            )
+    };
+    let form = Element::new("x", FORMS)
+        .with_attribute("type", "submit")
+        .with([
+            field("FORM_TYPE", &[format!("{PUBSUB}#node_config")]).with_attribute("type", "hidden")
+        ])
+        .with(
+            node.config
+                .iter()
+                .filter(|it| !it.1.is_empty())
+                .map(|(name, values)| field(name, values)),
+        );
+    let list = |name, value, jids: &[String]| {
+        jids.iter()
+            .map(|it| {
+                Element::new(name, PUBSUB_OWNER)
+                    .with_attribute("jid", it)
+                    .with_attribute(name, value)
+            })
+            .collect::<Vec<_>>()
+    };
+    let affiliations = of_node("affiliations")
+        .with(list("affiliation", "member", &node.members))
+        .with(list("affiliation", "outcast", &node.outcasts));
+    let subscriptions =
+        of_node("subscriptions").with(list("subscription", "subscribed", &node.subscribers));
+    [
+        of_node("configure").with([form]),
+        affiliations,
+        subscriptions,
+    ]
+    .into_iter()
+    .filter(|it| !it.content.is_empty())
+}
+
+fn items(node: &PepNode) -> String {
+    let mut text = Element::new("items", PUBSUB)
+        .with_attribute("node", &node.name)
+        .start_tag();
+    for item in &node.items {
+        text.extend([
+            &Element::new("item", PUBSUB)
+                .with_attribute("id", &item.id)
+                .start_tag(),
+            item.payload.as_str(),
+            "</item>",
+        ]);
+    }
+    text + "</items>"
+}

@@ -1,0 +1,263 @@
+//! What the readers find, and where they put it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::Ordering;
+
+use serde::{Deserialize, Serialize};
+use xmpp_node_api::admin::transfer::{Contact, PepItem, PepNode, RecordData, UserData};
+use xmpp_node_api::admin::{AffiliationName, RoleName};
+
+use crate::sorter::Sorter;
+use crate::xml::{CLIENT, DELAY, Element, MAM};
+use crate::{Error, Options, Remarks};
+
+pub(crate) const PUBSUB_SERVICE: &str = "nodes of a pubsub service, which is not offered here";
+pub(crate) const NOT_PERSISTENT: &str =
+    "what belongs to rooms that are not persistent, or were destroyed";
+
+/// A part of what a user or a room has.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) enum Piece {
+    /// Tells whose the other pieces with the same number of a row are: the owner, and the name of its node or list.
+    Link(String, String),
+    /// Anything but messages. Several of one user, contact or node are merged.
+    Data(Box<RecordData>),
+    /// A contact, and one of its groups.
+    RosterGroup(String, String),
+    /// The key of a [`SharedGroup`] that the user is in, and the name under which the others see it.
+    Member(String, String),
+    /// The name of a privacy list, and for one of its rules the address that it blocks, if it does only that.
+    Rule(String, Option<String>),
+    /// The name of the privacy list that applies by default.
+    DefaultList(String),
+    /// A message that waits, and its time in microseconds. The order is that of the source.
+    Waiting(String, u64),
+    /// The id and the text of an archived message.
+    Archived(String, String),
+}
+
+impl Piece {
+    pub(crate) const fn rank(&self) -> u8 {
+        match self {
+            Self::Link(..) => 0,
+            Self::Data(_)
+            | Self::RosterGroup(..)
+            | Self::Member(..)
+            | Self::Rule(..)
+            | Self::DefaultList(_) => 1,
+            Self::Waiting(..) => 2,
+            Self::Archived(..) => 3,
+        }
+    }
+
+    pub(crate) fn data(data: RecordData) -> Self {
+        Self::Data(data.into())
+    }
+
+    pub(crate) fn user(user: UserData) -> Self {
+        Self::data(RecordData::User(user))
+    }
+
+    pub(crate) fn node(node: PepNode) -> Self {
+        Self::data(RecordData::Node(node))
+    }
+
+    pub(crate) fn item(node: &str, id: String, payload: String) -> Self {
+        Self::node(PepNode {
+            name: node.to_owned(),
+            items: vec![PepItem { id, payload }],
+            ..PepNode::default()
+        })
+    }
+
+    /// Preferences of an archive (XEP-0441).
+    pub(crate) fn preferences(default: &str, always: &[String], never: &[String]) -> Self {
+        let list = |name, jids: &[String]| {
+            Element::new(name, MAM)
+                .with(jids.iter().map(|it| Element::new("jid", MAM).with_text(it)))
+        };
+        let prefs = Element::new("prefs", MAM)
+            .with_attribute("default", default)
+            .with([list("always", always), list("never", never)]);
+        Self::data(RecordData::ArchivePreferences(prefs.xml()))
+    }
+
+    /// A message that has waited since the stamp that its server has added, or else since `time`. That stamp is added anew on delivery.
+    pub(crate) fn waiting(mut message: Element, domain: &str, time: u64) -> Self {
+        let is_stamp = |it: &Element| {
+            it.is("delay", DELAY) && it.attribute("from").is_none_or(|it| it == domain)
+        };
+        let stamp = message
+            .children()
+            .find(|it| is_stamp(it))
+            .and_then(|it| micros(it.attribute("stamp")?));
+        message.remove_children(is_stamp);
+        Self::Waiting(message.moved_to(CLIENT).xml(), stamp.unwrap_or(time))
+    }
+}
+
+/// A contact with a subscription as RFC 6121 names it.
+pub(crate) fn contact(jid: &str, name: &str, subscription: &str) -> Contact {
+    let (to, from) = (
+        matches!(subscription, "to" | "both"),
+        matches!(subscription, "from" | "both"),
+    );
+    Contact {
+        jid: jid.to_owned(),
+        name: name.to_owned(),
+        to,
+        from,
+        ..Contact::default()
+    }
+}
+
+/// Somebody who asks for a subscription.
+pub(crate) fn request(jid: &str, presence: Option<Element>) -> Contact {
+    let request = presence.map(|it| it.moved_to(CLIENT).xml());
+    Contact {
+        jid: jid.to_owned(),
+        pending_in: true,
+        unlisted: true,
+        request,
+        ..Contact::default()
+    }
+}
+
+/// An affiliation with a room as XEP-0045 names it.
+pub(crate) fn affiliation(name: &str) -> Option<AffiliationName> {
+    serde_json::from_value(name.into())
+        .ok()
+        .filter(|it| *it != AffiliationName::None)
+}
+
+/// A role in a room as XEP-0045 names it.
+pub(crate) fn role(name: &str) -> Option<RoleName> {
+    serde_json::from_value(name.into()).ok()
+}
+
+pub(crate) fn room_setting(name: &str) -> String {
+    format!("the setting `{name}` of rooms, which has no counterpart here")
+}
+
+/// Microseconds since 1970 of a time as XEP-0082 writes it.
+pub(crate) fn micros(stamp: &str) -> Option<u64> {
+    stamp
+        .trim()
+        .parse::<jiff::Timestamp>()
+        .ok()?
+        .as_microsecond()
+        .try_into()
+        .ok()
+}
+
+pub(crate) fn domain_of(jid: &str) -> &str {
+    jid.split_once('@').map_or(jid, |it| it.1)
+}
+
+/// A group whose members see each other.
+pub(crate) struct SharedGroup {
+    pub(crate) label: String,
+    /// The domain whose users are all in it.
+    pub(crate) all_of: Option<String>,
+}
+
+/// Takes what the readers find.
+pub(crate) struct Collector {
+    pub(crate) options: Options,
+    pub(crate) sorter: Sorter,
+    pub(crate) remarks: Remarks,
+    /// The domains that have pieces, and all that are known to have rooms.
+    pub(crate) domains: BTreeSet<String>,
+    pub(crate) room_domains: BTreeSet<String>,
+    pub(crate) groups: BTreeMap<String, SharedGroup>,
+}
+
+impl Collector {
+    pub(crate) fn new(options: Options) -> Result<Self, Error> {
+        let (domains, room_domains, groups) = Default::default();
+        Ok(Self {
+            options,
+            sorter: Sorter::new()?,
+            remarks: Remarks::default(),
+            domains,
+            room_domains,
+            groups,
+        })
+    }
+
+    /// Whether a domain is wanted. If not, that is noted.
+    pub(crate) fn wants(&mut self, domain: &str) -> bool {
+        let is_wanted = self.options.domains.is_empty()
+            || self.options.domains.contains(&domain.to_lowercase());
+        if !is_wanted && !self.remarks.notes.0.contains_key(&unwanted(domain)) {
+            self.note(&unwanted(domain), "");
+        }
+        is_wanted
+    }
+
+    pub(crate) fn add(&mut self, owner: &str, piece: Piece) -> Result<(), Error> {
+        self.add_at(owner, 0, piece)
+    }
+
+    pub(crate) fn data(&mut self, owner: &str, data: RecordData) -> Result<(), Error> {
+        self.add(owner, Piece::data(data))
+    }
+
+    /// Adds a piece whose place among the others depends on a time, in microseconds.
+    pub(crate) fn add_at(&mut self, owner: &str, time: u64, piece: Piece) -> Result<(), Error> {
+        self.options.progress.fetch_add(1, Ordering::Relaxed);
+        let domain = domain_of(owner);
+        if !self.wants(domain) {
+            return Ok(());
+        }
+        if matches!(&piece, Piece::Data(it) if matches!(**it, RecordData::Room(_))) {
+            self.has_rooms(domain);
+        }
+        if !matches!(piece, Piece::Member(..)) && !self.domains.contains(domain) {
+            self.domains.insert(domain.to_owned());
+        }
+        self.sorter.push(owner, time, &piece)
+    }
+
+    pub(crate) fn has_rooms(&mut self, domain: &str) {
+        if !self.room_domains.contains(domain) {
+            self.room_domains.insert(domain.to_owned());
+        }
+    }
+
+    /// Counts something that `owner`, an address or a domain, will not have here. The owner is empty if it is not known.
+    pub(crate) fn leave_out(&mut self, what: &str, owner: &str) {
+        if owner.is_empty() || self.wants(domain_of(owner)) {
+            self.remarks.left_out.add(what, owner);
+        }
+    }
+
+    /// Gives somebody an affiliation, as XEP-0060 names it, with a node of `owner`.
+    pub(crate) fn affiliate(
+        &mut self,
+        owner: &str,
+        node: &mut PepNode,
+        jid: &str,
+        affiliation: &str,
+    ) {
+        match affiliation {
+            _ if jid == owner => {}
+            "none" => {}
+            "member" => node.members.push(jid.to_owned()),
+            "outcast" => node.outcasts.push(jid.to_owned()),
+            _ => {
+                node.members
+                    .extend((affiliation != "publish-only").then(|| jid.to_owned()));
+                self.leave_out("rights to publish in the PEP of another user", owner);
+            }
+        }
+    }
+
+    pub(crate) fn note(&mut self, what: &str, example: &str) {
+        self.remarks.notes.add(what, example);
+    }
+}
+
+fn unwanted(domain: &str) -> String {
+    format!("the domain {domain} was not chosen")
+}

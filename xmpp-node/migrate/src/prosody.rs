@@ -1,0 +1,358 @@
+//! Reads the data folder of Prosody's storage `internal`: `HOST/STORE/USER.dat` for a value, and `.list` for a list of stanzas.
+
+mod groups;
+mod rooms;
+mod stanza;
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use percent_encoding::percent_decode;
+use xmpp_node_api::admin::transfer::{Contact, PepNode, RecordData, UserData};
+
+pub(crate) use self::groups::read as read_groups;
+use self::stanza::element;
+use crate::input::{Input, confined};
+use crate::lua::{self, Value};
+use crate::piece::{self, Collector, PUBSUB_SERVICE, Piece, domain_of};
+use crate::xml::CLIENT;
+use crate::{Error, keys};
+
+const UPLOADS: &str = "uploaded files, and the lists of them";
+const BESIDE: &str = "files beside the folders of Prosody's hosts are not read";
+
+/// Stores by which a host is recognised.
+const USUAL: [&str; 7] = [
+    "accounts", "roster", "private", "pep", "archive", "config", "muc_log",
+];
+/// Stores that only Prosody needs.
+const BOOKKEEPING: [&str; 8] = [
+    "account_details",
+    "archive_cleanup",
+    "archive2_cleanup",
+    "cron",
+    "muc_log_cleanup",
+    "persistent",
+    "smacks_h",
+    "state",
+];
+/// The names of the settings of a node, and of their fields. The others have the same name.
+const NODE_FIELDS: [(&str, &str); 3] = [
+    ("payload_type", "type"),
+    ("notify_items", "deliver_notifications"),
+    ("include_payload", "deliver_payloads"),
+];
+
+pub(crate) fn is_data_folder(folder: &Path) -> bool {
+    let mut hosts = folder.read_dir().into_iter().flatten().flatten();
+    hosts.any(|host| {
+        USUAL
+            .iter()
+            .any(|store| has_values(&host.path().join(store)))
+    })
+}
+
+fn has_values(store: &Path) -> bool {
+    let mut files = store.read_dir().into_iter().flatten().flatten();
+    files.any(|it| {
+        it.path()
+            .extension()
+            .is_some_and(|it| it == "dat" || it == "list")
+    })
+}
+
+pub(crate) fn read(root: &Path, out: &mut Collector) -> Result<(), Error> {
+    each(root, root, &mut |path, host| match path.is_dir() {
+        // Modules have folders here too. Their names have an `_`, which no domain has.
+        true if host.contains('_') => {
+            match host {
+                "http_upload" => out.leave_out(UPLOADS, ""),
+                _ => out.note(BESIDE, host),
+            }
+            Ok(())
+        }
+        true if out.wants(host) => each(root, &path, &mut |path, store| match path.is_dir() {
+            true => each(root, &path, &mut |path, file| {
+                read_file(&path, host, store, file, out)
+            }),
+            false => {
+                unknown_store(store.rsplit_once('.').map_or(store, |it| it.0), host, out);
+                Ok(())
+            }
+        }),
+        true => Ok(()),
+        false => {
+            match host.ends_with(".sqlite") {
+                true => out.remarks.left_out.add(
+                    "Prosody's SQL storage: turn it into files with prosody-migrator",
+                    host,
+                ),
+                false => out.note(BESIDE, host),
+            }
+            Ok(())
+        }
+    })
+}
+
+/// Calls `visit` with the path and the decoded name of each entry of a folder.
+fn each(
+    root: &Path,
+    folder: &Path,
+    visit: &mut dyn FnMut(PathBuf, &str) -> Result<(), Error>,
+) -> Result<(), Error> {
+    let failed = |error: std::io::Error| Error::from(error).at(folder.display());
+    for entry in folder.read_dir().map_err(failed)? {
+        let entry = entry.map_err(failed)?;
+        let (path, name) = (entry.path(), entry.file_name());
+        if entry.file_type().map_err(failed)?.is_symlink() {
+            confined(root, &path)?;
+        }
+        let name = percent_decode(name.as_encoded_bytes())
+            .decode_utf8()
+            .map_err(|_| Error::from("the name is not UTF-8").at(path.display()))?;
+        visit(path, &name)?;
+    }
+    Ok(())
+}
+
+fn unknown_store(store: &str, owner: &str, out: &mut Collector) {
+    let what = match store {
+        _ if BOOKKEEPING.contains(&store) => {
+            return out.note(
+                &format!("files of the store `{store}`, which only Prosody needs"),
+                "",
+            );
+        }
+        _ if store.starts_with("pubsub_") => PUBSUB_SERVICE,
+        "uploads" | "upload_stats" | "http_file_share" | "http_upload" => UPLOADS,
+        "cloud_notify" => "registrations for push notifications, which clients repeat",
+        "lastlog" | "lastlog2" | "account_activity" => "times of the last activity",
+        _ => &format!("files of Prosody's store `{store}`, which has no counterpart here"),
+    };
+    out.leave_out(what, owner);
+}
+
+fn read_file(
+    path: &Path,
+    host: &str,
+    store: &str,
+    file: &str,
+    out: &mut Collector,
+) -> Result<(), Error> {
+    let (name, ending) = file.rsplit_once('.').unwrap_or((file, ""));
+    let owner = &format!("{name}@{host}");
+    if matches!(store, "config" | "muc_log") {
+        out.has_rooms(host);
+    }
+    let read = match (store, ending) {
+        ("accounts", "dat") => account,
+        ("roster", "dat") => roster,
+        ("blocklist", "dat") => blocklist,
+        ("private", "dat") => private,
+        ("vcard" | "vcard_muc", "dat") => vcard,
+        ("pep", "dat") => nodes,
+        ("archive_prefs" | "archive2_prefs", "dat") => preferences,
+        ("config", "dat") => rooms::read,
+        (_, "list")
+            if ["archive", "archive2", "muc_log", "offline"].contains(&store)
+                || store.starts_with("pep_") =>
+        {
+            return Input::with(path, |input| {
+                while let Some(item) = lua::item(input)? {
+                    list_item(owner, store, &item, out)?;
+                }
+                Ok(())
+            });
+        }
+        (_, "lidx" | "dat~" | "list~" | "lidx~") => {
+            out.note("indexes and temporary files, which only Prosody needs", "");
+            return Ok(());
+        }
+        _ => {
+            unknown_store(
+                store,
+                if matches!(ending, "dat" | "list") {
+                    owner
+                } else {
+                    host
+                },
+                out,
+            );
+            return Ok(());
+        }
+    };
+    Input::with(path, |input| read(owner, &lua::returned(input)?, out))
+}
+
+fn account(owner: &str, account: &Value, out: &mut Collector) -> Result<(), Error> {
+    out.add(
+        owner,
+        Piece::user(UserData {
+            disabled: account.get("disabled").is_true(),
+            ..UserData::default()
+        }),
+    )?;
+    if !account.get("stored_key").is_true() {
+        return out.password(owner, account.get("password").text()?);
+    }
+    let key = |name| keys::from_hex(account.get(name).text().ok()?);
+    let keys = || {
+        Some([
+            account.get("salt").bytes().to_vec(),
+            key("stored_key")?,
+            key("server_key")?,
+        ])
+    };
+    out.keys(
+        owner,
+        keys(),
+        account.get("iteration_count").number().map(|it| it as u64),
+    )
+}
+
+fn roster(owner: &str, roster: &Value, out: &mut Collector) -> Result<(), Error> {
+    let mut contacts = Vec::new();
+    for (jid, item) in roster.fields()?.into_iter().filter(|it| it.0 != "pending") {
+        contacts.push(Contact {
+            groups: item
+                .get("groups")
+                .fields()?
+                .iter()
+                .map(|it| it.0.to_owned())
+                .collect(),
+            pending_out: item.get("ask").is_true(),
+            approved: item.get("approved").is_true(),
+            ..piece::contact(
+                jid,
+                item.get("name").text()?,
+                item.get("subscription").text()?,
+            )
+        });
+    }
+    // Releases before 0.10 have the requests among the contacts.
+    for (jid, presence) in [
+        roster.extra().get("pending").fields()?,
+        roster.get("pending").fields()?,
+    ]
+    .concat()
+    {
+        let presence = presence
+            .get("name")
+            .is_true()
+            .then(|| element(presence, CLIENT))
+            .transpose()?;
+        contacts.push(piece::request(jid, presence));
+    }
+    out.data(owner, RecordData::Contacts(contacts))
+}
+
+fn blocklist(owner: &str, list: &Value, out: &mut Collector) -> Result<(), Error> {
+    out.data(
+        owner,
+        RecordData::Blocked(list.fields()?.iter().map(|it| it.0.to_owned()).collect()),
+    )
+}
+
+fn private(owner: &str, all: &Value, out: &mut Collector) -> Result<(), Error> {
+    let mut fields = all.fields()?;
+    fields.sort_by_key(|it| it.0);
+    fields
+        .into_iter()
+        .try_for_each(|(_, it)| out.data(owner, RecordData::Private(element(it, CLIENT)?.xml())))
+}
+
+fn vcard(owner: &str, card: &Value, out: &mut Collector) -> Result<(), Error> {
+    out.data(owner, RecordData::Vcard(element(card, "vcard-temp")?.xml()))
+}
+
+fn preferences(owner: &str, prefs: &Value, out: &mut Collector) -> Result<(), Error> {
+    let fields = prefs.fields()?;
+    let with = |wanted| {
+        fields
+            .iter()
+            .filter(|it| it.1.is_true() == wanted)
+            .map(|it| it.0.to_owned())
+            .collect::<Vec<_>>()
+    };
+    let default = match prefs.extra() {
+        Value::Bool(false) => "never",
+        Value::Bytes(_) => "roster",
+        _ => "always",
+    };
+    out.add(
+        owner,
+        Piece::preferences(default, &with(true), &with(false)),
+    )
+}
+
+fn nodes(owner: &str, nodes: &Value, out: &mut Collector) -> Result<(), Error> {
+    for (name, given) in nodes.fields()? {
+        let mut config = BTreeMap::from([(
+            "pubsub#access_model".to_owned(),
+            vec!["presence".to_owned()],
+        )]);
+        for (key, value) in given.get("config").fields()? {
+            let field = NODE_FIELDS
+                .iter()
+                .find(|it| it.0 == key)
+                .map_or(key, |it| it.1);
+            let values = match value {
+                Value::Bool(it) => vec![it.to_string()],
+                Value::Number(it) if it.is_finite() => vec![it.to_string()],
+                Value::Number(_) => vec!["max".to_owned()],
+                Value::Table(_) => value
+                    .sequence()
+                    .map(|it| it.text().map(str::to_owned))
+                    .collect::<Result<_, _>>()?,
+                _ => vec![value.text()?.to_owned()],
+            };
+            config.insert(format!("pubsub#{field}"), values);
+        }
+        let subscribers = given
+            .get("subscribers")
+            .fields()?
+            .iter()
+            .map(|it| it.0.to_owned())
+            .collect();
+        let mut node = PepNode {
+            name: name.to_owned(),
+            config,
+            subscribers,
+            ..PepNode::default()
+        };
+        for (jid, affiliation) in given.get("affiliations").fields()? {
+            out.affiliate(owner, &mut node, jid, affiliation.text()?);
+        }
+        out.add(owner, Piece::node(node))?;
+    }
+    Ok(())
+}
+
+fn list_item(owner: &str, store: &str, item: &Value, out: &mut Collector) -> Result<(), Error> {
+    let mut stanza = element(item, CLIENT)?;
+    let stamp = || stanza.attribute("stamp").and_then(piece::micros);
+    let time = item
+        .get("when")
+        .number()
+        .map(|it| (it * 1e6).round() as u64)
+        .or_else(stamp)
+        .unwrap_or_default();
+    stanza
+        .attributes
+        .retain(|it| it.0 != "stamp" && it.0 != "stamp_legacy");
+    let id = item.get("key").text()?.to_owned();
+    match store.strip_prefix("pep_") {
+        Some(node) => out.add(owner, Piece::item(node, id, stanza.xml())),
+        None if stanza.name != "message" => {
+            out.leave_out(
+                "stored stanzas that are no messages, such as presence in the archive of a room",
+                owner,
+            );
+            Ok(())
+        }
+        None if store == "offline" => {
+            out.add(owner, Piece::waiting(stanza, domain_of(owner), time))
+        }
+        None => out.add_at(owner, time, Piece::Archived(id, stanza.xml())),
+    }
+}

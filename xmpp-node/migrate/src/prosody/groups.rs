@@ -1,0 +1,39 @@
+//! Reads the file of Prosody's shared roster groups (`groups_file`): a line `[GROUP]`, and then a line `JID` or `JID=NAME` for each member.
+
+use crate::Error;
+use crate::input::{Input, utf8};
+use crate::piece::{Collector, Piece, SharedGroup};
+
+pub(crate) fn read(input: &mut Input, out: &mut Collector) -> Result<(), Error> {
+    let mut group = String::new();
+    while let Some(line) = input.next_line()? {
+        let line = utf8(line)?;
+        let line = line.trim();
+        if let Some(name) = line.strip_prefix('[').and_then(|it| it.strip_suffix(']')) {
+            group = name.trim_start_matches('+').to_owned();
+            if name.starts_with('+') {
+                out.remarks.left_out.add(
+                    "that everybody sees a public shared group: here only its members do",
+                    &group,
+                );
+            }
+            out.groups.insert(
+                group.clone(),
+                SharedGroup {
+                    label: group.clone(),
+                    all_of: None,
+                },
+            );
+        } else if !line.is_empty() {
+            let (jid, name) = line.split_once('=').unwrap_or((line, ""));
+            if group.is_empty() || !jid.contains('@') {
+                return Err("a file of Prosody's groups may only have lines `[GROUP]`, `JID` and `JID=NAME`".into());
+            }
+            out.add(
+                &jid.trim().to_lowercase(),
+                Piece::Member(group.clone(), name.trim().to_owned()),
+            )?;
+        }
+    }
+    Ok(())
+}
