@@ -1,15 +1,103 @@
 //! `xmpp data`: imports users and rooms from other servers, and exports them.
 
-use clap::Subcommand;
-use xmpp_node_client::admin::AdminClient;
+mod batches;
+mod export;
+mod import;
+mod report;
 
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use clap::Subcommand;
+use tokio::time::{Instant, interval_at, sleep};
+use xmpp_node_api::admin::{ErrorCode, Request, Response};
+use xmpp_node_client::admin::{AdminClient, ClientError, Obstacle};
+use xmpp_node_client::progress;
+
+use self::export::ExportArguments;
+use self::import::ImportArguments;
 use super::{Answer, Failure, Output};
 
+/// How long a request is repeated, and how often.
+const PATIENCE: Duration = Duration::from_secs(120);
+const PAUSE: Duration = Duration::from_millis(500);
+/// The time between two lines of progress.
+const PERIOD: Duration = Duration::from_secs(5);
+
 #[derive(Debug, Subcommand)]
-pub(super) enum DataCommand {}
+pub(super) enum DataCommand {
+    /// Import users and rooms with their passwords, contacts, keys and archives.
+    ///
+    /// It reads and checks the whole source before it changes anything. It can be repeated, and then adds nothing twice.
+    ///
+    /// Exit codes: 0 all is taken; 1 something is left out, or a dry run names steps; 2 nothing was changed; 3 it was interrupted.
+    Import(ImportArguments),
+    /// Export users and rooms as XEP-0227, with the keys of their passwords.
+    Export(ExportArguments),
+}
 
 impl DataCommand {
-    pub(super) async fn execute(self, _: &AdminClient, _: Output) -> Result<Answer, Failure> {
-        match self {}
+    pub(super) async fn execute(
+        self,
+        client: &AdminClient,
+        output: Output,
+    ) -> Result<Answer, Failure> {
+        match self {
+            Self::Import(arguments) => arguments.execute(client, output).await,
+            Self::Export(arguments) => arguments.execute(client, output).await,
+        }
     }
+}
+
+/// Repeats a request while the node restarts, or the cluster has no leader.
+async fn call(client: &AdminClient, request: &Request) -> Result<Response, ClientError> {
+    let mut end = None;
+    loop {
+        let answer = client.call(request).await;
+        let is_temporary = match &answer {
+            Err(ClientError::Unreachable { obstacle, .. }) => *obstacle == Obstacle::Silence,
+            Err(ClientError::Refused(it)) => matches!(
+                it.code,
+                ErrorCode::NotLeader | ErrorCode::Unavailable | ErrorCode::Timeout
+            ),
+            Ok(_) | Err(ClientError::Malformed { .. }) => false,
+        };
+        if let (Err(error), true, None) = (&answer, is_temporary, end) {
+            progress::step(format_args!(
+                "Trying again for {} s: {error}",
+                PATIENCE.as_secs()
+            ));
+        }
+        if !is_temporary || Instant::now() >= *end.get_or_insert_with(|| Instant::now() + PATIENCE)
+        {
+            return answer;
+        }
+        sleep(PAUSE).await;
+    }
+}
+
+/// Waits for `work`, and tells at intervals how far `count` is. People are told also without a terminal, as under `kubectl exec`.
+async fn with_progress<T>(
+    output: Output,
+    count: &AtomicU64,
+    line: impl Fn(u64) -> String,
+    work: impl Future<Output = T>,
+) -> T {
+    let (mut ticks, mut work) = (
+        interval_at(Instant::now() + PERIOD, PERIOD),
+        std::pin::pin!(work),
+    );
+    loop {
+        tokio::select! {
+            done = work.as_mut() => return done,
+            _ = ticks.tick() => match output {
+                Output::Text | Output::Wide => progress::say(line(count.load(Ordering::Relaxed)) + "\n"),
+                Output::Json | Output::Yaml => progress::step(line(count.load(Ordering::Relaxed))),
+            },
+        }
+    }
+}
+
+fn unexpected() -> Failure {
+    Failure::Local("the node has answered another request".to_owned())
 }

@@ -38,6 +38,8 @@ pub struct Imported {
     pub new_users: u64,
     /// How many more users `clients.users` allowed before.
     pub free_users: u64,
+    /// The value of `clients.users`.
+    pub max_users: u64,
     /// About how many bytes the records add to each budget, by the name of its module.
     pub budgets: BTreeMap<String, u64>,
     /// About how many bytes they have for the store.

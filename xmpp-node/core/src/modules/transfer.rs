@@ -26,7 +26,7 @@ use crate::router::{
     Router, Shared, checksum,
 };
 use crate::scram::Hash;
-use crate::stanza::Kind;
+use crate::stanza::{Kind, RoutedStanza};
 
 #[derive(Clone, Copy)]
 pub(crate) struct Transfer(());
@@ -326,6 +326,19 @@ fn add_waiting(
     messages: &[Message],
 ) -> Result<(), ConfigureError> {
     let (mut done, mut seen) = (Ok(()), BTreeSet::new());
+    // An export of this very cluster has messages that still wait here, in other words.
+    let items = cx
+        .account(user)
+        .into_iter()
+        .flat_map(|it| it.offline.items());
+    let name = |time, stanza: &RoutedStanza| {
+        (
+            time,
+            stanza.id().map(String::from),
+            stanza.from().map(String::from),
+        )
+    };
+    let waiting: BTreeSet<_> = items.map(|it| name(it.stamp, &it.stanza)).collect();
     for message in messages {
         let stanza = message.stanza();
         let mut sum = checksum(&(&message.time, &stanza));
@@ -339,7 +352,9 @@ fn add_waiting(
         {
             continue;
         }
-        if !cx.store_imported(user, stanza, message.time) {
+        if !waiting.contains(&name(message.time, &stanza))
+            && !cx.store_imported(user, stanza, message.time)
+        {
             done = Err(ConfigureError::Full);
             break;
         }

@@ -3,6 +3,7 @@
 //! A thread checks and converts the records (`records`). Their commands then pass through the log, where the stanzas of this node queue
 //! behind them. So at most [`WINDOW`] bytes are under way, and nothing is proposed while the journal is half full.
 
+mod messages;
 mod records;
 mod xml;
 
@@ -65,6 +66,7 @@ impl Node {
         let mut done = Imported {
             left_out,
             free_users,
+            max_users: self.settings.clients.users.into(),
             ..Imported::default()
         };
         steps.retain(|step| estimate(&self.streams.applied.router(), step, &mut done));
@@ -221,6 +223,24 @@ impl Node {
             .iter()
             .filter(|it| it.time <= progress.latest || it.row_id().to_string() == it.id);
         let doubtful: Vec<_> = doubtful.map(Message::row_id).collect();
+        let (Some(first), Some(last)) = (doubtful.iter().min(), doubtful.iter().max()) else {
+            return Ok(progress);
+        };
+        // Mostly the archive has nothing of that time, which saves a search for each message.
+        let any = Query {
+            times: first.time..=last.time,
+            limit: 1,
+            ..Query::of(collection)
+        };
+        if self
+            .streams
+            .store
+            .query(cursor, any)
+            .await
+            .is_ok_and(|it| it.rows.is_empty() && it.is_complete)
+        {
+            return Ok(progress);
+        }
         let mut groups: Vec<&[_]> = doubtful.chunks(PAGE_ROWS as usize).collect();
         while let Some(ids) = groups.pop() {
             let query = Query {

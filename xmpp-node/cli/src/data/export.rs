@@ -1,0 +1,253 @@
+//! `xmpp data export`: writes users and persistent rooms as XEP-0227. The result gets its name only when it is whole.
+
+use std::fs::{DirBuilder, File, OpenOptions};
+use std::io::{self, BufWriter, Write};
+use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use clap::Args;
+use xmpp_migrate::Writer;
+use xmpp_node_api::admin::{ErrorCode, MAX_PAGE, Request, Response, Search};
+use xmpp_node_client::admin::{AdminClient, ClientError};
+
+use super::report::{Found, kind_of};
+use super::{call, unexpected, with_progress};
+use crate::{Answer, Failure, Output};
+
+/// The longest name of a file.
+const NAME_BYTES: usize = 255;
+
+#[derive(Debug, Args)]
+pub(crate) struct ExportArguments {
+    /// A new folder, which gets a file for each user as Prosody reads it; or one new file, whose name ends with .xml; or `-` for standard
+    /// output.
+    #[arg(value_name = "TARGET")]
+    target: PathBuf,
+    /// Export only this user, by name or address. You can repeat the option.
+    #[arg(long, value_name = "NAME", conflicts_with = "domain")]
+    user: Vec<String>,
+    /// Export only this domain of users or of rooms. You can repeat the option.
+    #[arg(long, value_name = "DOMAIN")]
+    domain: Vec<String>,
+}
+
+type Document = Writer<Box<dyn Write + Send>>;
+
+/// Where records go.
+enum Target {
+    Document(Document),
+    /// A document for each user and room.
+    Folder(PathBuf),
+}
+
+struct Export<'a> {
+    client: &'a AdminClient,
+    target: Target,
+    found: Found,
+    done: &'a AtomicU64,
+}
+
+impl ExportArguments {
+    pub(super) async fn execute(
+        self,
+        client: &AdminClient,
+        output: Output,
+    ) -> Result<Answer, Failure> {
+        client.status().await?;
+        if self.target == Path::new("-") {
+            let document =
+                Writer::new(Box::new(BufWriter::new(io::stdout())) as Box<_>).map_err(failed)?;
+            return self
+                .write(client, Target::Document(document), output)
+                .await
+                .map(|_| Answer::new(String::new()));
+        }
+        if self.target.symlink_metadata().is_ok() {
+            return Err(Failure::Usage(format!(
+                "{} exists: give a new name",
+                self.target.display()
+            )));
+        }
+        let parent = self
+            .target
+            .parent()
+            .filter(|it| !it.as_os_str().is_empty())
+            .unwrap_or_else(|| Path::new("."));
+        let scratch = tempfile::Builder::new()
+            .prefix(".xmpp-export")
+            .tempdir_in(parent)
+            .map_err(failed)?;
+        let path = scratch.path().join("export");
+        let target = match self.target.extension().is_some_and(|it| it == "xml") {
+            true => document(&path).map(Target::Document),
+            false => DirBuilder::new()
+                .mode(0o700)
+                .create(&path)
+                .map(|()| Target::Folder(path.clone())),
+        };
+        let found = self.write(client, target.map_err(failed)?, output).await?;
+        File::open(&path)
+            .and_then(|it| it.sync_all())
+            .and_then(|()| std::fs::rename(&path, &self.target))
+            .map_err(failed)?;
+        let text = || {
+            format!(
+                "{}Success: {} has all this, and the keys of passwords. Keep it secret.\n",
+                found.text(),
+                self.target.display()
+            )
+        };
+        Answer::of(output, &serde_json::json!({ "found": found }), text)
+    }
+
+    async fn write(
+        &self,
+        client: &AdminClient,
+        target: Target,
+        output: Output,
+    ) -> Result<Found, Failure> {
+        let done = AtomicU64::new(0);
+        let mut export = Export {
+            client,
+            target,
+            found: Found::default(),
+            done: &done,
+        };
+        with_progress(
+            output,
+            &done,
+            |it| format!("Exporting: {it} entries"),
+            self.chosen(&mut export),
+        )
+        .await?;
+        if let Target::Document(document) = export.target {
+            document.finish().map_err(failed)?;
+        }
+        Ok(export.found)
+    }
+
+    async fn chosen(&self, export: &mut Export<'_>) -> Result<(), Failure> {
+        let Response::Domains(domains) = call(export.client, &Request::ListDomains {}).await?
+        else {
+            return Err(unexpected());
+        };
+        for name in &self.user {
+            let first = domains.first().filter(|_| !name.contains('@'));
+            export
+                .owner(&first.map_or_else(|| name.clone(), |it| format!("{name}@{}", it.name)))
+                .await?;
+        }
+        for domain in &self.domain {
+            export.all(Some(domain.to_lowercase())).await?;
+        }
+        if self.user.is_empty() && self.domain.is_empty() {
+            export.all(None).await?;
+        }
+        match export.found.0.is_empty() {
+            true => Err(Failure::Usage(
+                "there are no such users and no such persistent rooms".to_owned(),
+            )),
+            false => Ok(()),
+        }
+    }
+}
+
+impl Export<'_> {
+    /// All users, and then all rooms.
+    async fn all(&mut self, domain: Option<String>) -> Result<(), Failure> {
+        for request in [Request::FindUsers, Request::FindRooms] {
+            let mut search = Search {
+                domain: domain.clone(),
+                limit: Some(MAX_PAGE),
+                ..Search::default()
+            };
+            loop {
+                let (owners, next): (Vec<_>, _) =
+                    match call(self.client, &request(search.clone())).await? {
+                        Response::UserPage(page) => {
+                            (page.users.into_iter().map(|it| it.jid).collect(), page.next)
+                        }
+                        Response::RoomPage(page) => (
+                            page.rooms
+                                .rooms
+                                .into_iter()
+                                .filter(|it| it.persistent)
+                                .map(|it| it.jid)
+                                .collect(),
+                            page.next,
+                        ),
+                        _ => return Err(unexpected()),
+                    };
+                for owner in owners {
+                    match self.owner(&owner).await {
+                        // It is anonymous, or was removed meanwhile.
+                        Err(Failure::Client(ClientError::Refused(it)))
+                            if it.code == ErrorCode::UnknownUser => {}
+                        done => done?,
+                    }
+                }
+                search.after = next;
+                if search.after.is_none() {
+                    break;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    async fn owner(&mut self, owner: &str) -> Result<(), Failure> {
+        let (mut after, mut own) = (None, None);
+        loop {
+            let Response::Exported(page) = call(
+                self.client,
+                &Request::Export {
+                    owner: owner.to_owned(),
+                    after,
+                },
+            )
+            .await?
+            else {
+                return Err(unexpected());
+            };
+            for record in page.records {
+                self.found.count(&record.data);
+                self.done
+                    .fetch_add(kind_of(&record.data).1, Ordering::Relaxed);
+                let out = match (&mut self.target, &mut own) {
+                    (Target::Document(out), _) | (_, Some(out)) => out,
+                    (Target::Folder(folder), own @ None) => {
+                        // Prosody could not read a user whose address is too long for a file, but an import can.
+                        let name = Some(format!("{}.xml", record.owner))
+                            .filter(|it| it.len() <= NAME_BYTES);
+                        let name = name.unwrap_or_else(|| {
+                            format!("{}.xml", self.done.load(Ordering::Relaxed))
+                        });
+                        own.insert(document(&folder.join(name)).map_err(failed)?)
+                    }
+                };
+                out.add(record).map_err(failed)?;
+            }
+            after = page.next;
+            if after.is_none() {
+                return own.map_or(Ok(()), |it: Document| it.finish().map(drop).map_err(failed));
+            }
+        }
+    }
+}
+
+fn document(path: &Path) -> io::Result<Document> {
+    let file = OpenOptions::new()
+        .write(true)
+        .create_new(true)
+        .mode(0o600)
+        .open(path)?;
+    Writer::new(Box::new(BufWriter::new(file)))
+}
+
+fn failed(error: io::Error) -> Failure {
+    Failure::refused(
+        format!("the export cannot be written: {error}"),
+        "give a place that you may write to, and that has enough space",
+    )
+}

@@ -1,0 +1,275 @@
+//! `xmpp data import`: reads the whole source, asks the node whether the cluster can take it, and only then imports it.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+
+use clap::Args;
+use tokio::task::spawn_blocking;
+use xmpp_core::jid::Jid;
+use xmpp_migrate::{DomainKind, Options, Source};
+use xmpp_node_api::admin::{ClusterLimits, Request, Response, Search};
+use xmpp_node_client::admin::AdminClient;
+
+use super::batches::{self, Pass};
+use super::report::{ARCHIVED, Found, ITEMS, Report, Step, Totals, VCARDS, steps_text};
+use super::{unexpected, with_progress};
+use crate::{Answer, Failure, Output};
+
+#[derive(Debug, Args)]
+pub(crate) struct ImportArguments {
+    /// A file or folder of XEP-0227; Prosody's data folder or file of groups; ejabberd's dump, its file of SQLite, or the text of pg_dump or
+    /// mysqldump. It may be packed by tar or gzip, and `-` is standard input. Several are merged.
+    #[arg(value_name = "SOURCE", required = true)]
+    sources: Vec<PathBuf>,
+    /// Say what would be taken, what not, and what must be done first; change nothing.
+    #[arg(long)]
+    dry_run: bool,
+    /// Import only this domain of users or of rooms. You can repeat the option.
+    #[arg(long, value_name = "DOMAIN")]
+    domain: Vec<String>,
+    /// The domain of the users in a database of ejabberd that has no column `server_host`.
+    #[arg(long, value_name = "DOMAIN")]
+    database_domain: Option<String>,
+    /// Import what the cluster can take, although a domain, a service or space is missing for the rest.
+    #[arg(long)]
+    force: bool,
+    /// The folder for temporary files, which take about as much space as the source [default: TMPDIR, or /tmp].
+    #[arg(long, value_name = "DIR")]
+    temp_dir: Option<PathBuf>,
+}
+
+impl ImportArguments {
+    pub(super) async fn execute(
+        self,
+        client: &AdminClient,
+        output: Output,
+    ) -> Result<Answer, Failure> {
+        // A node that cannot be reached is told before a long read.
+        client.status().await?;
+        let source = Arc::new(self.read(output).await?);
+        let (formats, domains) = (source.formats().clone(), source.domains());
+        let mut steps = missing_domains(client, &domains).await?;
+        let pass = match self.dry_run {
+            _ if !steps.is_empty() && !self.force => Pass::Count,
+            true => Pass::Check,
+            false => Pass::CheckBudgets,
+        };
+        let (mut totals, done) = (Totals::default(), AtomicU64::new(0));
+        with_progress(
+            output,
+            &done,
+            |it| format!("Checking: {it} entries"),
+            batches::send(client, &source, pass, &mut totals, &done),
+        )
+        .await?;
+        steps.extend(missing_services(client, &totals.found).await?);
+        let Response::Limits(limits) = client.call(&Request::ShowLimits {}).await? else {
+            return Err(unexpected());
+        };
+        steps.extend(missing_space(&totals, &limits));
+        let mut report = Report {
+            dry_run: self.dry_run,
+            formats,
+            domains,
+            totals,
+            steps,
+            interrupted: None,
+        };
+        if !self.dry_run {
+            if !report.steps.is_empty() && !self.force {
+                let steps = steps_text(&report.steps);
+                return Err(Failure::Usage(format!(
+                    "nothing was imported, since the cluster cannot take all of it. Do this first:\n{steps}"
+                )));
+            }
+            import(client, &source, &mut report, output).await;
+        }
+        let is_whole = report.totals.remarks.left_out.0.is_empty()
+            && (report.steps.is_empty() || !self.dry_run);
+        Ok(Answer {
+            found: !is_whole,
+            unreached: report.interrupted.is_some(),
+            ..Answer::of(output, &report, || report.text())?
+        })
+    }
+
+    async fn read(&self, output: Output) -> Result<Source, Failure> {
+        if let Some(folder) = &self.temp_dir {
+            // It fails only if it was set before.
+            let _ = tempfile::env::override_temp_dir(folder);
+        }
+        let domains = self.domain.iter().map(|it| it.to_lowercase()).collect();
+        let options = Options {
+            domains,
+            database_domain: self.database_domain.as_deref().map(str::to_lowercase),
+            ..Options::default()
+        };
+        let (count, paths) = (Arc::clone(&options.progress), self.sources.clone());
+        let reading = spawn_blocking(move || Source::read(&paths, options));
+        let read = with_progress(
+            output,
+            &count,
+            |it| format!("Reading: {it} entries"),
+            reading,
+        )
+        .await;
+        let source = read.map_err(|error| Failure::Local(error.to_string()))?;
+        let source =
+            source.map_err(|error| Failure::Usage(format!("{error}. Nothing was imported")))?;
+        let domains = source.domains();
+        match self
+            .domain
+            .iter()
+            .find(|it| !domains.contains_key(&it.to_lowercase()))
+        {
+            Some(domain) => Err(Failure::Usage(format!(
+                "--domain: the source has nothing of {domain}; a dry run without it lists the domains"
+            ))),
+            None if domains.is_empty() => Err(Failure::Usage(
+                "the source has no users and no rooms".to_owned(),
+            )),
+            None => Ok(source),
+        }
+    }
+}
+
+/// Imports, and lets the report say what has become of it.
+async fn import(client: &AdminClient, source: &Arc<Source>, report: &mut Report, output: Output) {
+    let (mut totals, done, all) = (
+        Totals::default(),
+        AtomicU64::new(0),
+        report.totals.found.0.values().sum::<u64>(),
+    );
+    let line = |done| {
+        format!(
+            "Importing: {done} of {all} entries ({} %)",
+            done * 100 / all.max(1)
+        )
+    };
+    match with_progress(
+        output,
+        &done,
+        line,
+        batches::send(client, source, Pass::Import, &mut totals, &done),
+    )
+    .await
+    {
+        // After a request was repeated, the node no longer takes its users for new.
+        Ok(()) => {
+            report.totals = Totals {
+                new_users: report
+                    .totals
+                    .new_users
+                    .min(totals.user_space.map_or(0, |it| it.0)),
+                ..totals
+            }
+        }
+        Err(failure) => report.interrupted = Some(failure.as_error().message),
+    }
+}
+
+async fn missing_domains(
+    client: &AdminClient,
+    domains: &BTreeMap<String, DomainKind>,
+) -> Result<Vec<Step>, Failure> {
+    let rooms = Request::FindRooms(Search {
+        limit: Some(1),
+        ..Search::default()
+    });
+    let (Response::Domains(of_users), Response::RoomPage(page)) = (
+        client.call(&Request::ListDomains {}).await?,
+        client.call(&rooms).await?,
+    ) else {
+        return Err(unexpected());
+    };
+    let (mut has_default, mut steps) = (page.rooms.domain.is_some(), Vec::new());
+    for (given, kind) in domains {
+        // Only what is a domain becomes part of a command that somebody will paste.
+        let jid = Jid::parse(given).ok().filter(|it| {
+            it.domain()
+                .chars()
+                .all(|it| it.is_alphanumeric() || ".-_".contains(it))
+        });
+        let Some(domain) = jid.as_ref().map(Jid::domain) else {
+            continue;
+        };
+        let fix = match kind {
+            DomainKind::Users if of_users.iter().any(|it| it.name == domain) => continue,
+            DomainKind::Rooms if page.rooms.services.iter().any(|it| it.domain == domain) => {
+                continue;
+            }
+            DomainKind::Users => format!("xmpp domain add {domain}"),
+            DomainKind::Rooms if std::mem::replace(&mut has_default, true) => {
+                format!("xmpp room service add {domain}")
+            }
+            DomainKind::Rooms => format!("xmpp room serve {domain}"),
+        };
+        steps.push(Step {
+            why: format!("{domain} is not served here. Choose the others by --domain, or add it"),
+            fix,
+        });
+    }
+    Ok(steps)
+}
+
+async fn missing_services(client: &AdminClient, found: &Found) -> Result<Option<Step>, Failure> {
+    let Response::Chat(chat) = client.call(&Request::ShowChat {}).await? else {
+        return Err(unexpected());
+    };
+    let needs = [
+        (ARCHIVED, chat.archive),
+        (ITEMS, chat.pep),
+        (VCARDS, chat.pep),
+    ];
+    let lacking: Vec<_> = needs
+        .iter()
+        .filter(|(kind, is_on)| !is_on && found.0.contains_key(kind))
+        .map(|it| it.0)
+        .collect();
+    let why = format!(
+        "The source has {}, whose service is off",
+        lacking.join(" and ")
+    );
+    Ok((!lacking.is_empty()).then(|| Step {
+        why,
+        fix: "xmpp chat enable --with archive --with pep".to_owned(),
+    }))
+}
+
+/// The limits that must be raised. Each gets a quarter more than it needs, since the sizes are estimates, and people will add more.
+fn missing_space(totals: &Totals, limits: &ClusterLimits) -> Vec<Step> {
+    let (mut steps, raised) = (Vec::new(), |bytes: u64| {
+        (bytes + bytes / 4).div_ceil(1 << 20)
+    });
+    if let Some((free, most)) = totals.user_space.filter(|it| it.0 < totals.new_users) {
+        let needed = most - free + totals.new_users;
+        steps.push(Step {
+            why: format!("There will be {needed} users, and clients.users is {most}"),
+            fix: format!("set `users = {}` in the section [clients] of each node's configuration, and restart the nodes", (needed + needed / 4).min(1_000_000)),
+        });
+    }
+    for (name, added) in &totals.budgets {
+        let (needed, limit, option) = match limits.budgets.get(name) {
+            Some(budget) => (
+                budget.used + added,
+                budget.limit,
+                format!("--budget {name}="),
+            ),
+            None => (*added, limits.state_bytes, "--state-bytes ".to_owned()),
+        };
+        if needed > limit {
+            let why = format!(
+                "{name} needs about {} MiB, and may have {} MiB",
+                needed.div_ceil(1 << 20),
+                limit >> 20
+            );
+            steps.push(Step {
+                why,
+                fix: format!("xmpp cluster limits {option}{}MiB", raised(needed)),
+            });
+        }
+    }
+    steps
+}

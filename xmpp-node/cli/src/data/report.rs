@@ -1,0 +1,166 @@
+//! What an import tells: what the source has, what is left out, and what must be done first.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use bytesize::ByteSize;
+use serde::Serialize;
+use xmpp_migrate::{DomainKind, Notes, Remarks};
+use xmpp_node_api::admin::transfer::RecordData;
+
+use crate::terminal::inline;
+
+/// The name of what a record has, and how many of them.
+pub(super) fn kind_of(data: &RecordData) -> (&'static str, u64) {
+    let (kind, count) = match data {
+        RecordData::User(_) => ("users", 1),
+        RecordData::Room(_) => ("rooms", 1),
+        RecordData::Contacts(it) => ("contacts and requests", it.len()),
+        RecordData::Blocked(it) => ("blocked addresses", it.len()),
+        RecordData::Private(_) => ("elements of private storage", 1),
+        RecordData::Vcard(_) => (VCARDS, 1),
+        RecordData::Node(it) => (ITEMS, it.items.len()),
+        RecordData::Waiting(it) => ("waiting messages", it.len()),
+        RecordData::ArchivePreferences(_) => ("preferences of archives", 1),
+        RecordData::Archive(it) => (ARCHIVED, it.len()),
+    };
+    (kind, count as u64)
+}
+
+pub(super) const VCARDS: &str = "vCards";
+pub(super) const ITEMS: &str = "items of PEP";
+pub(super) const ARCHIVED: &str = "archived messages";
+
+/// Numbers by the names of [`kind_of`].
+#[derive(Debug, Default, Serialize)]
+pub(super) struct Found(pub(super) BTreeMap<&'static str, u64>);
+
+impl Found {
+    pub(super) fn count(&mut self, data: &RecordData) {
+        let (kind, count) = kind_of(data);
+        *self.0.entry(kind).or_default() += count;
+    }
+
+    pub(super) fn text(&self) -> String {
+        self.0
+            .iter()
+            .rev()
+            .filter(|it| *it.1 > 0)
+            .map(|(kind, count)| format!("{count:>10}  {kind}\n"))
+            .collect()
+    }
+}
+
+/// What one pass over a source has found, and what the node has answered.
+#[derive(Debug, Default, Serialize)]
+pub(super) struct Totals {
+    pub(super) found: Found,
+    pub(super) new_users: u64,
+    /// About the bytes that are added to each budget, and to the store.
+    pub(super) budgets: BTreeMap<String, u64>,
+    pub(super) store_bytes: u64,
+    /// How many more users `clients.users` allows, and its value.
+    #[serde(skip)]
+    pub(super) user_space: Option<(u64, u64)>,
+    #[serde(flatten)]
+    pub(super) remarks: Remarks,
+}
+
+/// Something that must be done before an import.
+#[derive(Debug, Serialize)]
+pub(super) struct Step {
+    pub(super) why: String,
+    pub(super) fix: String,
+}
+
+#[derive(Debug, Serialize)]
+pub(super) struct Report {
+    pub(super) dry_run: bool,
+    pub(super) formats: BTreeSet<&'static str>,
+    pub(super) domains: BTreeMap<String, DomainKind>,
+    #[serde(flatten)]
+    pub(super) totals: Totals,
+    pub(super) steps: Vec<Step>,
+    /// Why the import has not come to its end.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) interrupted: Option<String>,
+}
+
+impl Report {
+    pub(super) fn text(&self) -> String {
+        let totals = &self.totals;
+        let formats: Vec<_> = self.formats.iter().copied().collect();
+        let domains: Vec<_> = self.domains.keys().map(|it| inline(it)).collect();
+        let mut text = format!(
+            "Source: {}, with {}\n{}",
+            formats.join(" and "),
+            domains.join(", "),
+            totals.found.text()
+        );
+        text += &section("Left out", &totals.remarks.left_out);
+        text += &section("Notes", &totals.remarks.notes);
+        if self.dry_run && totals.user_space.is_some() {
+            let needs = totals
+                .budgets
+                .iter()
+                .map(|(name, bytes)| (name.as_str(), *bytes))
+                .chain([("the store", totals.store_bytes)]);
+            let needs: String = needs
+                .filter(|it| it.1 > 0)
+                .map(|(name, bytes)| format!("{:>10}  {name}\n", ByteSize(bytes).to_string()))
+                .collect();
+            text += &format!("\nIt adds about:\n{:>10}  users\n{needs}", totals.new_users);
+        }
+        let but = if totals.remarks.left_out.0.is_empty() {
+            ""
+        } else {
+            ", but for what is left out"
+        };
+        text + &match (&self.interrupted, self.dry_run) {
+            (Some(why), _) => format!(
+                "\nThe import was interrupted: {why}\nRun the same command again. It continues, and adds nothing twice.\n"
+            ),
+            (None, true) if self.steps.is_empty() => {
+                format!("\nNothing was changed. Without --dry-run, all of this is imported{but}.\n")
+            }
+            (None, true) => format!(
+                "\nNothing was changed. Do this first, and then make another dry run:\n{}\n",
+                steps_text(&self.steps)
+            ),
+            (None, false) => format!("\nSuccess: all of this is imported{but}.\n"),
+        }
+    }
+}
+
+pub(super) fn steps_text(steps: &[Step]) -> String {
+    steps
+        .iter()
+        .map(|it| format!("  {}:\n    {}", inline(&it.why), inline(&it.fix)))
+        .collect::<Vec<_>>()
+        .join("\n")
+}
+
+fn section(title: &str, notes: &Notes) -> String {
+    let lines = notes.0.iter().map(|(text, note)| {
+        let more = if note.examples.len() >= 3 && note.count > 3 {
+            ", ..."
+        } else {
+            ""
+        };
+        let examples = if note.examples.is_empty() {
+            String::new()
+        } else {
+            format!(" ({}{more})", note.examples.join(", "))
+        };
+        format!(
+            "{:>10}  {}{}\n",
+            note.count,
+            inline(text),
+            inline(&examples)
+        )
+    });
+    if notes.0.is_empty() {
+        String::new()
+    } else {
+        format!("\n{title}:\n{}", lines.collect::<String>())
+    }
+}

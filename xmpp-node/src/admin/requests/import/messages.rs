@@ -1,0 +1,80 @@
+//! Checks and converts the messages of an import.
+
+use xmpp_core::jid::Jid;
+use xmpp_core::modules::transfer::Message;
+use xmpp_core::stanza::Kind;
+use xmpp_node_api::admin::transfer as api;
+use xmpp_node_api::time::Timestamp;
+
+use super::records::Converter;
+use super::{WINDOW, xml};
+
+const DAY: u64 = 86_400_000;
+/// The longest id of an archived message, in bytes.
+const ID_BYTES: usize = 256;
+
+impl Converter {
+    pub(super) fn waiting(&self, owner: &Jid, given: api::Message) -> Result<Message, String> {
+        // It keeps the id of the archive, by which a client that finds it there too shows it once.
+        let ids_of = if self.archive.is_on {
+            ""
+        } else {
+            owner.domain()
+        };
+        let mut stanza = xml::stanza(&given.stanza, Kind::Message, ids_of, self.limits)?;
+        stanza.from.get_or_insert_with(|| owner.clone());
+        stanza.to = Some(owner.clone());
+        Ok(Message::new(
+            String::new(),
+            given.time.unix_ms(),
+            &stanza.to_routed(),
+        ))
+    }
+
+    pub(super) fn archived(
+        &self,
+        owner: &Jid,
+        is_room: bool,
+        given: api::Message,
+    ) -> Result<Message, String> {
+        let (time, now) = (given.time.unix_ms(), Timestamp::now().unix_ms());
+        if time > now {
+            return Err("its time is in the future: check the clocks, and import again".to_owned());
+        }
+        if self
+            .archive
+            .days
+            .is_some_and(|days| time + u64::from(days) * DAY < now)
+        {
+            return Err("it is older than the days for which the archive keeps messages (`xmpp chat status`)".to_owned());
+        }
+        if !(1..=ID_BYTES).contains(&given.id.len()) {
+            return Err("its id must have 1 to 256 bytes".to_owned());
+        }
+        xml::text(&given.id)?;
+        let mut stanza = xml::stanza(&given.stanza, Kind::Message, owner.domain(), self.limits)?;
+        let from = stanza.from.get_or_insert_with(|| owner.clone());
+        if is_room && from.bare_str() != owner.as_str() {
+            return Err("it is not from an occupant of its room".to_owned());
+        }
+        stanza.to = if is_room {
+            None
+        } else {
+            stanza.to.or_else(|| Some(owner.clone()))
+        };
+        Ok(Message::new(given.id, time, &stanza.to_routed()))
+    }
+}
+
+/// Cuts messages into lists that each fill about one window.
+pub(super) fn chunks(messages: Vec<Message>) -> impl Iterator<Item = Vec<Message>> {
+    let mut rest = messages.into_iter().peekable();
+    std::iter::from_fn(move || {
+        let (mut chunk, mut bytes) = (Vec::new(), 0);
+        while let Some(message) = rest.next_if(|_| bytes < WINDOW as u64) {
+            bytes += message.size();
+            chunk.push(message);
+        }
+        Some(chunk).filter(|it| !it.is_empty())
+    })
+}
