@@ -24,6 +24,7 @@ pub(crate) fn run(new: &mut dyn FnMut() -> Box<dyn Database>) {
     a_record_is_written_once_and_never_after_a_gap(&*new());
     pages_and_batches_are_bounded_in_bytes(&*new());
     many_rows_are_hidden_at_once_and_purged_in_steps(&*new());
+    an_id_of_any_time_names_the_last_visible_row_with_its_tag(&*new());
     let seeds = std::env::var("XMPP_STORE_SEEDS").map_or(4, |it| it.parse().expect("a number"));
     for seed in 0..seeds {
         a_database_and_its_copy_equal_the_model(seed, &*new(), &*new());
@@ -148,6 +149,55 @@ fn many_rows_are_hidden_at_once_and_purged_in_steps(database: &dyn Database) {
     assert_eq!(database.query(&after), Ok(Err(Failure::NotFound)));
     assert!(purge(database) > 1);
     assert_eq!(counts(), [0, 1001, 1000].map(Some));
+}
+
+fn an_id_of_any_time_names_the_last_visible_row_with_its_tag(database: &dyn Database) {
+    let rows = [
+        (0, 10, 1),
+        (0, 20, u64::MAX),
+        (0, 30, 3),
+        (0, 40, 1),
+        (0, 50, 5),
+        (0, 60, 5),
+        (3, 70, 6),
+        (0, 80, 8),
+    ];
+    let erasure = Change::erase(collection(0), RowId { time: 60, tag: 5 });
+    append(
+        database,
+        rows.map(|(of, time, tag)| put(of, time, tag, "text"))
+            .into_iter()
+            .chain([erasure]),
+    );
+    let any = |tags: &[u64]| {
+        tags.iter()
+            .map(|&tag| RowId {
+                time: RowId::ANY_TIME,
+                tag,
+            })
+            .collect()
+    };
+    for (after, before, ids, times) in [
+        (&[u64::MAX][..], &[][..], &[][..], Ok(vec![30, 40, 50, 80])),
+        (&[1], &[], &[], Ok(vec![50, 80])),
+        (&[3], &[5], &[], Ok(vec![40])),
+        (&[], &[], &[8, 3], Ok(vec![30, 80])),
+        (&[6], &[], &[], Err(Failure::NotFound)),
+        (&[], &[], &[3, 9], Err(Failure::NotFound)),
+    ] {
+        let query = Query {
+            after: any(after),
+            before: any(before),
+            ids: any(ids),
+            ..Query::of(collection(0))
+        };
+        let found = database.query(&query).expect("read");
+        assert_eq!(
+            found.map(|page| page.rows.iter().map(|it| it.id.time).collect::<Vec<_>>()),
+            times,
+            "{query:?}"
+        );
+    }
 }
 
 /// The copy reads from a source that changes between its pages.
