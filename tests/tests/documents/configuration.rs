@@ -128,6 +128,7 @@ fn the_page_has_every_key_and_no_other() -> Result<()> {
     full.timing.raise_level_after = std::time::Duration::from_secs(60);
     full.cluster.seeds = vec!["xmpp2:7222".parse()?];
     full.cluster.sealing_key = Some("key".into());
+    full.cluster.ca_dir = Some(".".into());
     full.relays = vec![toml::from_str(
         "type = 'turn'\nhost = 'a.test'\nport = 1\ntransport = 'tcp'\nsecret = 's'",
     )?];

@@ -4,6 +4,7 @@ mod commands;
 mod configuration;
 mod doctor;
 mod node;
+mod openapi;
 mod xeps;
 
 use std::path::PathBuf;
