@@ -47,12 +47,12 @@ class Harness:
 
     directory: Path
     binaries: Path
-    #: The first of a hundred free ports on loopback. A node takes the first five.
+    #: The first of a hundred free ports on loopback. A node takes the first five, and the sixth for its web pages.
     port: int
 
-    def node(self, *, component: str = "", clients: str = "") -> AbstractAsyncContextManager[SingleNode]:
+    def node(self, *, component: str = "", clients: str = "", web: bool = False) -> AbstractAsyncContextManager[SingleNode]:
         """A cluster of one node, with further lines in these sections of its configuration."""
-        return lone(self.directory, self.binaries, self.port, component=component, clients=clients)
+        return lone(self.directory, self.binaries, self.port, component=component, clients=clients, web=web)
 
     def hosts(self) -> AbstractContextManager[Trio]:
         """A cluster of three nodes, each on a host of its own."""

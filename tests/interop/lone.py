@@ -69,7 +69,7 @@ class Lone:
     def __init__(self, directory, binaries, ports, authority):
         self.directory, self.binaries, self.authority = directory, binaries, authority
         self.component, self.client, self.client_direct = (("127.0.0.1", port) for port in ports[:3])
-        self.metrics = ("127.0.0.1", ports[4])
+        self.metrics, self.web = ("127.0.0.1", ports[4]), ("127.0.0.1", ports[4] + 1)
 
     @property
     def nodes(self):
@@ -108,7 +108,7 @@ class Lone:
 
 
 @asynccontextmanager
-async def lone(directory, binaries, port, component="", clients="", admin="off", authority=None, pair=None, cluster=None):
+async def lone(directory, binaries, port, component="", clients="", admin="off", authority=None, pair=None, cluster=None, web=False):
     """A cluster of one on ports from `port` on, with these lines more in its sections.
 
     `pair` are the certificate and key that it shows in place of its authority's, `cluster` is the cluster's id.
@@ -145,7 +145,7 @@ listen = "{admin}"
 [metrics]
 {listen[4]}
 [web]
-listen = "off"
+listen = "{f"127.0.0.1:{port + 5}" if web else "off"}"
 """
     )
     with (directory / "node.log").open("wb") as log:

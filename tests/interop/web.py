@@ -35,10 +35,10 @@ LOOPBACK_ONLY = "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.*"
 expect.set_options(timeout=CEILING * 1000)
 
 
-def passwd(binaries, where, name=NAME, password=PASSWORD):
+def passwd(binaries, where, name=NAME, password=PASSWORD, role=None):
     """Lets somebody log in, as people do it: in a file, or in that of a node's directory."""
     flag = "--node" if where.is_dir() else "--file"
-    command = [binaries / "xmpp", "web", "passwd", name, flag, where]
+    command = [binaries / "xmpp", "web", "passwd", name, flag, where, *(["--role", role] if role else [])]
     done = subprocess.run([str(part) for part in command], input=password + "\n", capture_output=True, text=True, timeout=CEILING)
     assert done.returncode == 0, done.stderr
 

@@ -1,0 +1,333 @@
+"""The web pages that administer users, rooms, domains and backups, in Chromium. All changes are made with scripts switched off."""
+
+import asyncio
+import re
+import subprocess
+import time
+from collections.abc import Callable
+from urllib.parse import quote
+
+import pytest
+from playwright.async_api import Page, expect
+
+from admin_api import PASSWORD, call, exchange, populate
+from harness import CEILING, ClientStream, Cluster, Harness, SingleNode
+from web import DESK, LOOKS, LOOPBACK_ONLY, PHONE, Visit, ask, browser, log_in, of_node, passwd, token
+
+MARKUP = "<img src=x onerror=alert(1)>\"'&amp;"
+#: A name with all that has a meaning in a URL and that an address may have.
+ODD = "a+b#c?d%41=.."
+ROOM = "hall@conference.example.test"
+
+
+def site(node: SingleNode, role: str | None = "admin") -> str:
+    passwd(node.binaries, node.directory / "data", role=role)
+    return "https://%s:%d" % node.web
+
+
+async def follow(page: Page, link: str) -> None:
+    await page.get_by_role("link", name=link, exact=True).click()
+
+
+async def send(page: Page, button: str, fields: dict[str, str] | None = None) -> None:
+    for label, value in (fields or {}).items():
+        await page.get_by_label(label, exact=True).fill(value)
+    await page.get_by_role("button", name=button, exact=True).click()
+
+
+async def faulty(page: Page, label: str, fault: str) -> None:
+    """The field has the focus, and the fault is its description."""
+    field = page.get_by_label(label, exact=True)
+    await expect(field).to_have_accessible_description(re.compile(fault))
+    await expect(field).to_have_attribute("aria-invalid", "true")
+    await expect(field).to_be_focused()
+
+
+async def reported(page: Page, text: str) -> None:
+    await expect(page.get_by_role("status")).to_have_text(text)
+    await expect(page.locator("main img")).to_have_count(0)
+
+
+async def enter(node: SingleNode, jid: str, resource: str, nick: str) -> ClientStream:
+    """A client in the room. Its resource and nick are XML."""
+    stream = await ClientStream.user(node, node, jid, PASSWORD, resource)
+    stream.send(f"<presence to='{ROOM}/{nick}'><x xmlns='http://jabber.org/protocol/muc'/></presence>")
+    assert (await stream.next()).get("type") is None
+    return stream
+
+
+@pytest.mark.judge("Chromium")
+async def test_a_user_from_its_addition_to_its_removal(cluster: Cluster) -> None:
+    first, second, third = cluster.nodes
+    jid = f"{ODD}@{cluster.domain}"
+    async with browser(cluster, LOOPBACK_ONLY) as visit:
+        at = await visit(of_node(cluster, first, name="boss", role="admin"), PHONE, scripts=False)
+        page = await at.log_in("boss")
+        await follow(page, "Users")
+        await follow(page, "Add a user")
+        await send(page, "Add the user", {"Name or address": MARKUP, "Password": PASSWORD, "The same again": "another"})
+        await faulty(page, "The same again", "not the same password")
+        await expect(page.get_by_label("Name or address")).to_have_value(MARKUP)
+        assert PASSWORD not in await page.content()
+        await send(page, "Add the user", {"Password": PASSWORD, "The same again": PASSWORD})
+        await faulty(page, "Name or address", "RFC 7622")
+        await at.shot("user-add-fault")
+        await send(page, "Add the user", {"Name or address": ODD, "Password": "the first", "The same again": "the first"})
+        await reported(page, "The user is added.")
+        await follow(page, "Set a password")
+        await send(page, "Set the password", {"New password": PASSWORD, "The same again": PASSWORD})
+        await reported(page, "The user has the new password.")
+
+        await follow(page, "Change name and groups")
+        await send(page, "Save", {"Display name": MARKUP, "Shared groups": "\n".join(map(str, range(17)))})
+        await faulty(page, "Shared groups", "16 shared groups")
+        await send(page, "Save", {"Shared groups": f"Sales\n\n {MARKUP} "})
+        await reported(page, "Name and groups are saved.")
+        user = cluster.xmpp(third, "user", "show", jid)
+        assert (user["display_name"], user["groups"]) == (MARKUP, [MARKUP, "Sales"])
+
+        name = jid.replace("=", "=3D")
+        desk = await ClientStream.user(cluster, second, name, PASSWORD, "desk")
+        phone = await ClientStream.user(cluster, third, name, PASSWORD, "&lt;b&gt; &amp;name=x")
+        await follow(page, "Users")
+        await send(page, "Search", {"Address, display name or group": "<IMG"})
+        await expect(page.locator("tbody tr")).to_contain_text([f"2 at {second.name}, {third.name}"])
+        await follow(page, jid)
+        await expect(page.locator("#devices tr", has_text="desk")).to_contain_text(second.name)
+        await follow(page, "End the session of <b> &name=x")
+        await send(page, "End the session")
+        await phone.error()
+        await expect(page.locator("#devices tbody tr")).to_contain_text(["desk"])
+
+        await follow(page, "Disable")
+        await expect(page.get_by_role("heading", level=1)).to_have_text("Disable this user?")
+        assert "disabled" not in cluster.xmpp(first, "user", "show", jid)
+        await send(page, "Disable the user")
+        await desk.error()
+        await follow(page, "Enable")
+        await send(page, "Enable the user")
+        await reported(page, "The user may log in again.")
+        await follow(page, "Remove")
+        await send(page, "Remove the user")
+        await reported(page, "The user is removed.")
+        assert cluster.xmpp(second, "user", "list", ODD) == []
+
+    log = (cluster.directory / f"{first.name}.log").read_text()
+    done = re.findall(rf'admin request done request="(\w+)" caller=web:boss object="{re.escape(ODD)}', log)
+    assert done[-7:] == ["put_user", "put_user", "set_user", "end_session", "disable_user", "enable_user", "remove_user"]
+    assert PASSWORD not in log and "the first" not in log
+
+
+@pytest.mark.judge("Chromium")
+async def test_rooms_and_domains(harness: Harness) -> None:
+    async with harness.node(web=True) as node, browser(node, LOOPBACK_ONLY) as visit:
+        ann = node.user("ann", PASSWORD)
+        node.xmpp("room", "serve")
+        at = await visit(site(node), DESK, scripts=False)
+        page = await at.log_in()
+        await follow(page, "Rooms")
+        await follow(page, "Create a room")
+        await send(page, "Create the room", {"Name or address": "hall", "Title": MARKUP, "Owner": "bob"})
+        await faulty(page, "Owner", "write bob@example.test")
+        await send(page, "Create the room", {"Owner": "bob@example.test"})
+        await reported(page, "The room is created.")
+        await follow(page, "Change settings")
+        # What somebody else changes while the form is open stays.
+        call(node, "set_room", name="hall", settings={"moderated": True})
+        before = call(node, "show_room", name="hall")["settings"]
+        await page.get_by_label("Is in the list of rooms").uncheck()
+        await send(page, "Save", {"Most occupants": "1001", "Description": "one\ntwo"})
+        await faulty(page, "Most occupants", "1 to 1000")
+        await send(page, "Save", {"Most occupants": "7"})
+        await reported(page, "The settings are saved.")
+        assert call(node, "show_room", name="hall")["settings"] == {
+            **before,
+            "public": False,
+            "max_occupants": 7,
+            "description": "one\ntwo",
+        }
+
+        occupant = await enter(node, ann, "desk", "&lt;img src=x&gt;")
+        await follow(page, "Add an affiliation")
+        await page.get_by_label("Affiliation", exact=True).select_option("member")
+        await send(page, "Save", {"Address": ann})
+        await reported(page, "The affiliation is saved.")
+        await expect(page.locator("#occupants tbody tr")).to_contain_text(["<img src=x>"])
+        await expect(page.locator("#affiliations tr", has_text=ann)).to_contain_text("member")
+        await follow(page, "Destroy")
+        await send(page, "Destroy the room")
+        while (await occupant.next()).get("type") != "unavailable":
+            pass
+        await reported(page, "The room is destroyed.")
+
+        await follow(page, "Domains")
+        await follow(page, "Add a domain")
+        await send(page, "Add the domain", {"Domain": node.domain})
+        await faulty(page, "Domain", "has this domain already")
+        await send(page, "Add the domain", {"Domain": "Other.test"})
+        await reported(page, "The domain is added.")
+        node.xmpp("domain", "set", "other.test", "--token-key-file", "-", "--resources", "3", given="s" * 32)
+        before = node.xmpp("domain", "list")[1]
+        await follow(page, "Change other.test")
+        await page.get_by_label("Anybody, without a password").check()
+        await send(page, "Save")
+        await reported(page, "The ways to log in are saved.")
+        assert node.xmpp("domain", "list")[1] == {**before, "anonymous": True}
+        node.user("eve@other.test", PASSWORD)
+        await follow(page, "Remove other.test")
+        confirm = "Type the name of the domain to remove its users"
+        await send(page, "Remove the domain")
+        await faulty(page, confirm, "not the name")
+        await at.shot("domain-remove")
+        await send(page, "Remove the domain", {confirm: "other.test"})
+        await reported(page, "The domain is removed.")
+
+
+@pytest.mark.slow
+@pytest.mark.judge("Chromium")
+async def test_the_command_line_opens_a_backup_that_was_downloaded(harness: Harness) -> None:
+    async with harness.node(web=True) as node, browser(node, LOOPBACK_ONLY) as visit:
+        node.user("ann", PASSWORD)
+        page = await (await visit(site(node), scripts=False)).log_in()
+        await follow(page, "Backups")
+        await expect(page.locator("#last")).to_contain_text("has not sent a backup")
+        await send(page, "Download a backup", {"Passphrase": "short", "The same again": "short"})
+        await faulty(page, "Passphrase", "at least 8")
+        async with page.expect_download(timeout=6 * CEILING * 1000) as download:
+            await send(page, "Download a backup", {"Passphrase": PASSWORD, "The same again": PASSWORD})
+        file = harness.directory / "backups" / (await download.value).suggested_filename
+        await (await download.value).save_as(file)
+        # It finds the file in the folder by its name, and opens it.
+        command = [node.binaries / "xmpp", "backup", "show", file.parent, "--passphrase-file", "-", "-o", "json"]
+        checked = subprocess.run(command, input=PASSWORD, capture_output=True, text=True, timeout=6 * CEILING)
+        assert '"users": 1' in checked.stdout and b"sealing_key" not in file.read_bytes(), checked.stderr
+        await follow(page, "Backups")
+        await expect(page.locator("#last")).to_contain_text("last sent a backup on")
+
+
+async def test_the_server_refuses_read_only_accounts_and_forged_forms(harness: Harness) -> None:
+    async with harness.node(web=True) as node:
+        ann = node.user("ann", PASSWORD)
+        node.xmpp("room", "serve")
+        node.xmpp("room", "create", "hall")
+        node.xmpp("domain", "add", "other.test")
+        secret = {"password": "x" * 9, "passphrase": "x" * 9, "again": "x" * 9}
+        forms = {
+            "/users/add": {"name": "eve", **secret},
+            **{
+                f"/user/{it}": {"name": ann, "resource": "r", **secret}
+                for it in ("password", "groups", "disable", "enable", "end", "remove")
+            },
+            "/rooms/add": {"name": "other"},
+            "/room/settings": {"name": ROOM, "settings.max_occupants": "1", "settings.private_messages": "none"},
+            "/room/affiliation": {"name": ROOM, "affiliations": ann, "affiliation": "owner"},
+            "/room/destroy": {"name": ROOM},
+            "/domains/add": {"name": "third.test", "passwords": "on"},
+            "/domain/login": {"name": "other.test", "anonymous": "on"},
+            "/domain/remove": {"name": "other.test"},
+            "/backups": secret,
+        }
+        # Release 0.2.0 wrote the same line as `xmpp web passwd` does without a role.
+        site(node, role=None)
+        before = node.xmpp("status")["digest"]
+        mine = {"cookie": (cookie := log_in(node.web))}
+        csrf = token(node.web, cookie)
+        for path, form in forms.items():
+            status, _, text = ask(node.web, path, "POST", {**form, "csrf": csrf}, mine)
+            assert status == 403 and "read-only" in text, path
+        log = (node.directory / "node.log").read_text()
+        assert len(re.findall("admin request refused .*caller=web:admin.*Forbidden", log)) == len(forms)
+        for path in ("/users", f"/user?name={ann}", "/rooms", f"/room?name={ROOM}", "/domains", "/storage", "/backups"):
+            status, _, text = ask(node.web, path, headers=mine)
+            assert status == 200 and not any(f'="{it}' in text for it in forms if it != "/backups") and "passphrase" not in text, path
+
+        # A new role ends the session. Neither a link nor another site makes a change for an administrator.
+        node.xmpp("web", "role", "admin", "admin", "--file", str(node.directory / "data/web-passwords"))
+        assert ask(node.web, "/users", headers=mine)[0] == 303
+        mine = {"cookie": (cookie := log_in(node.web))}
+        csrf = token(node.web, cookie)
+        for path, form in forms.items():
+            query = "&".join(f"{name}={quote(value)}" for name, value in {**form, "csrf": csrf}.items())
+            assert ask(node.web, f"{path}?{query}", headers=mine)[1]["content-type"].startswith("text/html"), path
+            assert ask(node.web, path, "POST", form, mine)[0] == 403, path
+            assert ask(node.web, path, "POST", {**form, "csrf": csrf}, {**mine, "origin": "https://elsewhere.test"})[0] == 403, path
+        assert node.xmpp("status")["digest"] == before
+
+
+async def tour(at: Visit, look: str, paths: dict[str, str]) -> None:
+    await at.log_in()
+    for name, path in paths.items():
+        page = await at.to(path)
+        await expect(page.locator("main img")).to_have_count(0)
+        await at.fits()
+        await at.accessible()
+        await at.shot(f"{name}-{look}")
+
+
+@pytest.mark.judge("axe-core")
+@pytest.mark.ceiling(300)
+@pytest.mark.parametrize("look", [it if it == "phone-dark" else pytest.param(it, marks=pytest.mark.slow) for it in LOOKS])
+async def test_everybody_can_use_the_pages(harness: Harness, look: str) -> None:
+    async with harness.node(web=True) as node, browser(node, LOOPBACK_ONLY) as visit:
+        ann, long = node.user("ann", PASSWORD), "l" * 200
+        node.xmpp("domain", "add", "branch.example.test")
+        populate(node, [f"{name}@{node.domain}" for name in ("bob", "carla", long, *(f"user{it:02}" for it in range(50)))])
+        call(node, "set_chat", upload={"url": "https://chat.example.test"})
+        call(node, "set_user", name="ann", display_name="Ann Müller", groups=["Sales", MARKUP])
+        call(node, "set_user", name="bob", display_name="\u202e" + MARKUP)
+        call(node, "disable_user", name="carla")
+        node.xmpp("room", "serve")
+        call(node, "create_room", name="hall", settings={"title": "The hall", "description": MARKUP}, affiliations={ann: "owner"})
+        call(node, "create_room", name=long, settings={"title": MARKUP, "members_only": True})
+        await enter(node, ann, "desk", "Ann")
+        await enter(node, f"{long}@{node.domain}", long, "&lt;img src=x&gt;")
+        paths = {
+            "users": "/users",
+            "user": f"/user?name={ann}&done=added",
+            "user-remove": f"/user/remove?name={long}",
+            "user-unknown": "/user?name=annn",
+            "rooms": "/rooms",
+            "room": "/room?name=hall",
+            "room-settings": "/room/settings?name=hall",
+            "domains": "/domains",
+            "storage": "/storage",
+            "backups": "/backups",
+        }
+        await tour(await visit(site(node), *LOOKS[look]), look, paths)
+
+
+@pytest.mark.slow
+@pytest.mark.judge("Chromium")
+@pytest.mark.ceiling(300)
+async def test_100_000_users_keep_neither_a_page_nor_a_client_waiting(harness: Harness, record_property: Callable) -> None:
+    async with harness.node(web=True, clients="users = 200000") as node:
+        populate(node, [f"user{number:06}@{node.domain}" for number in range(100_000)])
+        client = await ClientStream.user(node, node, "user099999", PASSWORD)
+        for name, work in {
+            "search": lambda: len(call(node, "find_users", text="r099999")["users"]) == 1,
+            "online": lambda: len(call(node, "find_users", only="online")["users"]) == 1,
+            "suggestion": lambda: "user099999" in exchange(node, "show_user", {"name": "user099999x"})[1]["fix"],
+            "all at once": lambda: len(exchange(node, "list_users", {})[1]) == 100_000,
+            "command": lambda: len(node.xmpp("user", "list")) == 100_000,
+        }.items():
+            began, waits = time.monotonic(), []
+            running = asyncio.create_task(asyncio.to_thread(work))
+            while not running.done():
+                asked = time.monotonic()
+                client.send(f"<iq type='get' id='p' to='{node.domain}'><ping xmlns='urn:xmpp:ping'/></iq>")
+                await client.next()
+                waits.append(time.monotonic() - asked)
+            record_property(name, f"{time.monotonic() - began:.2f} s, {len(waits)} pings, the longest {max(waits) * 1000:.0f} ms")
+            # A request that kept the router to itself would let one or two through, and make one wait.
+            assert await running and (len(waits) > 5 or max(waits) < 0.05), (name, waits)
+
+        async with browser(node, LOOPBACK_ONLY) as visit:
+            at = await visit(site(node), scripts=False)
+            page = await at.log_in()
+            await follow(page, "Users")
+            await expect(page.get_by_role("heading", level=1)).to_contain_text("100\u202f000 users")
+            await send(page, "Search", {"Address, display name or group": "user0999"})
+            await follow(page, "Next page")
+            await expect(page.locator("tbody th")).to_have_text([f"user0999{it}@{node.domain}" for it in range(50, 100)])
+            await expect(page.get_by_role("link", name="Next page")).to_have_count(0)
+            await at.shot("users-100000")
