@@ -421,14 +421,14 @@ impl Connection {
     fn input(&mut self, input: Input) {
         let mut actions = std::mem::take(&mut self.actions);
         let header = match &input {
-            Input::Frame(Frame::Open(header)) => Some(header.to.clone()),
+            Input::Frame(Frame::Open(header)) => Some((header.to.clone(), header.from.clone())),
             _ => None,
         };
-        if let Some(asked) = header.as_ref().filter(|_| !self.has_header()) {
-            self.choose_host(asked.as_deref());
+        if let Some((asked, from)) = header.as_ref().filter(|_| !self.has_header()) {
+            self.choose_host(asked.as_deref(), from.as_deref());
         }
         self.machine.handle(input, &mut actions);
-        if let Some(asked) =
+        if let Some((asked, _)) =
             header.filter(|_| self.machine.error() == Some(StreamCondition::HostUnknown))
         {
             self.context.refuse_domain(asked.as_deref(), self.source);
@@ -472,9 +472,12 @@ impl Connection {
             Action::Lookup { user } => self.ask(Question::User(user)),
             Action::CheckToken => self.check_token(),
             Action::Admitted => self.has_authenticated(),
-            Action::CheckPassword { user, password } => {
-                self.ask(Question::Password { user, password })
-            }
+            Action::RefusedDisabled { user } => self.refused_disabled(&user),
+            Action::CheckPassword { user, password }
+            | Action::CheckBearer {
+                user,
+                token: password,
+            } => self.ask(Question::Password { user, password }),
             Action::AuthenticationEnded {
                 user,
                 mechanism,

@@ -9,13 +9,16 @@ use std::sync::{Arc, Mutex, PoisonError};
 use arc_swap::ArcSwapOption;
 use secrecy::ExposeSecret as _;
 use xmpp_core::jid::Jid;
+use xmpp_core::modules::accounts;
 use xmpp_core::router::{self, Router};
-use xmpp_core::stream::Anonymous;
+use xmpp_core::scram::Hash;
+use xmpp_core::stream::{self, Anonymous};
 use xmpp_node_api::admin::{Domain, DomainStatus};
 use xmpp_node_api::config::Fault;
 use xmpp_node_api::time::Timestamp;
 use zeroize::Zeroizing;
 
+use crate::directory::Directory;
 use crate::extdisco::Relays;
 use crate::jwt::Tokens;
 use crate::sealing::{SealingError, SealingKey};
@@ -26,6 +29,8 @@ use crate::tls::Shown;
 #[derive(Debug)]
 pub struct Domains {
     first: Arc<Served>,
+    /// `clients.users`.
+    pub(crate) most_users: u32,
     sealing: Arc<ArcSwapOption<SealingKey>>,
     /// What was opened, with the sealed settings from which it came.
     opened: Mutex<HashMap<String, (router::Domain, Arc<Served>)>>,
@@ -38,10 +43,13 @@ pub(crate) struct Served {
     /// Whether the settings are those of the replicated state.
     pub(crate) is_replicated: bool,
     pub(crate) tokens: Option<Arc<Tokens>>,
+    pub(crate) directory: Option<Arc<Directory>>,
     /// Its own certificate, and when that expires.
     pub(crate) certificate: Option<(Arc<Shown>, Timestamp)>,
     /// Its own relays.
     pub(crate) relays: Option<Relays>,
+    /// [`DomainStatus::without_offer`], and how many users lacked the keys when these were looked for.
+    without_offer: Mutex<(u64, Vec<String>)>,
 }
 
 impl Domains {
@@ -62,6 +70,7 @@ impl Domains {
         };
         Self {
             first: Arc::new(first),
+            most_users: settings.clients.users,
             sealing,
             opened: Mutex::default(),
         }
@@ -116,8 +125,13 @@ impl Served {
             .certificate
             .as_ref()
             .map(|it| Shown::of_domain(&settings.name, it));
+        let directory = settings
+            .directory
+            .as_ref()
+            .map(|it| Directory::new(&settings.name, it));
         Ok(Self {
             is_replicated: true,
+            directory: directory.transpose()?.map(Arc::new),
             tokens: settings
                 .tokens
                 .as_ref()
@@ -128,6 +142,7 @@ impl Served {
                 .transpose()?
                 .map(|(shown, expires)| (Arc::new(shown), expires)),
             relays: (!settings.relays.is_empty()).then(|| Relays::of_domain(&settings.relays)),
+            without_offer: Mutex::default(),
             settings,
         })
     }
@@ -149,6 +164,14 @@ impl Served {
         }
     }
 
+    /// What clients may send to its directory.
+    pub(crate) fn directory_offer(&self) -> stream::Directory {
+        self.directory
+            .as_ref()
+            .map(|it| it.offer())
+            .unwrap_or_default()
+    }
+
     /// Whether somebody may be logged in without a password who could not log in with the `other` settings. New keys end no session.
     pub(crate) fn admits_more_than(&self, other: &Self) -> bool {
         !other.settings.anonymous
@@ -164,7 +187,12 @@ impl Served {
             resources,
             ..
         } = &self.settings;
+        let [lack_sha256, lack_sha1] = Hash::ALL.map(|hash| accounts::lacking(router, name, hash));
         DomainStatus {
+            directory: self.directory.as_ref().map(|it| it.status()),
+            lack_sha256,
+            lack_sha1,
+            without_offer: self.without_offer(router, if lack_sha256 > 0 { lack_sha1 } else { 0 }),
             name: name.clone(),
             first: name == router.domain(),
             replicated: self.is_replicated,
@@ -176,6 +204,25 @@ impl Served {
             relays: relays.len() as u32,
             resources: *resources,
         }
+    }
+
+    /// The search passes all users, so it is repeated only when their number has changed.
+    fn without_offer(&self, router: &Router, count: u64) -> Vec<String> {
+        let mut known = self
+            .without_offer
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        if known.0 != count {
+            let domain = &self.settings.name;
+            let all = router
+                .users_at(domain)
+                .map(|(local, _)| format!("{local}@{domain}"));
+            let lacking = all.filter(|it| {
+                accounts::account(router, it).is_some_and(|it| it.lacks == Some(Hash::Sha1))
+            });
+            *known = (count, lacking.take(count.min(10) as usize).collect());
+        }
+        known.1.clone()
     }
 }
 

@@ -20,7 +20,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use serde_json::Value;
+use serde_json::{Map, Value};
 use xmpp_core::jid::{Jid, url_localpart};
 use xmpp_core::router::TokenClaims;
 use xmpp_core::xml::{Element, element};
@@ -30,6 +30,7 @@ use xmpp_node_api::config::{self, Fault};
 use self::keys::Keys;
 use self::remote::Remote;
 use self::signed::Signed;
+use crate::http_client::HttpClient;
 use crate::key_file::{KeyFile, Parse};
 
 /// The longest token, bytes.
@@ -153,6 +154,37 @@ impl Tokens {
         })
     }
 
+    /// The rules for an issuer of OpenID Connect, whose keys are at this URL.
+    pub(crate) fn of_issuer(
+        issuer: &str,
+        audiences: &[String],
+        keys: &str,
+        client: HttpClient,
+    ) -> Self {
+        Self {
+            keys: Source::Remote(Remote::of_issuer(keys, client)),
+            algorithm: None,
+            audiences: audiences.to_vec(),
+            issuers: vec![issuer.to_owned()],
+            room_optional: true,
+        }
+    }
+
+    /// Fetches the key of a token from the issuer; without a token, any key.
+    ///
+    /// # Errors
+    /// Why it is not known whether the issuer has that key.
+    pub(crate) async fn await_key(&self, token: Option<&str>) -> Result<(), String> {
+        match (&self.keys, token.map(Signed::parse).transpose()) {
+            (Source::Remote(remote), Ok(token)) => {
+                remote
+                    .await_key(token.and_then(|it| it.kid).as_deref())
+                    .await
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// Where the keys come from, for people.
     pub(crate) fn origin(&self) -> String {
         match &self.keys {
@@ -202,7 +234,43 @@ impl Tokens {
     /// Why the token is rejected.
     pub fn check(&self, token: Option<&str>, now: SystemTime) -> Result<TokenClaims, TokenError> {
         let token = token.filter(|token| !token.is_empty());
-        let token = token.ok_or(TokenError::Missing)?;
+        let claims = self.verified(token.ok_or(TokenError::Missing)?, now)?;
+        let claim = |name: &str| claims.get(name).unwrap_or(&Value::Null);
+        let by_id = serde_json::json!({ "user": { "id": claim("user_id") } });
+        let context = if claim("context").is_null() && !claim("user_id").is_null() {
+            &by_id
+        } else {
+            claim("context")
+        };
+        let user = &context["user"];
+        Ok(TokenClaims {
+            domain: String::new(),
+            room: if self.room_optional && claim("room").is_null() {
+                None
+            } else {
+                room(claim("room"))?
+            },
+            identity: identity(context)?,
+            subject: claim("sub")
+                .as_str()
+                .filter(|it| it.len() <= 253)
+                .unwrap_or_default()
+                .to_lowercase(),
+            moderator: is_true(&user["moderator"])
+                || matches!(
+                    user["affiliation"].as_str(),
+                    Some("owner" | "moderator" | "teacher")
+                ),
+            features: features(&context["features"]),
+        })
+    }
+
+    /// Checks signature, times, issuer and audience, and returns all claims.
+    pub(crate) fn verified(
+        &self,
+        token: &str,
+        now: SystemTime,
+    ) -> Result<Map<String, Value>, TokenError> {
         let token = Signed::parse(token)?;
         let keys = match &self.keys {
             Source::File(file) => file.current(),
@@ -239,33 +307,7 @@ impl Tokens {
         if !self.audiences.is_empty() && !self.audiences.iter().any(named) {
             return Err(TokenError::Audience);
         }
-        let by_id = serde_json::json!({ "user": { "id": claim("user_id") } });
-        let context = if claim("context").is_null() && !claim("user_id").is_null() {
-            &by_id
-        } else {
-            claim("context")
-        };
-        let user = &context["user"];
-        Ok(TokenClaims {
-            domain: String::new(),
-            room: if self.room_optional && claim("room").is_null() {
-                None
-            } else {
-                room(claim("room"))?
-            },
-            identity: identity(context)?,
-            subject: claim("sub")
-                .as_str()
-                .filter(|it| it.len() <= 253)
-                .unwrap_or_default()
-                .to_lowercase(),
-            moderator: is_true(&user["moderator"])
-                || matches!(
-                    user["affiliation"].as_str(),
-                    Some("owner" | "moderator" | "teacher")
-                ),
-            features: features(&context["features"]),
-        })
+        Ok(claims)
     }
 }
 
@@ -327,7 +369,7 @@ fn identity(context: &Value) -> Result<String, TokenError> {
 }
 
 /// The text without characters that XML cannot have.
-fn clean(text: &str) -> String {
+pub(crate) fn clean(text: &str) -> String {
     let allowed = |one: &char| !one.is_control() && !matches!(one, '\u{fffe}' | '\u{ffff}');
     text.chars().filter(allowed).collect()
 }

@@ -10,6 +10,7 @@
 //! | `workers` | the threads for TLS handshakes, passwords and tokens |
 //! | [`connection`] | one task for each stream |
 //! | [`jwt`], [`extdisco`], `key_file` | what web apps need: JWTs of clients without a password, TURN credentials, and the files with their keys |
+//! | `directory`, `http_client` | log-in by LDAP, OpenID Connect or a hook; requests to such web services |
 //! | `upload` | receives and serves files, or leads to their bucket |
 //! | [`proposals`], [`consensus`], [`applied_state`] | the way of a command into the replicated log, and its effect |
 //! | [`leader_contact`] | whether this node may write to streams |
@@ -38,7 +39,9 @@ mod workers;
 pub mod connection;
 pub mod detach_times;
 
+mod directory;
 pub mod extdisco;
+mod http_client;
 pub mod jwt;
 mod key_file;
 

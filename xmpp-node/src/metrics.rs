@@ -6,6 +6,7 @@
 //!
 //! Length: one field for each metric.
 
+mod directory;
 mod health;
 mod jitsi;
 mod labels;
@@ -29,6 +30,7 @@ use xmpp_core::error::StanzaCondition;
 use xmpp_node_api::config::{Clients, Limits};
 use xmpp_node_api::status::{ClientRefusalCause, Ledger, MemberRole, NodeRole, NodeStatus};
 
+use self::directory::DirectoryMetrics;
 use self::health::HealthMetrics;
 use self::jitsi::JitsiMetrics;
 use self::web::WebMetrics;
@@ -101,6 +103,7 @@ pub struct Metrics {
     raft: RaftMetrics,
     health: HealthMetrics,
     jitsi: JitsiMetrics,
+    directories: DirectoryMetrics,
     pub(crate) upload: upload::UploadMetrics,
     pub(crate) store: store::StoreMetrics,
     sessions: SessionMetrics,
@@ -193,6 +196,7 @@ impl Metrics {
             raft: RaftMetrics::default(),
             health: HealthMetrics::default(),
             jitsi: JitsiMetrics::default(),
+            directories: DirectoryMetrics::default(),
             upload: upload::UploadMetrics::default(),
             store: store::StoreMetrics::default(),
             sessions: SessionMetrics::default(),
@@ -226,6 +230,7 @@ impl Metrics {
         self.health.observe(status);
         self.store.observe(status);
         self.jitsi.observe(status.jitsi.as_ref());
+        self.directories.observe(&status.domains);
         self.observe_sessions(status);
         let level = status.level.as_ref().map_or(0, |level| level.current);
         self.level.set(level.into());

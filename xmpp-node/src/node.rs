@@ -63,8 +63,8 @@ use crate::tls;
 use crate::upload::Files;
 use membership::{Removed, adopt};
 use parts::{
-    PeerPort, admission_bounds, client_rates, local, peer_port, peer_settings, ports,
-    raise_file_limit, resources, stream_limits, throttle_policy, timing,
+    PeerPort, admission_bounds, client_rates, local, peer_port, peer_settings, raise_file_limit,
+    resources, stream_limits, throttle_policy, timing,
 };
 
 /// How often to look at quorum and readiness.
@@ -281,7 +281,7 @@ impl Node {
         // A simulated node has no port but the one for other nodes.
         let ports = match cfg!(test) {
             true => None,
-            false => Some(ports(&self.settings)?),
+            false => Some(self.ports()?),
         };
         let peer = peer_port(self.settings.listen.peer)?;
         let limits = &self.settings.limits;
@@ -344,6 +344,9 @@ impl Node {
         self.spawn(tasks, async |node| node.admission.displace_slow().await);
         self.spawn(tasks, async move |_| bosh.displace_slow().await);
         self.spawn(tasks, |_| files.run());
+        self.spawn(tasks, |node| {
+            crate::directory::run(Arc::clone(&node.streams), Arc::clone(&node.consensus))
+        });
         let socket = admin::listen::socket(&listen.socket)
             .await
             .with_context(|| {

@@ -305,7 +305,7 @@ fn decode(text: &str) -> Result<Vec<u8>, ScramError> {
 }
 
 /// Unescapes a `saslname`: `=2C` is a comma and `=3D` an equals sign. No other escapes exist.
-fn name(text: &str) -> Result<String, ScramError> {
+pub(crate) fn name(text: &str) -> Result<String, ScramError> {
     let mut parts = text.split('=');
     let mut name = parts.next().unwrap_or_default().to_owned();
     for part in parts {

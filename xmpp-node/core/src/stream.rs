@@ -26,7 +26,7 @@ use crate::framer::Frame;
 use crate::jid::Jid;
 use crate::ns;
 use crate::router::{Level, Refusal, SessionId};
-use crate::scram::{Credentials, Password};
+use crate::scram::{Credentials, Hash, Password};
 use crate::stanza::Stanza;
 use crate::xml::element;
 
@@ -42,6 +42,10 @@ pub enum Input {
     Credentials(Box<FoundUser>),
     /// A password was compared: it matched the credentials of this generation, or it was wrong.
     PasswordChecked(Option<u32>),
+    /// Like [`Self::Credentials`], for a user who is disabled. The client learns that only after its proof.
+    Disabled(Box<FoundUser>),
+    /// A password or a bearer token was checked. It says more than [`Self::PasswordChecked`].
+    LoginChecked(Login),
     /// The token of a client was checked.
     TokenChecked(Result<(), TokenRefusal>),
     /// This stream serves the session now.
@@ -84,6 +88,24 @@ pub struct FoundUser {
     pub generation: Option<u32>,
 }
 
+/// The outcome of checking a password or a bearer token.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Login {
+    /// The client is this user.
+    Proved {
+        /// Its localpart, normalised.
+        local: String,
+        /// The generation of its credentials.
+        generation: u32,
+    },
+    /// The secret is wrong. The client is told the reason, which may be empty.
+    Refused(String),
+    /// The secret is right, but the user is disabled.
+    Disabled,
+    /// The directory does not answer.
+    Unavailable,
+}
+
 /// An action that the caller must perform. Actions must be performed in order.
 #[derive(Debug)]
 pub enum Action {
@@ -108,6 +130,18 @@ pub enum Action {
         user: String,
         /// The password as the client sent it.
         password: Password,
+    },
+    /// Check a bearer token (OAUTHBEARER, RFC 7628), then pass [`Input::LoginChecked`].
+    CheckBearer {
+        /// The name of the user, as in [`Self::CheckPassword`]. Its localpart is empty if the client leaves that to the token.
+        user: String,
+        /// The token.
+        token: Password,
+    },
+    /// A client has proved to be a user who is disabled.
+    RefusedDisabled {
+        /// The name of the user, as in [`Self::CheckBearer`].
+        user: String,
     },
     /// Check the token that the client has brought, then pass [`Input::TokenChecked`].
     CheckToken,
@@ -211,6 +245,21 @@ pub struct TokenRefusal {
     pub for_jitsi: bool,
 }
 
+/// What a domain's directory checks. With a directory the server has no keys for SCRAM.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub enum Directory {
+    /// There is none.
+    #[default]
+    Off,
+    /// Passwords, which clients send by PLAIN.
+    Passwords,
+    /// Bearer tokens, which clients send by OAUTHBEARER, or by PLAIN in place of a password.
+    Tokens {
+        /// The URL of the issuer's configuration, from which a client learns where to get a token.
+        discovery: String,
+    },
+}
+
 /// The domain that the stream of a client is for, if its settings are not those of [`Server`].
 #[derive(Debug, Clone)]
 pub struct Host {
@@ -220,6 +269,10 @@ pub struct Host {
     pub passwords: bool,
     /// Whether clients may log in there without a secret.
     pub anonymous: Anonymous,
+    /// The hash function for which SCRAM is not offered, since users have no keys for it.
+    pub lacks: Option<Hash>,
+    /// Its directory.
+    pub directory: Directory,
     /// Its value of [`Server::capabilities`].
     pub capabilities: String,
 }

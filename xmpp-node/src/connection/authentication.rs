@@ -12,6 +12,7 @@
 pub(super) mod anonymous;
 mod credentials;
 mod handshake;
+mod offers;
 mod password;
 mod secret_owner;
 
@@ -24,7 +25,7 @@ use tokio::time::{Instant, timeout};
 use xmpp_core::error::{StreamCondition, StreamError};
 use xmpp_core::router::TokenClaims;
 use xmpp_core::scram::Password;
-use xmpp_core::stream::{Host, Input, TokenRefusal};
+use xmpp_core::stream::{Host, Input, Login, TokenRefusal};
 use xmpp_node_api::status::ClientRefusalCause;
 
 use super::{Connection, Machine};
@@ -48,7 +49,7 @@ pub(super) enum Question {
     },
     /// With what this user is authenticated.
     User(String),
-    /// Whether this is the user's password.
+    /// Whether this is the user's password, or a token of its directory.
     Password {
         /// The user's name.
         user: String,
@@ -64,8 +65,8 @@ pub(super) enum Done {
     UpToDate(Question),
     /// The password was compared.
     Compared {
-        /// The generation of the user's credentials, if it was right.
-        generation: Option<u32>,
+        /// The outcome.
+        login: Login,
         /// What was left of the client's time to authenticate when the wait began.
         left: Duration,
     },
@@ -104,7 +105,7 @@ impl Pending {
 
 impl Connection {
     /// Tells the stream of a client which domain it is for, and how one logs in there. The stream itself refuses an unknown one.
-    pub(super) fn choose_host(&mut self, asked: Option<&str>) {
+    pub(super) fn choose_host(&mut self, asked: Option<&str>, from: Option<&str>) {
         let (Machine::Client(stream), router) = (&mut self.machine, self.context.applied.router())
         else {
             return;
@@ -118,6 +119,8 @@ impl Connection {
         stream.set_host(Host {
             passwords: self.host.settings.passwords,
             anonymous: self.host.anonymous(self.token.is_some()),
+            lacks: offers::lacks(&self.context, &router, &domain, from),
+            directory: self.host.directory_offer(),
             capabilities: router.capabilities(&domain),
             domain,
         });
@@ -140,28 +143,19 @@ impl Connection {
             }
             Done::UpToDate(Question::User(user)) => {
                 match credentials::find(&self.context, self.source, &user) {
-                    Ok(found) => self.input(Input::Credentials(Box::new(found))),
+                    Ok(found) => self.input(found.into_input()),
                     Err(wait) => self.too_early(wait),
                 }
             }
             Done::UpToDate(Question::Password { user, password }) => {
                 match credentials::find(&self.context, self.source, &user) {
-                    Ok(found) => {
-                        let (requester, now) = (self.requester.clone(), Instant::now());
-                        let left = self.negotiate_by.saturating_duration_since(now);
-                        self.negotiate_by = now + QUEUED;
-                        self.pending = Pending::new(async move {
-                            let compare = move || password::compare(&found, &password);
-                            let generation = requester.run(compare).await;
-                            Done::Compared { generation, left }
-                        });
-                    }
+                    Ok(found) => self.check_password(user, found, password),
                     Err(wait) => self.too_early(wait),
                 }
             }
-            Done::Compared { generation, left } => {
+            Done::Compared { login, left } => {
                 self.negotiate_by = Instant::now() + left;
-                self.input(Input::PasswordChecked(generation));
+                self.input(Input::LoginChecked(login));
             }
             Done::Token { claims, left } => {
                 self.negotiate_by = Instant::now() + left;
@@ -208,6 +202,14 @@ impl Connection {
         match credentials::count_attempt(&self.context, self.source, user, mechanism, succeeded) {
             Ok(()) if succeeded => self.has_authenticated(),
             Ok(()) => {}
+            Err(wait) => self.too_early(wait),
+        }
+    }
+
+    /// The client has proved to be a disabled user. Like a success, that is not told while its address has to wait.
+    pub(super) fn refused_disabled(&mut self, user: &str) {
+        match credentials::allowed(&self.context, self.source, user) {
+            Ok(()) => tracing::info!(user, from = %self.source, "refused a disabled user"),
             Err(wait) => self.too_early(wait),
         }
     }

@@ -1,6 +1,7 @@
 //! The stream error for a peer whose session the router has taken from its stream.
 
 use xmpp_core::error::StreamCondition;
+use xmpp_core::modules::accounts;
 use xmpp_core::router::{Bridge, Router, SessionId, User};
 
 use super::bound::Bound;
@@ -12,7 +13,9 @@ pub(super) fn why_lost(router: &Router, bound: &Bound) -> StreamCondition {
         // Its user has gone with it. The client can come back as another one.
         None if bound.temporary => StreamCondition::SystemShutdown,
         // Another client has changed the password (RFC 6120, 4.9.3.16).
-        None if router.user(name).map(User::generation) > bound.generation => {
+        None if router.user(name).map(User::generation) > bound.generation
+            && !is_disabled(router, name) =>
+        {
             StreamCondition::Reset
         }
         _ => why_ended(router, name, bound.name.resource(), bound.session),
@@ -28,7 +31,9 @@ pub(super) fn why_ended(
 ) -> StreamCondition {
     match name.split_once('@') {
         None if router.bridge(name).is_none() => return StreamCondition::HostGone,
-        Some(_) if router.user(name).is_none() => return StreamCondition::NotAuthorized,
+        Some(_) if router.user(name).is_none() || is_disabled(router, name) => {
+            return StreamCondition::NotAuthorized;
+        }
         None | Some(_) => {}
     }
     match router.session(session) {
@@ -44,6 +49,10 @@ pub(super) fn why_ended(
         }
         _ => StreamCondition::Conflict,
     }
+}
+
+fn is_disabled(router: &Router, name: &str) -> bool {
+    accounts::account(router, name).is_some_and(|it| it.disabled.is_some())
 }
 
 fn is_taken(router: &Router, name: &str, resource: &str) -> bool {

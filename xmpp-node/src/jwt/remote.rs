@@ -4,9 +4,9 @@
 //!
 //! | Bound | Value |
 //! |---|---|
-//! | a request | [`PATIENCE`], [`MAX_BYTES`], three redirections |
+//! | a request | see [`crate::http_client`]; three redirections |
 //! | how long keys are kept | `max-age` of the answer, within [`LIFETIME`] |
-//! | requests for one URL, which anybody can cause by an unknown `kid` | one in [`PAUSE`] |
+//! | requests for one URL, which anybody can cause by an unknown `kid` | one in [`PAUSE`], or in [`ISSUER_PAUSE`] |
 //! | files of a key server that have no key yet | [`UNKNOWN`] in the same time |
 //! | files of a key server with keys | [`FILES`] |
 
@@ -16,18 +16,18 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use reqwest::header::CACHE_CONTROL;
-use reqwest::redirect::Policy;
-use reqwest::{Client, Response, StatusCode};
+use reqwest::{Response, StatusCode};
 use ring::digest::{SHA256, digest};
 use tokio::time::Instant;
 
 use super::keys::{self, Keys};
+use crate::http_client::{HttpClient, body, causes};
 
-const PATIENCE: Duration = Duration::from_secs(5);
-const MAX_BYTES: usize = 256 << 10;
 /// In seconds.
 const LIFETIME: RangeInclusive<u64> = 60..=6 * 3600;
 const PAUSE: Duration = Duration::from_secs(10);
+/// A log-in with a new key of an issuer waits for the end of this pause.
+const ISSUER_PAUSE: Duration = Duration::from_secs(1);
 const UNKNOWN: usize = 64;
 const FILES: usize = 128;
 
@@ -38,7 +38,8 @@ pub(super) struct Remote {
     files: Mutex<HashMap<String, Arc<File>>>,
     /// Why the last request has failed.
     fault: Mutex<Option<String>>,
-    client: tokio::sync::OnceCell<Client>,
+    client: HttpClient,
+    pause: Duration,
 }
 
 /// What is known of one URL.
@@ -53,8 +54,8 @@ struct File {
 struct Known {
     /// With the time at which they are fetched again.
     keys: Option<(Arc<Keys>, Instant)>,
-    /// When the last request ended.
-    asked: Option<Instant>,
+    /// When the pause after the last request ends.
+    next: Option<Instant>,
 }
 
 impl Known {
@@ -62,8 +63,7 @@ impl Known {
         let is_good = |(keys, until): &(Arc<Keys>, Instant)| {
             Instant::now() < *until && keys.usable.iter().any(|it| it.has_id(kid))
         };
-        !self.keys.as_ref().is_some_and(is_good)
-            && self.asked.is_none_or(|it| it.elapsed() >= PAUSE)
+        !self.keys.as_ref().is_some_and(is_good) && self.next.is_none_or(|it| it <= Instant::now())
     }
 }
 
@@ -74,8 +74,34 @@ impl Remote {
             is_key_server,
             files: Mutex::default(),
             fault: Mutex::default(),
-            client: tokio::sync::OnceCell::new(),
+            client: HttpClient::new(url, None, 3),
+            pause: PAUSE,
         }
+    }
+
+    pub(super) fn of_issuer(url: &str, client: HttpClient) -> Self {
+        Self {
+            client,
+            pause: ISSUER_PAUSE,
+            ..Self::new(url, false)
+        }
+    }
+
+    /// Like [`Self::refresh`], but an unknown key is looked for in an answer that is newer than this call.
+    ///
+    /// # Errors
+    /// Why the keys could not be fetched, if this one is not at hand.
+    pub(super) async fn await_key(&self, kid: Option<&str>) -> Result<(), String> {
+        let is_at_hand = || {
+            self.cached(kid)
+                .is_some_and(|keys| keys.usable.iter().any(|it| it.has_id(kid)))
+        };
+        self.refresh(kid).await;
+        if !is_at_hand() && self.fault().is_none() {
+            tokio::time::sleep(self.pause).await;
+            self.refresh(kid).await;
+        }
+        self.fault().filter(|_| !is_at_hand()).map_or(Ok(()), Err)
     }
 
     pub(super) fn fault(&self) -> Option<String> {
@@ -109,7 +135,7 @@ impl Remote {
         let fetched = self.fetch(&url).await;
         *lock(&self.fault) = fetched.as_ref().err().cloned();
         let mut known = lock(&file.known);
-        known.asked = Some(Instant::now());
+        known.next = Some(Instant::now() + self.pause);
         match fetched {
             Ok(keys) => known.keys = keys,
             Err(fault) => tracing::warn!(
@@ -161,8 +187,8 @@ impl Remote {
 
     /// `None`: the key server has no such key, or not any more.
     async fn fetch(&self, url: &str) -> Result<Option<(Arc<Keys>, Instant)>, String> {
-        let client = self.client.get_or_try_init(|| self.client()).await?;
-        let mut response = client.get(url).send().await.map_err(causes)?;
+        let client = self.client.get().await?;
+        let response = client.get(url).send().await.map_err(causes)?;
         match response.status() {
             StatusCode::OK => {}
             // S3 answers 403 for a missing file.
@@ -173,13 +199,7 @@ impl Remote {
             }
             status => return Err(format!("its server answers {status}")),
         }
-        let (lifetime, mut body) = (lifetime(&response), Vec::new());
-        while let Some(chunk) = response.chunk().await.map_err(causes)? {
-            body.extend_from_slice(&chunk);
-            if body.len() > MAX_BYTES {
-                return Err("the answer is longer than 256 KiB".to_owned());
-            }
-        }
+        let (lifetime, body) = (lifetime(&response), body(response).await?);
         let keys = if self.is_key_server {
             keys::single(&body)
         } else {
@@ -189,28 +209,6 @@ impl Remote {
             .and_then(Keys::without_secrets)
             .map_err(|reason| format!("the answer {reason}"))?;
         Ok(Some((Arc::new(keys), Instant::now() + lifetime)))
-    }
-
-    async fn client(&self) -> Result<Client, String> {
-        let has_tls = self.url.starts_with("https:");
-        let build = move || {
-            crate::tls::install_provider();
-            let builder = Client::builder()
-                .timeout(PATIENCE)
-                .redirect(Policy::limited(3))
-                .https_only(has_tls);
-            if has_tls {
-                builder
-            } else {
-                builder.tls_certs_only([])
-            }
-            .build()
-        };
-        // It reads the CAs of the system.
-        tokio::task::spawn_blocking(build)
-            .await
-            .map_err(|error| error.to_string())?
-            .map_err(causes)
     }
 }
 
@@ -229,11 +227,6 @@ fn lifetime(response: &Response) -> Duration {
             .unwrap_or(3600)
             .clamp(*LIFETIME.start(), *LIFETIME.end()),
     )
-}
-
-/// An error with its causes. The query of the URL may have a secret.
-fn causes(error: reqwest::Error) -> String {
-    format!("{:#}", anyhow::Error::new(error.without_url()))
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {

@@ -3,12 +3,222 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Asks a node to try the directory of a domain.
+use super::Secret;
+use crate::time::Timestamp;
+
+/// Who checks the log-ins of a domain.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Directory {
+    /// An LDAP server, or Active Directory.
+    Ldap(Box<Ldap>),
+    /// An issuer of OpenID Connect.
+    Oidc(Box<Oidc>),
+    /// A web service of one's own.
+    Hook(Box<Hook>),
+}
+
+impl Directory {
+    /// Its kind and its place, for people.
+    #[must_use]
+    pub fn described(&self) -> String {
+        match self {
+            Self::Ldap(it) => format!("LDAP at {}", it.urls.join(", ")),
+            Self::Oidc(it) => format!("OIDC issuer {}", it.issuer),
+            // The query may have a secret.
+            Self::Hook(it) => format!("hook {}", it.url.split('?').next().unwrap_or_default()),
+        }
+    }
+}
+
+/// An LDAP server. A node searches for the user's entry, and binds as that.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct Ldap {
+    /// 1 to 8 servers with the same data, each `ldaps://HOST[:PORT]` or `ldap://HOST[:PORT]`.
+    pub urls: Vec<String>,
+    /// How connections are protected.
+    pub tls: LdapTls,
+    /// The CAs in PEM that the servers' certificates come from; by default those of the system.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ca: Option<String>,
+    /// The account that searches; by default searches are anonymous.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub bind_dn: Option<String>,
+    /// Its password.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub bind_password: Option<Secret>,
+    /// The entry below which the users are.
+    pub base: String,
+    /// Finds a user, with `%u` for the name. The first attribute that is compared with `%u` has the name. Default `(uid=%u)`.
+    pub filter: String,
+    /// An attribute such as `entryUUID` that identifies a person, so that another one of the same name is refused.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub id_attribute: Option<String>,
+    /// The entry below which the groups are; by default `base`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub group_base: Option<String>,
+    /// A filter for the groups whose members may log in; by default all users may.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub login_groups: Option<String>,
+    /// A filter for the groups whose members have each other in their rosters.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub shared_groups: Option<String>,
+    /// How often the leader compares the directory with the users: 1 to 86400 seconds, or 0 for never. Default 300.
+    pub sync_seconds: u32,
+}
+
+impl Default for Ldap {
+    fn default() -> Self {
+        Self {
+            urls: Vec::new(),
+            tls: LdapTls::Verified,
+            ca: None,
+            bind_dn: None,
+            bind_password: None,
+            base: String::new(),
+            filter: "(uid=%u)".to_owned(),
+            id_attribute: None,
+            group_base: None,
+            login_groups: None,
+            shared_groups: None,
+            sync_seconds: 300,
+        }
+    }
+}
+
+impl Ldap {
+    /// The defaults for Active Directory: persons by their log-in names, unless their accounts are disabled.
+    #[must_use]
+    pub fn active_directory() -> Self {
+        Self {
+            filter: "(&(objectCategory=person)(objectClass=user)(sAMAccountName=%u)(!(userAccountControl:1.2.840.113556.1.4.803:=2)))".to_owned(),
+            id_attribute: Some("objectGUID".to_owned()),
+            ..Self::default()
+        }
+    }
+}
+
+/// How connections to an LDAP server are protected.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum LdapTls {
+    /// TLS for `ldaps`, STARTTLS for `ldap`. The certificate must be valid.
+    #[default]
+    Verified,
+    /// The same with any certificate.
+    Unverified,
+    /// No STARTTLS for `ldap`: passwords cross the network as they are.
+    Off,
+}
+
+/// An issuer of OpenID Connect, whose signed tokens (JWT) prove who a user is.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct Oidc {
+    /// Its URL, exactly as in the claim `iss`.
+    pub issuer: String,
+    /// The accepted values of `aud`, at least one.
+    pub audiences: Vec<String>,
+    /// The CAs in PEM that its certificate comes from; by default those of the system.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ca: Option<String>,
+    /// The claim with the user's name, or with its address at the domain. Default `preferred_username`.
+    pub name_claim: String,
+    /// The claim with the name that colleagues see. Default `name`.
+    pub display_claim: String,
+    /// The claim with the user's groups; dots lead into objects. Default `groups`.
+    pub groups_claim: String,
+    /// The groups whose members may log in; by default all users may.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub login_groups: Vec<String>,
+    /// The groups whose members have each other in their rosters, or `*` for all.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub shared_groups: Vec<String>,
+}
+
+impl Default for Oidc {
+    fn default() -> Self {
+        Self {
+            issuer: String::new(),
+            audiences: Vec::new(),
+            ca: None,
+            name_claim: "preferred_username".to_owned(),
+            display_claim: "name".to_owned(),
+            groups_claim: "groups".to_owned(),
+            login_groups: Vec::new(),
+            shared_groups: Vec::new(),
+        }
+    }
+}
+
+/// A web service that gets one POST for each log-in.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Hook {
+    /// Its URL.
+    pub url: String,
+    /// What it gets as the bearer token of each request.
+    pub secret: Secret,
+    /// The CAs in PEM that its certificate comes from; by default those of the system.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ca: Option<String>,
+}
+
+/// A directory as one node sees it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct DirectoryStatus {
+    /// Its kind and its place, for people.
+    pub place: String,
+    /// Why the node's last call to it has failed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub fault: Option<DirectoryFault>,
+    /// When the node, as the leader, has last compared it with the users.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub compared: Option<Timestamp>,
+    /// What that comparison could not do, such as adding members to a full group; at most 10.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub skipped: Vec<String>,
+}
+
+/// What is wrong with a directory or its settings.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct DirectoryFault {
+    /// The field of the settings, such as `ldap.bind_password`.
+    pub field: String,
+    /// What has happened.
+    pub what: String,
+    /// What to do.
+    pub fix: String,
+}
+
+impl std::fmt::Display for DirectoryFault {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{}: {}", self.field, self.what)
+    }
+}
+
+/// Asks a node to try the directory of a domain. Nothing is changed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
-pub struct TryDirectory {}
+pub struct TryDirectory {
+    /// The domain.
+    pub domain: String,
+    /// The settings to try; by default those that the domain has.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub directory: Option<Directory>,
+}
 
 /// What the node has found.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
-pub struct DirectoryReport {}
+pub struct DirectoryReport {
+    /// What works, for people.
+    pub found: Vec<String>,
+    /// What keeps users from logging in.
+    pub faults: Vec<DirectoryFault>,
+    /// What is wrong although users can log in.
+    pub warnings: Vec<DirectoryFault>,
+}

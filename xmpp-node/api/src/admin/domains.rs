@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{RoomSettings, Secret};
+use super::{Directory, DirectoryStatus, RoomSettings, Secret};
 use crate::config::{RelayKind, Transport};
 use crate::time::Timestamp;
 
@@ -20,6 +20,9 @@ pub struct Domain {
     /// The tokens by which clients may log in.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub tokens: Option<Tokens>,
+    /// The directory that checks the log-ins of its users. Then `passwords` concerns only users who are not in it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub directory: Option<Directory>,
     /// The certificate that its clients are shown; by default that of the node.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub certificate: Option<Certificate>,
@@ -41,6 +44,8 @@ pub enum DomainPart {
     Certificate,
     /// [`Domain::relays`].
     Relays,
+    /// [`Domain::directory`].
+    Directory,
 }
 
 /// The JSON Web Tokens that a domain accepts.
@@ -145,6 +150,16 @@ pub struct DomainStatus {
     /// Why the answering node could not get these keys from their URL, the last time that it tried.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub keys_fault: Option<String>,
+    /// Its directory.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub directory: Option<DirectoryStatus>,
+    /// The number of imported users without keys for SCRAM-SHA-256. While there are any, the domain does not offer it.
+    pub lack_sha256: u64,
+    /// The number of those without keys for SCRAM-SHA-1.
+    pub lack_sha1: u64,
+    /// Up to ten of the latter, if the domain has both kinds and so offers only SCRAM-SHA-1.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub without_offer: Vec<String>,
     /// When its own certificate expires; absent if it has none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub certificate_expires: Option<Timestamp>,

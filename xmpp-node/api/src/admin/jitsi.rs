@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{Relay, Secret, Tokens};
+use super::{Directory, Relay, Secret, Tokens};
 use crate::time::Timestamp;
 
 /// An installation of Jitsi Meet. The defaults are those of docker-jitsi-meet.
@@ -149,6 +149,8 @@ pub enum JitsiLogin {
     Anonymous,
     /// As users of the domain.
     Passwords,
+    /// As users of a directory.
+    Directory(Directory),
     /// By tokens.
     Tokens {
         /// The tokens that are accepted.

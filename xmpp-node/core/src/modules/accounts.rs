@@ -33,7 +33,7 @@ pub struct Account {
 /// Who has disabled a user.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum DisabledBy {
-    /// The user has left the directory. It is enabled when it is admitted again.
+    /// The user has left the directory. It is enabled when it is admitted again, or gets a password.
     Directory,
     /// Only an administrator can enable it.
     Administrator,
@@ -140,7 +140,10 @@ impl Module for Accounts {
     fn on(cx: &mut Effects<'_>, event: Event<'_>) {
         if let Event::PasswordChanged(user) = event {
             set_lacking(cx, user, None);
-            cx.change_user(THIS, user, |it| it.subject = None);
+            cx.change_user(THIS, user, |it| {
+                it.subject = None;
+                it.disabled.take_if(|by| *by == DisabledBy::Directory);
+            });
         }
     }
 

@@ -2,6 +2,7 @@
 //!
 //! Length: the harness that all tests of the router share.
 
+mod accounts;
 mod any_domain;
 mod archive;
 mod bridges;
@@ -22,6 +23,7 @@ mod rooms;
 mod routing;
 mod second_domain;
 mod sessions;
+mod shared_roster;
 mod simulation;
 mod snapshots;
 mod traffic;

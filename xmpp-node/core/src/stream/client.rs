@@ -7,11 +7,14 @@
 //! | `AwaitAuth` | `<auth/>` for SCRAM | `AwaitCredentials` | look the user up |
 //! | `AwaitCredentials` | credentials | `Challenged` | write `<challenge/>` |
 //! | `AwaitAuth` | `<auth/>` for PLAIN | `CheckingPassword` | check the password |
+//! | `AwaitAuth` | `<auth/>` for OAUTHBEARER | `CheckingBearer` | check the token |
+//! | `CheckingBearer` | the token is refused | `BearerRefused` | write the error as a `<challenge/>` |
+//! | `BearerRefused` | `<response/>` | `AwaitAuth` | write `<failure/>` |
 //! | `AwaitAuth` | `<auth/>` for EXTERNAL | `CheckingCertificate` | look the user up |
 //! | `AwaitAuth` | `<auth/>` for ANONYMOUS | `AwaitRestart` | write `<success/>`, restart |
 //! | `AwaitAuth` | the same where a token is needed | `CheckingToken` | check the token, and go on like that or fail |
-//! | `Challenged`, `CheckingPassword`, `CheckingCertificate` | the client proved to be the user | `AwaitRestart` | write `<success/>`, restart |
-//! | `Challenged`, `CheckingPassword`, `CheckingCertificate` | the client did not | `AwaitAuth` | write `<failure/>` |
+//! | `Challenged`, `CheckingPassword`, `CheckingBearer`, `CheckingCertificate` | the client proved to be the user | `AwaitRestart` | write `<success/>`, restart |
+//! | `Challenged`, `CheckingPassword`, `CheckingCertificate` | the client did not, or the user is disabled | `AwaitAuth` | write `<failure/>` |
 //! | `AwaitRestart` | header | `AwaitBind` | write header and features |
 //! | `AwaitBind` | `<bind/>`, `<resume/>` | `Binding` | bind, resume |
 //! | `Binding` | bound | `Established` | write the result, or `<resumed/>` |
@@ -29,6 +32,7 @@
 //!
 //! The mechanisms are those of [`crate::scram`]. EXTERNAL is offered to clients whose certificate
 //! contains the address of a user (XEP-0178), and PLAIN and ANONYMOUS only if the configuration allows them.
+//! A domain with a directory offers PLAIN in place of SCRAM, and OAUTHBEARER if that checks tokens.
 //!
 //! A client that logs in by ANONYMOUS gets a name that nobody can guess. The user of this name
 //! begins with its session. If the client resumes an earlier session instead, it gets its former
@@ -43,11 +47,13 @@
 //! Length: the states, and one arm for each transition.
 
 mod anonymous;
+mod bearer;
 mod entropy;
 mod established;
 mod features;
 pub(super) mod header;
 mod negotiation;
+mod plain;
 mod polled;
 mod sasl;
 
@@ -56,12 +62,12 @@ use self::entropy::Entropy;
 use self::established::Established;
 use self::negotiation::Requested;
 pub(super) use self::negotiation::bound as bind_result;
-use super::{Action, Host, Input, Server};
+use super::{Action, Directory, Host, Input, Login, Server};
 use crate::error::{StreamCondition, StreamError};
 use crate::framer::{Frame, StreamHeader};
 use crate::jid::Jid;
 use crate::ns;
-use crate::scram::{Channel, Exchange};
+use crate::scram::{Channel, Hash};
 
 /// After this many failed attempts to authenticate, the stream ends (RFC 6120, 6.4.4).
 const MAX_FAILURES: u32 = 5;
@@ -91,6 +97,14 @@ enum State {
     CheckingPassword {
         user: String,
     },
+    /// The caller checks a bearer token. `user` is empty if the client has named none.
+    CheckingBearer {
+        user: String,
+    },
+    /// The client was sent the error, and must answer it before it gets the failure with this text (RFC 7628, 3.2.3).
+    BearerRefused {
+        text: String,
+    },
     /// The client's certificate contains the address of this user. The caller looks up whether the
     /// user exists.
     CheckingCertificate {
@@ -98,11 +112,7 @@ enum State {
     },
     /// The caller checks the token of the client.
     CheckingToken,
-    Challenged {
-        user: String,
-        generation: Option<u32>,
-        exchange: Box<Exchange>,
-    },
+    Challenged(Box<sasl::Challenged>),
     AwaitRestart {
         user: User,
     },
@@ -140,6 +150,8 @@ pub struct ClientStream {
     /// Whether `server.domain` is the first domain, in which localparts name users.
     is_first_domain: bool,
     passwords: bool,
+    lacks: Option<Hash>,
+    directory: Directory,
     /// The client polls by HTTP.
     is_polled: bool,
     /// The addresses in the client's certificate, which the caller has verified.
@@ -168,6 +180,8 @@ impl ClientStream {
             certified: certified.to_vec(),
             is_first_domain: true,
             passwords: true,
+            lacks: None,
+            directory: Directory::Off,
             is_polled: false,
             server,
             entropy: Entropy { entropy, drawn: 0 },
@@ -186,7 +200,8 @@ impl ClientStream {
     pub fn set_host(&mut self, host: Host) {
         if matches!(self.state, State::AwaitHeader) {
             self.is_first_domain &= host.domain == self.server.domain;
-            self.passwords = host.passwords;
+            (self.passwords, self.lacks, self.directory) =
+                (host.passwords, host.lacks, host.directory);
             (
                 self.server.domain,
                 self.server.anonymous,
@@ -267,7 +282,24 @@ impl ClientStream {
                 self.first_response(mechanism, &element, out)
             }
             (State::AwaitCredentials(begun), Input::Credentials(found)) => {
-                self.challenge(*begun, &found, out)
+                self.challenge(*begun, &found, false, out)
+            }
+            (State::AwaitCredentials(begun), Input::Disabled(found)) => {
+                self.challenge(*begun, &found, true, out)
+            }
+            (State::CheckingCertificate { user }, Input::Disabled(_)) => self.disabled(&user, out),
+            (State::CheckingPassword { user }, Input::LoginChecked(login)) => {
+                self.login_checked(sasl::Offer::Plain, user, login, out)
+            }
+            (State::CheckingBearer { user }, Input::LoginChecked(Login::Refused(text))) => {
+                self.attempt_ended(sasl::Offer::Bearer, &user, false, out);
+                Ok(self.refuse_bearer(text, out))
+            }
+            (State::CheckingBearer { user }, Input::LoginChecked(login)) => {
+                self.login_checked(sasl::Offer::Bearer, user, login, out)
+            }
+            (State::BearerRefused { text }, Input::Frame(Frame::Element(element))) => {
+                self.bearer_failed(&text, &element, out)
             }
             (State::CheckingPassword { user }, Input::PasswordChecked(generation)) => {
                 self.end_authentication(sasl::Offer::Plain, user, generation, "", out)
@@ -278,14 +310,9 @@ impl ClientStream {
             (State::CheckingCertificate { user }, Input::Credentials(found)) => {
                 self.end_authentication(sasl::Offer::External, user, found.generation, "", out)
             }
-            (
-                State::Challenged {
-                    user,
-                    generation,
-                    exchange,
-                },
-                Input::Frame(Frame::Element(element)),
-            ) => self.response(user, generation, *exchange, &element, out),
+            (State::Challenged(challenged), Input::Frame(Frame::Element(element))) => {
+                self.response(*challenged, &element, out)
+            }
             (State::AwaitRestart { user }, Input::Frame(Frame::Open(header))) => {
                 self.restart(user, &header, out)
             }
@@ -349,7 +376,9 @@ impl ClientStream {
                 state,
                 Input::Verified(_)
                 | Input::Credentials(_)
+                | Input::Disabled(_)
                 | Input::PasswordChecked(_)
+                | Input::LoginChecked(_)
                 | Input::TokenChecked(_)
                 | Input::Bound { .. }
                 | Input::Enabled { .. }
@@ -431,6 +460,8 @@ impl ClientStream {
     }
 }
 
+#[cfg(test)]
+mod directory_tests;
 #[cfg(test)]
 mod sasl_tests;
 #[cfg(test)]

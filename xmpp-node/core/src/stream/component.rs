@@ -217,7 +217,9 @@ impl ComponentStream {
                 state,
                 Input::Verified(_)
                 | Input::Credentials(_)
+                | Input::Disabled(_)
                 | Input::PasswordChecked(_)
+                | Input::LoginChecked(_)
                 | Input::TokenChecked(_)
                 | Input::Bound { .. }
                 | Input::Enabled { .. }

@@ -1,14 +1,30 @@
-//! The request `try_directory`.
+//! The request `try_directory`. Any member fulfils it, for itself.
 
-use xmpp_node_api::admin::{AdminError, DirectoryReport, TryDirectory};
+use xmpp_node_api::admin::{AdminError, DirectoryReport, ErrorCode, TryDirectory};
 
+use crate::directory::Directory;
 use crate::node::Node;
 
 impl Node {
     pub(super) async fn try_directory(
         &self,
-        _: TryDirectory,
+        TryDirectory { domain, directory }: TryDirectory,
     ) -> Result<DirectoryReport, AdminError> {
-        Ok(DirectoryReport {})
+        if let Some(settings) = directory {
+            let directory = Directory::new(&domain, &settings)
+                .map_err(|fault| AdminError::new(ErrorCode::Invalid, fault.to_string()))?;
+            return Ok(directory.try_out().await);
+        }
+        let served = self
+            .served(&domain)
+            .ok_or_else(|| self.unknown_domain(&domain))?;
+        let directory = served.directory.as_ref().ok_or_else(|| {
+            AdminError::new(
+                ErrorCode::Conflict,
+                format!("domain: {domain} has no directory"),
+            )
+            .with_fix("`xmpp domain set --help` lists the options for one")
+        })?;
+        Ok(directory.try_out_in_use().await)
     }
 }

@@ -59,11 +59,12 @@ impl Node {
                 DomainPart::Tokens => new.tokens.clone_from(&old.tokens),
                 DomainPart::Certificate => new.certificate.clone_from(&old.certificate),
                 DomainPart::Relays => new.relays.clone_from(&old.relays),
+                DomainPart::Directory => new.directory.clone_from(&old.directory),
             }
         }
-        if !new.passwords && !new.anonymous && new.tokens.is_none() {
+        if !new.passwords && !new.anonymous && new.tokens.is_none() && new.directory.is_none() {
             return Err(invalid(
-                "passwords: nobody could log in: allow passwords, anonymous users or tokens"
+                "passwords: nobody could log in: allow passwords, anonymous users, tokens or a directory"
                     .to_owned(),
             ));
         }

@@ -152,7 +152,11 @@ impl Node {
         // Its users may be there for chat.
         let loses_passwords = |name: &String| {
             Some(name) == site.guests.as_ref()
-                || *name == site.domain && wanted.login != JitsiLogin::Passwords
+                || *name == site.domain
+                    && !matches!(
+                        wanted.login,
+                        JitsiLogin::Passwords | JitsiLogin::Directory(_)
+                    )
         };
         let is_new = |name: &String| old.is_none_or(|it| !Names::of(it).users.contains(name));
         if let Some(name) = names
@@ -294,13 +298,19 @@ fn domains(wanted: &Jitsi, site: &Site) -> Vec<Domain> {
             _ if name != site.domain => (true, false, None),
             JitsiLogin::Anonymous => (false, true, None),
             JitsiLogin::Passwords => (true, false, None),
+            JitsiLogin::Directory(_) => (false, false, None),
             JitsiLogin::Tokens {
                 tokens,
                 allow_empty,
             } => (false, *allow_empty, Some(tokens.clone())),
         };
+        let directory = match &wanted.login {
+            JitsiLogin::Directory(it) if name == site.domain => Some(it.clone()),
+            _ => None,
+        };
         Domain {
-            resources: passwords.then_some(RESOURCES),
+            resources: (passwords || directory.is_some()).then_some(RESOURCES),
+            directory,
             relays: wanted.relays.clone(),
             certificate: None,
             name,

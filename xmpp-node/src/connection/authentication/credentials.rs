@@ -11,9 +11,10 @@ use ring::hmac;
 use secrecy::ExposeSecret as _;
 use tokio::time::Instant;
 use tracing::info;
+use xmpp_core::modules::accounts::{self, Account};
 use xmpp_core::modules::jitsi;
 use xmpp_core::scram::Credentials;
-use xmpp_core::stream::FoundUser;
+use xmpp_core::stream::{FoundUser, Input};
 use xmpp_node_api::status::ClientRefusalCause;
 use xmpp_node_api::time::Timestamp;
 
@@ -21,51 +22,92 @@ use crate::admission::Source;
 use crate::connection::StreamContext;
 use crate::metrics::Outcome;
 
-/// The credentials of a user.
+/// What is known of a user that may not exist.
+pub(super) struct Found {
+    /// Its own credentials, if it has a password.
+    pub(super) own: Option<Credentials>,
+    pub(super) decoy: Credentials,
+    /// `None` if there is no such user.
+    pub(super) generation: Option<u32>,
+    pub(super) account: Account,
+}
+
+impl Found {
+    /// The answer for SCRAM and EXTERNAL.
+    pub(super) fn into_input(self) -> Input {
+        let found = Box::new(FoundUser {
+            credentials: match self.own {
+                Some(own) => own.completed(self.decoy),
+                None => self.decoy,
+            },
+            generation: self.generation,
+        });
+        match self.account.disabled {
+            Some(_) => Input::Disabled(found),
+            None => Input::Credentials(found),
+        }
+    }
+}
+
+/// Whether an address may try to log in as a user now.
 ///
 /// # Errors
 /// How long to wait, after too many failures.
-pub(super) fn find(
-    context: &StreamContext,
-    source: Source,
-    user: &str,
-) -> Result<FoundUser, Duration> {
-    let address = address(context, user);
+pub(super) fn allowed(context: &StreamContext, source: Source, user: &str) -> Result<(), Duration> {
     let throttle = context
         .throttle
         .lock()
         .unwrap_or_else(PoisonError::into_inner);
-    let allowed = throttle.check(source, &address, Instant::now());
+    let allowed = throttle.check(source, &address(context, user), Instant::now());
     drop(throttle);
-    allowed.inspect_err(|_| context.metrics.handshake(Outcome::Throttled))?;
+    allowed.inspect_err(|_| context.metrics.handshake(Outcome::Throttled))
+}
+
+/// The credentials of a user.
+///
+/// # Errors
+/// See [`allowed`].
+pub(super) fn find(context: &StreamContext, source: Source, user: &str) -> Result<Found, Duration> {
+    allowed(context, source, user)?;
+    let address = address(context, user);
+    let (sealed, account) = {
+        let router = context.applied.router();
+        let found = router.user(user).filter(|it| !it.is_temporary());
+        (
+            found.map(|it| it.credentials.clone()),
+            accounts::account(&router, &address).cloned(),
+        )
+    };
+    let own = sealed.as_ref().and_then(|sealed| {
+        let opened = context
+            .sealing
+            .load()
+            .as_ref()?
+            .open(&address, &sealed.sealed)
+            .ok()?;
+        Credentials::decode(opened.expose_secret())
+    });
+    // A user with empty credentials has no password, but may have a certificate.
+    let sealed = sealed.filter(|it| own.is_some() || it.sealed.is_empty());
+    Ok(Found {
+        own,
+        decoy: Credentials::decoy(
+            derived(context, "salts of users who do not exist").as_ref(),
+            user,
+        ),
+        generation: sealed.map(|it| it.generation),
+        account: account.unwrap_or_default(),
+    })
+}
+
+/// A secret that all nodes have. Clients see what is made of it, so it is not the sealing key itself.
+pub(super) fn derived(context: &StreamContext, purpose: &str) -> hmac::Tag {
     let key = context.sealing.load();
     let secret = key.as_ref().map_or(&[][..], |key| key.expose());
-    // Clients see the salts that are derived from this, so it is not the sealing key itself.
-    let secret = hmac::sign(
+    hmac::sign(
         &hmac::Key::new(hmac::HMAC_SHA256, secret),
-        b"salts of users who do not exist",
-    );
-    let decoy = Credentials::decoy(secret.as_ref(), user);
-    let sealed = context
-        .applied
-        .router()
-        .user(user)
-        .map(|found| found.credentials.clone());
-    let known = sealed.and_then(|sealed| {
-        let opened = key.as_ref()?.open(&address, &sealed.sealed).ok()?;
-        let credentials = Credentials::decode(opened.expose_secret())?;
-        Some((credentials, sealed.generation))
-    });
-    Ok(match known {
-        Some((credentials, generation)) => FoundUser {
-            credentials,
-            generation: Some(generation),
-        },
-        None => FoundUser {
-            credentials: decoy,
-            generation: None,
-        },
-    })
+        purpose.as_bytes(),
+    )
 }
 
 /// Counts an attempt.
@@ -91,7 +133,10 @@ pub(super) fn count_attempt(
             throttle.proved(source, &address, now);
             Outcome::Proved
         } else {
-            throttle.failed(source, &address, now);
+            // A token cannot be guessed. One without a name must not delay the other clients at its address.
+            if !address.starts_with('@') {
+                throttle.failed(source, &address, now);
+            }
             Outcome::Failed
         }
     });

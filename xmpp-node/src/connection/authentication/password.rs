@@ -1,14 +1,70 @@
-//! Checks a password that a client sent as it is (PLAIN). This costs a PBKDF2, so it is a job for [`crate::workers`].
+//! Checks a password that a client sent as it is (PLAIN), or a bearer token: against the user's own credentials, which costs a PBKDF2 and
+//! so is a job for [`crate::workers`], and at the directory of the domain.
 
+use std::sync::Arc;
+
+use tokio::time::Instant;
 use xmpp_core::scram::Password;
-use xmpp_core::stream::FoundUser;
+use xmpp_core::stream::Login;
 
+use super::credentials::{Found, count_attempt};
+use super::{Done, Pending, QUEUED};
+use crate::connection::Connection;
 use crate::passwords::prepared;
 
-/// The generation of the credentials, if this is the password for them.
-pub(super) fn compare(found: &FoundUser, password: &Password) -> Option<u32> {
+impl Connection {
+    /// The client's time to authenticate stands still meanwhile.
+    pub(super) fn check_password(&mut self, user: String, found: Found, password: Password) {
+        let (requester, now) = (self.requester.clone(), Instant::now());
+        let left = self.negotiate_by.saturating_duration_since(now);
+        self.negotiate_by = now + QUEUED;
+        let (context, host, source) = (
+            Arc::clone(&self.context),
+            Arc::clone(&self.host),
+            self.source,
+        );
+        self.pending = Pending::new(async move {
+            let local = user.split('@').next().unwrap_or_default().to_owned();
+            let is_local = host.directory.is_none()
+                || host.settings.passwords && found.account.subject.is_none();
+            let is_guess = is_local && found.own.is_some();
+            let (own, password) = if host.settings.passwords {
+                let local = local.clone();
+                requester
+                    .run(move || (Some(compare(local, &found, &password)), password))
+                    .await
+            } else {
+                (None, password)
+            };
+            let login = match (own.filter(|_| is_local), &host.directory) {
+                (None | Some(Login::Refused(_)), Some(directory)) => {
+                    directory
+                        .log_in(&context, &requester, &local, password)
+                        .await
+                }
+                (own, _) => own.unwrap_or(Login::Refused(String::new())),
+            };
+            if login == Login::Unavailable && is_guess {
+                // Otherwise an outage would allow any number of guesses at the password of a local user.
+                let _ = count_attempt(&context, source, &user, "PLAIN", false);
+            }
+            Done::Compared { login, left }
+        });
+    }
+}
+
+fn compare(local: String, found: &Found, password: &Password) -> Login {
     // There are keys for a user that does not exist, too, so the comparison takes as long.
     let prepared = prepared(password.expose()).unwrap_or_default();
-    let right = found.credentials.matches(&prepared) && !prepared.is_empty();
-    found.generation.filter(|_| right)
+    let right = found
+        .own
+        .as_ref()
+        .unwrap_or(&found.decoy)
+        .matches(&prepared)
+        && !prepared.is_empty();
+    match found.generation.filter(|_| right) {
+        Some(_) if found.account.disabled.is_some() => Login::Disabled,
+        Some(generation) => Login::Proved { local, generation },
+        None => Login::Refused(String::new()),
+    }
 }

@@ -1,5 +1,8 @@
 //! Checks of domains, room services and the settings of Jitsi.
 
+mod directory;
+
+pub(super) use self::directory::directory;
 use super::{MAX_ROOM_LISTS, room_fault, secret_fault, user_fault};
 use crate::admin::{
     Domain, Jitsi, JitsiLogin, JitsiProgram, Relay, RelayLogin, RoomService, TokenKeys, Tokens,
@@ -60,14 +63,18 @@ pub(super) fn name(field: &str, name: &str) -> Result<(), Fault> {
     )
 }
 
-/// `keeps_tokens` says that the domain may have tokens which the request does not show.
-pub(super) fn domain(domain: &Domain, keeps_tokens: bool) -> Result<(), Fault> {
+/// `keeps_login` says that the domain may have tokens or a directory which the request does not show.
+pub(super) fn domain(domain: &Domain, keeps_login: bool) -> Result<(), Fault> {
     name("name", &domain.name)?;
-    let has_login = domain.passwords || domain.anonymous || domain.tokens.is_some() || keeps_tokens;
+    let has_login = domain.passwords
+        || domain.anonymous
+        || domain.tokens.is_some()
+        || domain.directory.is_some()
+        || keeps_login;
     require(
         has_login,
         "passwords",
-        "nobody could log in: allow passwords, anonymous users or tokens",
+        "nobody could log in: allow passwords, anonymous users, tokens or a directory",
     )?;
     require(
         domain.resources.is_none_or(|it| (1..=1000).contains(&it)),
@@ -78,6 +85,10 @@ pub(super) fn domain(domain: &Domain, keeps_tokens: bool) -> Result<(), Fault> {
         .tokens
         .iter()
         .try_for_each(|it| tokens("tokens", it))?;
+    domain
+        .directory
+        .iter()
+        .try_for_each(|it| directory("directory", it))?;
     relays(&domain.relays)
 }
 
@@ -291,6 +302,9 @@ pub(super) fn jitsi(jitsi: &Jitsi) -> Result<(), Fault> {
     )?;
     if let JitsiLogin::Tokens { tokens: rules, .. } = &jitsi.login {
         tokens("login.tokens", rules)?;
+    }
+    if let JitsiLogin::Directory(it) = &jitsi.login {
+        directory("login.directory", it)?;
     }
     relays(&jitsi.relays)
 }

@@ -4,7 +4,8 @@ use super::rooms::{Place, full, session};
 use super::*;
 use crate::module::Module;
 use crate::modules::contact_addresses::{self, Addresses};
-use crate::modules::{archive, password, push};
+use crate::modules::{archive, password, push, transfer};
+use crate::stanza::{Kind, RoutedStanza};
 
 const ANN: &str = "ann@example.test";
 const LAST: &str = "<query xmlns='jabber:iq:last'/>";
@@ -61,6 +62,7 @@ fn used() -> Place {
     );
     place.enter("ann");
     upload::use_upload(&mut place);
+    use_moving_in(&mut place);
     place.forget();
     place
 }
@@ -90,6 +92,31 @@ fn use_chat(place: &mut Place) {
         &query,
     ] {
         place.ask("ann", "set", ANN, payload);
+    }
+}
+
+/// Ann belongs to a directory, shares a group with Bob, and has an imported message. Another user and a room are imported.
+fn use_moving_in(place: &mut Place) {
+    let (jid, tag) = (
+        accounts::jid,
+        "<message from='bob@example.test' to='ann@example.test'>",
+    );
+    let stanza = RoutedStanza::restored(
+        Kind::Message,
+        tag.len() as u32,
+        format!("{tag}<body>b</body></message>").into_bytes(),
+    );
+    let messages = vec![transfer::Message::new("old".to_owned(), 1, &stanza)];
+    let room = Jid::parse(&format!("old@{}", rooms::ROOMS)).expect("a JID");
+    for command in [
+        accounts::admit("ann", None, "s"),
+        accounts::import("eve", Some(crate::scram::Hash::Sha256)),
+        shared_roster::set("ann", &["sales"]),
+        shared_roster::set("bob", &["sales"]),
+        transfer::Command::Archive(jid("ann"), transfer::Progress::default(), messages).into(),
+        transfer::Command::Add(room, transfer::Part::Room(Box::default())).into(),
+    ] {
+        place.harness.propose(1, &command);
     }
 }
 

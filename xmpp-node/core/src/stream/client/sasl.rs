@@ -1,9 +1,8 @@
 //! Authentication (RFC 6120, 6): the SASL elements that carry the messages of SCRAM, PLAIN,
-//! EXTERNAL and ANONYMOUS.
+//! OAUTHBEARER, EXTERNAL and ANONYMOUS.
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use zeroize::Zeroizing;
 
 use super::{ClientStream, MAX_FAILURES, State, User};
 use crate::error::{StreamCondition, StreamError};
@@ -11,8 +10,8 @@ use crate::framer::Element;
 use crate::jid::Jid;
 use crate::ns;
 use crate::router::Level;
-use crate::scram::{ClientFirst, Exchange, Mechanism, Password, ScramError};
-use crate::stream::{Action, Anonymous, FoundUser};
+use crate::scram::{ClientFirst, Exchange, Mechanism, ScramError};
+use crate::stream::{Action, Anonymous, Directory, FoundUser};
 use crate::xml::{Xml, element};
 
 /// A mechanism that may be offered.
@@ -24,6 +23,8 @@ pub(super) enum Offer {
     Scram(Mechanism),
     /// The password itself (RFC 4616).
     Plain,
+    /// A bearer token (RFC 7628).
+    Bearer,
     /// Nothing (RFC 4505).
     Anonymous,
 }
@@ -34,6 +35,7 @@ impl Offer {
             Self::External => "EXTERNAL",
             Self::Scram(mechanism) => mechanism.name(),
             Self::Plain => "PLAIN",
+            Self::Bearer => "OAUTHBEARER",
             Self::Anonymous => "ANONYMOUS",
         }
     }
@@ -47,18 +49,32 @@ pub(super) struct Begun {
     user: String,
 }
 
+/// An exchange of SCRAM that waits for the proof of the client.
+#[derive(Debug)]
+pub(super) struct Challenged {
+    user: String,
+    generation: Option<u32>,
+    is_disabled: bool,
+    exchange: Exchange,
+}
+
 impl ClientStream {
     /// The mechanisms that this client may use, best first.
     pub(super) fn offers(&self) -> Vec<Offer> {
+        let has_directory = self.directory != Directory::Off;
         let scram = Mechanism::ALL.into_iter();
+        let scram = scram.filter(|it| !has_directory && Some(it.hash) != self.lacks);
         let scram = scram.filter(|mechanism| self.channel.can_be_bound() || !mechanism.plus);
         let external = self.certified().next().map(|_| Offer::External);
-        let plain = self.server.plain.then_some(Offer::Plain);
+        let plain = has_directory || self.server.plain && self.passwords;
+        let bearer = matches!(self.directory, Directory::Tokens { .. });
         let anonymous =
             self.server.anonymous != Anonymous::Off && self.server.level >= Level::ANONYMOUS;
         let offers = external.into_iter().chain(scram.map(Offer::Scram));
-        let offers = offers.chain(plain).filter(|_| self.passwords);
         offers
+            .filter(|_| self.passwords)
+            .chain(bearer.then_some(Offer::Bearer))
+            .chain(plain.then_some(Offer::Plain))
             .chain(anonymous.then_some(Offer::Anonymous))
             .collect()
     }
@@ -137,6 +153,7 @@ impl ClientStream {
         match mechanism {
             Offer::Scram(mechanism) => self.scram(mechanism, &bytes, out),
             Offer::Plain => self.plain(bytes, out),
+            Offer::Bearer => self.bearer(bytes, out),
             Offer::External => self.external(&bytes, out),
             Offer::Anonymous => Ok(self.anonymous(out)),
         }
@@ -147,7 +164,7 @@ impl ClientStream {
     /// # Errors
     /// The condition of the failure: the name is not valid, or the client wants to act as another
     /// user.
-    fn user(&self, name: &str, authzid: Option<&str>) -> Result<String, &'static str> {
+    pub(super) fn user(&self, name: &str, authzid: Option<&str>) -> Result<String, &'static str> {
         let user = Jid::localpart(name).map_err(|_| "not-authorized")?;
         // A client may only act as itself (RFC 6120, 6.3.8).
         let own = format!("{user}@{}", self.server.domain);
@@ -156,25 +173,6 @@ impl ClientStream {
         match authzid.is_none_or(itself) {
             true => Ok(user.into_owned()),
             false => Err("invalid-authzid"),
-        }
-    }
-
-    /// Handles the message of PLAIN.
-    fn plain(&mut self, message: Vec<u8>, out: &mut Vec<Action>) -> Result<State, StreamError> {
-        let Some((authzid, name, password)) = plain(message) else {
-            return self.failure("malformed-request", out);
-        };
-        let authzid = Some(authzid.as_str()).filter(|authzid| !authzid.is_empty());
-        match self.user(&name, authzid) {
-            Ok(user) => {
-                let tried = self.name(&user);
-                out.push(Action::CheckPassword {
-                    user: tried,
-                    password,
-                });
-                Ok(State::CheckingPassword { user })
-            }
-            Err(condition) => self.failure(condition, out),
         }
     }
 
@@ -227,6 +225,7 @@ impl ClientStream {
         &mut self,
         begun: Begun,
         found: &FoundUser,
+        is_disabled: bool,
         out: &mut Vec<Action>,
     ) -> Result<State, StreamError> {
         let nonce = self.entropy.draw();
@@ -249,19 +248,23 @@ impl ClientStream {
             Err(_) => return self.failure("not-authorized", out),
         };
         out.push(Action::Write(message("challenge", &challenge)));
-        Ok(State::Challenged {
+        Ok(State::Challenged(Box::new(Challenged {
             user: begun.user,
             generation: found.generation,
-            exchange: Box::new(exchange),
-        })
+            is_disabled,
+            exchange,
+        })))
     }
 
     /// Handles the `<response/>` to the challenge.
     pub(super) fn response(
         &mut self,
-        user: String,
-        generation: Option<u32>,
-        exchange: Exchange,
+        Challenged {
+            user,
+            generation,
+            is_disabled,
+            exchange,
+        }: Challenged,
         element: &Element,
         out: &mut Vec<Action>,
     ) -> Result<State, StreamError> {
@@ -273,6 +276,7 @@ impl ClientStream {
         };
         let offer = Offer::Scram(exchange.mechanism());
         match exchange.finish(&bytes) {
+            Ok(_) if is_disabled => self.disabled(&user, out),
             Ok(proof) => self.end_authentication(offer, user, generation, &proof, out),
             Err(ScramError::Malformed) => self.failure("malformed-request", out),
             Err(ScramError::Binding | ScramError::UnknownBinding | ScramError::NotAuthorized) => {
@@ -291,11 +295,7 @@ impl ClientStream {
         proof: &str,
         out: &mut Vec<Action>,
     ) -> Result<State, StreamError> {
-        out.push(Action::AuthenticationEnded {
-            user: self.name(&user),
-            mechanism: offer.name(),
-            succeeded: generation.is_some(),
-        });
+        self.attempt_ended(offer, &user, generation.is_some(), out);
         let Some(generation) = generation else {
             return self.failure("not-authorized", out);
         };
@@ -309,8 +309,34 @@ impl ClientStream {
         Ok(State::AwaitRestart { user })
     }
 
+    pub(super) fn attempt_ended(
+        &self,
+        offer: Offer,
+        user: &str,
+        succeeded: bool,
+        out: &mut Vec<Action>,
+    ) {
+        out.push(Action::AuthenticationEnded {
+            user: self.name(user),
+            mechanism: offer.name(),
+            succeeded,
+        });
+    }
+
+    /// Refuses a client that has proved to be a disabled user (RFC 6120, 6.5.2).
+    pub(super) fn disabled(
+        &mut self,
+        user: &str,
+        out: &mut Vec<Action>,
+    ) -> Result<State, StreamError> {
+        out.push(Action::RefusedDisabled {
+            user: self.name(user),
+        });
+        self.failure("account-disabled", out)
+    }
+
     /// Reports a failure. The client may try again, a few times.
-    fn failure(
+    pub(super) fn failure(
         &mut self,
         condition: &'static str,
         out: &mut Vec<Action>,
@@ -348,22 +374,8 @@ impl ClientStream {
     }
 }
 
-/// The most bytes of a PLAIN message: three parts of at most 1023 bytes, and some more.
-const MAX_PLAIN: usize = 4096;
-
-/// Splits a PLAIN message into the address to act as, the name, and the password (RFC 4616, 2).
-fn plain(message: Vec<u8>) -> Option<(String, String, Password)> {
-    let message = Zeroizing::new(message);
-    let text = str::from_utf8(&message).ok()?;
-    let (authzid, rest) = text.split_once('\0')?;
-    let (name, password) = rest.split_once('\0')?;
-    let well = text.len() <= MAX_PLAIN && !password.is_empty() && !password.contains('\0');
-    let password = Password::new(password.to_owned());
-    well.then(|| (authzid.to_owned(), name.to_owned(), password))
-}
-
 /// The text of a `<response/>`; `None` for `<abort/>`.
-fn response(element: &Element) -> Result<Option<String>, StreamError> {
+pub(super) fn response(element: &Element) -> Result<Option<String>, StreamError> {
     match element.name() {
         _ if element.ns() != ns::SASL => Err(StreamError::new(StreamCondition::NotAuthorized)),
         "response" => Ok(Some(element.text().into_owned())),

@@ -6,9 +6,9 @@ use base64::prelude::BASE64_STANDARD;
 use super::tests::{HEADER, Run};
 use crate::ns;
 use crate::router::SessionId;
-use crate::stream::{Anonymous, Host, Input, TokenRefusal};
+use crate::stream::{Anonymous, Directory, Host, Input, TokenRefusal};
 
-fn auth(mechanism: &str, message: &str) -> String {
+pub(super) fn auth(mechanism: &str, message: &str) -> String {
     let text = match message {
         "=" => "=".to_owned(),
         message => BASE64_STANDARD.encode(message),
@@ -202,6 +202,8 @@ fn each_domain_offers_its_own_mechanisms_and_names_its_users_by_their_jids() {
             domain: "other.test".to_owned(),
             passwords,
             anonymous,
+            lacks: None,
+            directory: Directory::Off,
             capabilities: String::new(),
         });
         let features = run.send(&HEADER.replace("example.test", "other.test"));

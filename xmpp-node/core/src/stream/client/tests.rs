@@ -15,7 +15,7 @@ const DOMAIN: &str = "example.test";
 pub(super) const HEADER: &str = "<stream:stream xmlns='jabber:client' xmlns:stream='http://etherx.jabber.org/streams' to='example.test' version='1.0'>";
 const CHANNEL: &[u8] = b"exported";
 
-/// One stream under test, with the users `juliet` (generation 3) and nobody else.
+/// One stream under test, with the users `juliet` (generation 3) and `tybalt`, who is disabled.
 pub(super) struct Run {
     framer: Framer,
     machine: ClientStream,
@@ -110,7 +110,7 @@ impl Run {
                 Action::Write(text) => out += &text,
                 Action::Restart => self.framer.reset(),
                 Action::Lookup { user } => {
-                    let known = user == "juliet";
+                    let known = user == "juliet" || user == "tybalt";
                     let found = FoundUser {
                         credentials: match known {
                             true => {
@@ -120,7 +120,18 @@ impl Run {
                         },
                         generation: known.then_some(3),
                     };
-                    out += &self.input(Input::Credentials(Box::new(found)));
+                    out += &self.input(match user.as_str() {
+                        "tybalt" => Input::Disabled(Box::new(found)),
+                        _ => Input::Credentials(Box::new(found)),
+                    });
+                }
+                Action::CheckPassword { user, password }
+                    if self.machine.directory != Directory::Off =>
+                {
+                    out += &format!("[password of {user}: {} bytes]", password.expose().len());
+                }
+                Action::CheckBearer { user, token } => {
+                    out += &format!("[token of '{user}': {}]", token.expose())
                 }
                 Action::CheckPassword { user, password } => {
                     let right = user == "juliet" && password.expose() == "secret";

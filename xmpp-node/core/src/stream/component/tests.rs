@@ -139,6 +139,8 @@ fn shown(action: &Action) -> String {
         | Action::BindTemporary { .. }
         | Action::Admitted
         | Action::CheckToken
+        | Action::CheckBearer { .. }
+        | Action::RefusedDisabled { .. }
         | Action::Enable { .. }
         | Action::SetActive(_) => format!("= not for a component: {action:?}"),
         Action::PingAnswered(number) => format!("= ping {number} answered"),

@@ -1,0 +1,225 @@
+//! Checks of a directory's settings. The node checks the syntax of filters, and the certificates.
+
+use std::net::IpAddr;
+
+use super::{MAX_ROOM_LISTS, require, secret_fault, without};
+use crate::admin::{Directory, Ldap, LdapTls, Oidc};
+use crate::config::Fault;
+
+pub(in crate::admin::check) fn directory(field: &str, directory: &Directory) -> Result<(), Fault> {
+    let (kind, ca, checked) = match directory {
+        Directory::Ldap(it) => ("ldap", &it.ca, ldap(it)),
+        Directory::Oidc(it) => ("oidc", &it.ca, oidc(it)),
+        Directory::Hook(it) => {
+            let is_header = it.secret.expose().bytes().all(|it| it.is_ascii_graphic());
+            let checked = web_url("url", &it.url)
+                .and_then(|()| without("secret", secret_fault(&it.secret)))
+                .and_then(|()| {
+                    require(
+                        is_header,
+                        "secret",
+                        "must be ASCII without spaces, since it goes into a header",
+                    )
+                });
+            ("hook", &it.ca, checked)
+        }
+    };
+    checked
+        .and_then(|()| {
+            require(
+                ca.as_ref().is_none_or(|it| it.len() <= 32 << 10),
+                "ca",
+                "must not be longer than 32 KiB: give only the CAs of this server",
+            )
+        })
+        .map_err(|fault| Fault::new(format!("{field}.{kind}.{}", fault.key), fault.reason))
+}
+
+fn ldap(ldap: &Ldap) -> Result<(), Fault> {
+    require(
+        (1..=8).contains(&ldap.urls.len()),
+        "urls",
+        "must be 1 to 8 URLs",
+    )?;
+    for url in &ldap.urls {
+        let is_server = split(url)
+            .is_some_and(|(scheme, _, path)| matches!(scheme, "ldap" | "ldaps") && path.is_empty());
+        require(
+            is_server,
+            "urls",
+            "each must be ldaps://HOST[:PORT] or ldap://HOST[:PORT], without a DN or a password",
+        )?;
+        require(
+            ldap.tls != LdapTls::Off || url.starts_with("ldap:"),
+            "tls",
+            "cannot be off for ldaps",
+        )?;
+    }
+    require(
+        ldap.ca.is_none() || ldap.tls == LdapTls::Verified,
+        "ca",
+        "has no effect unless certificates are verified",
+    )?;
+    // A name without a password is an anonymous bind (RFC 4513, 5.1.2).
+    require(
+        ldap.bind_dn.is_some() == ldap.bind_password.is_some(),
+        "bind_password",
+        "and bind_dn need each other",
+    )?;
+    without(
+        "bind_password",
+        ldap.bind_password.as_ref().and_then(secret_fault),
+    )?;
+    let texts = [
+        ("base", Some(&ldap.base)),
+        ("filter", Some(&ldap.filter)),
+        ("bind_dn", ldap.bind_dn.as_ref()),
+        ("id_attribute", ldap.id_attribute.as_ref()),
+        ("group_base", ldap.group_base.as_ref()),
+        ("login_groups", ldap.login_groups.as_ref()),
+        ("shared_groups", ldap.shared_groups.as_ref()),
+    ];
+    texts
+        .into_iter()
+        .try_for_each(|(field, value)| value.map_or(Ok(()), |it| text(field, it)))?;
+    require(
+        ldap.filter.contains("%u"),
+        "filter",
+        "must have %u for the name, as in (uid=%u)",
+    )?;
+    require(
+        ldap.sync_seconds <= 86_400,
+        "sync_seconds",
+        "must be 0 to 86400",
+    )
+}
+
+fn oidc(oidc: &Oidc) -> Result<(), Fault> {
+    web_url("issuer", &oidc.issuer)?;
+    require(
+        !oidc.issuer.contains(['?', '#']) && !oidc.issuer.contains("/.well-known/"),
+        "issuer",
+        "must be the value of the claim iss, without a query and without /.well-known",
+    )?;
+    let is_named = !oidc.audiences.is_empty() && !oidc.audiences.iter().any(|it| it == "*");
+    require(
+        is_named,
+        "audiences",
+        "must name the audience of this service, or the tokens of any other would do",
+    )?;
+    for (field, list) in [
+        ("audiences", &oidc.audiences),
+        ("login_groups", &oidc.login_groups),
+        ("shared_groups", &oidc.shared_groups),
+    ] {
+        require(
+            list.len() <= MAX_ROOM_LISTS,
+            field,
+            "must not be more than 100",
+        )?;
+        list.iter().try_for_each(|it| text(field, it))?;
+    }
+    text("name_claim", &oidc.name_claim)?;
+    text("display_claim", &oidc.display_claim)?;
+    text("groups_claim", &oidc.groups_claim)
+}
+
+fn text(field: &str, text: &str) -> Result<(), Fault> {
+    require(
+        (1..=2048).contains(&text.len()) && !text.contains(char::is_control),
+        field,
+        "must have 1 to 2048 bytes, and no control characters",
+    )
+}
+
+/// Whoever could change the answers could log in as anybody, so only the node's own host is asked without TLS.
+fn web_url(field: &str, url: &str) -> Result<(), Fault> {
+    let is_own = |place: &str| {
+        let host = place
+            .strip_prefix('[')
+            .map_or_else(|| place.split(':').next(), |it| it.split(']').next())
+            .unwrap_or_default();
+        host == "localhost" || host.parse::<IpAddr>().is_ok_and(|it| it.is_loopback())
+    };
+    let is_safe = split(url)
+        .is_some_and(|(scheme, place, _)| scheme == "https" || scheme == "http" && is_own(place));
+    require(
+        is_safe,
+        field,
+        "must be a URL with https, or with http to localhost, and without a password",
+    )
+}
+
+/// The scheme, the host with its port, and the rest.
+fn split(url: &str) -> Option<(&str, &str, &str)> {
+    let (scheme, rest) = url.split_once("://")?;
+    let (place, path) = rest.split_once('/').unwrap_or((rest, ""));
+    let is_place = !place.is_empty()
+        && place
+            .bytes()
+            .all(|it| it.is_ascii_alphanumeric() || b".-_:[]".contains(&it));
+    (is_place && url.len() <= 2048 && url.bytes().all(|it| it.is_ascii_graphic()))
+        .then_some((scheme, place, path))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    #[test]
+    fn unsafe_or_incomplete_settings_are_refused_by_their_field() {
+        let hook = |url| json!({ "hook": { "url": url, "secret": "s" } });
+        for (settings, expected) in [
+            (
+                json!({ "ldap": { "urls": ["ldaps://a.test:636/", "ldap://[::1]"], "base": "o=x" } }),
+                "",
+            ),
+            (
+                json!({ "ldap": { "urls": ["ldap://a.test/o=x"], "base": "o=x" } }),
+                "d.ldap.urls",
+            ),
+            (
+                json!({ "ldap": { "urls": ["ldap://a.test"] } }),
+                "d.ldap.base",
+            ),
+            (
+                json!({ "ldap": { "urls": ["ldaps://a.test"], "base": "o=x", "tls": "off" } }),
+                "d.ldap.tls",
+            ),
+            (
+                json!({ "ldap": { "urls": ["ldap://a.test"], "base": "o=x", "bind_dn": "cn=a" } }),
+                "d.ldap.bind_password",
+            ),
+            (
+                json!({ "ldap": { "urls": ["ldap://a.test"], "base": "o=x", "filter": "(uid=*)" } }),
+                "d.ldap.filter",
+            ),
+            (
+                json!({ "oidc": { "issuer": "https://a.test" } }),
+                "d.oidc.audiences",
+            ),
+            (
+                json!({ "oidc": { "issuer": "https://a.test", "audiences": ["*"] } }),
+                "d.oidc.audiences",
+            ),
+            (
+                json!({ "oidc": { "issuer": "http://a.test", "audiences": ["x"] } }),
+                "d.oidc.issuer",
+            ),
+            (hook("http://[::1]:80/x"), ""),
+            (hook("http://localhost.a.test/x"), "d.hook.url"),
+            (hook("http://localhost:1@a.test/x"), "d.hook.url"),
+        ] {
+            let fault = super::directory(
+                "d",
+                &serde_json::from_value(settings.clone()).expect("settings"),
+            )
+            .err();
+            assert_eq!(
+                fault.map(|it| it.key).unwrap_or_default(),
+                expected,
+                "{settings}"
+            );
+        }
+    }
+}

@@ -1,0 +1,191 @@
+//! Brings a user of the replicated state in line with what the directory says. Only what differs is proposed.
+
+use std::time::Duration;
+
+use tokio::time::timeout;
+use tracing::info;
+use xmpp_core::jid::Jid;
+use xmpp_core::modules::accounts::{self, Account, DisabledBy};
+use xmpp_core::modules::shared_roster::{self, Membership};
+use xmpp_core::router::{Command, ConfigureError};
+use xmpp_core::stream::Login;
+
+use super::Person;
+use crate::connection::StreamContext;
+
+/// How long the cluster may take for a command.
+const PATIENCE: Duration = Duration::from_secs(5);
+
+/// The users of one domain.
+pub(super) struct Users<'a> {
+    pub(super) context: &'a StreamContext,
+    pub(super) domain: &'a str,
+}
+
+/// Why a change was not made.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub(super) enum Refusal {
+    #[error(
+        "this name belongs to another person here, until an administrator removes that user or gives it a password"
+    )]
+    AnotherPerson,
+    #[error("the cluster has as many users as clients.users allows")]
+    TooManyUsers,
+    #[error("a shared group has 1000 members, or the budget shared_roster is used up")]
+    GroupFull,
+    #[error("the cluster did not decide in time")]
+    Undecided,
+}
+
+impl Users<'_> {
+    /// Whether the state of a name differs from what the directory lists for it.
+    pub(super) fn differs(&self, local: &str, listed: Option<&Person>) -> bool {
+        let (account, membership) = self.state(local);
+        let has_groups = |it: &Person| {
+            it.membership
+                .as_ref()
+                .is_some_and(|it| !it.groups.is_empty())
+        };
+        match (account, listed) {
+            // Others are added at their first log-in.
+            (None, listed) => listed.is_some_and(has_groups),
+            (Some(account), None) => {
+                account.subject.is_some()
+                    && (account.disabled.is_none() || !membership.groups.is_empty())
+            }
+            (Some(account), Some(person)) => {
+                !is_admitted(&account, person)
+                    || person
+                        .membership
+                        .as_ref()
+                        .is_some_and(|it| *it != membership)
+            }
+        }
+    }
+
+    /// Adds, binds or enables a user, and sets its groups.
+    pub(super) async fn admit(&self, person: &Person) -> Result<(), Refusal> {
+        let (user, (account, membership)) = (self.jid(&person.local)?, self.state(&person.local));
+        if !account.as_ref().is_some_and(|it| is_admitted(it, person)) {
+            let expected = account.and_then(|it| it.subject);
+            if expected
+                .as_deref()
+                .is_some_and(|it| contradict(it, &person.subject))
+            {
+                return Err(Refusal::AnotherPerson);
+            }
+            let (subject, most) = (
+                person.subject.as_str().into(),
+                self.context.domains.most_users,
+            );
+            let command = accounts::Command::Admit {
+                user: user.clone(),
+                expected,
+                subject,
+                most,
+            };
+            self.propose(command.into(), Refusal::TooManyUsers).await?;
+            info!(%user, "admitted a user of the directory");
+        }
+        match person.membership.clone().filter(|it| *it != membership) {
+            Some(new) => {
+                self.propose(
+                    shared_roster::Command::Set(user, new).into(),
+                    Refusal::GroupFull,
+                )
+                .await
+            }
+            None => Ok(()),
+        }
+    }
+
+    /// Disables a user that has left the directory, and takes it out of its groups. One that never belonged to it stays as it is.
+    pub(super) async fn disable(&self, local: &str) -> Result<(), Refusal> {
+        let (
+            Some(Account {
+                subject: Some(_),
+                disabled,
+                ..
+            }),
+            membership,
+        ) = self.state(local)
+        else {
+            return Ok(());
+        };
+        let user = self.jid(local)?;
+        if disabled.is_none() {
+            self.propose(
+                accounts::Command::Disable(user.clone(), DisabledBy::Directory).into(),
+                Refusal::Undecided,
+            )
+            .await?;
+            info!(%user, "disabled a user that has left the directory");
+        }
+        if !membership.groups.is_empty() {
+            self.propose(
+                shared_roster::Command::Set(user, Membership::default()).into(),
+                Refusal::Undecided,
+            )
+            .await?;
+        }
+        Ok(())
+    }
+
+    /// The log-in of somebody who was just admitted.
+    pub(super) fn login(&self, person: Person) -> Login {
+        let (address, router) = (self.address(&person.local), self.context.applied.router());
+        let account = accounts::account(&router, &address)
+            .filter(|it| it.subject.as_deref() == Some(&*person.subject));
+        match account.zip(router.user(&address)) {
+            Some((account, _)) if account.disabled.is_some() => Login::Disabled,
+            Some((_, user)) => Login::Proved {
+                local: person.local,
+                generation: user.generation(),
+            },
+            None => Login::Unavailable,
+        }
+    }
+
+    fn state(&self, local: &str) -> (Option<Account>, Membership) {
+        let (address, router) = (self.address(local), self.context.applied.router());
+        (
+            accounts::account(&router, &address).cloned(),
+            shared_roster::membership(&router, &address)
+                .cloned()
+                .unwrap_or_default(),
+        )
+    }
+
+    fn address(&self, local: &str) -> String {
+        format!("{local}@{}", self.domain)
+    }
+
+    fn jid(&self, local: &str) -> Result<Jid, Refusal> {
+        Jid::from_normalized(&self.address(local)).map_err(|_| Refusal::Undecided)
+    }
+
+    async fn propose(&self, command: Command<'_>, if_full: Refusal) -> Result<(), Refusal> {
+        let StreamContext {
+            proposals,
+            applied,
+            contact,
+            ..
+        } = self.context;
+        let decision = proposals.propose_with(&command, |request| applied.expect_decision(request));
+        match timeout(contact.patience(PATIENCE), decision).await {
+            Ok(Ok(Ok(()))) => Ok(()),
+            Ok(Ok(Err(ConfigureError::Full))) => Err(if_full),
+            _ => Err(Refusal::Undecided),
+        }
+    }
+}
+
+fn is_admitted(account: &Account, person: &Person) -> bool {
+    account.subject.as_deref() == Some(&*person.subject)
+        && account.disabled != Some(DisabledBy::Directory)
+}
+
+/// Whether two subjects are different persons. After a change of the directory, its users take their names over.
+fn contradict(one: &str, other: &str) -> bool {
+    one != other && one.split(' ').next() == other.split(' ').next()
+}
