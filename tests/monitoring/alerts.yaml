@@ -230,6 +230,21 @@ tests:
               summary: The XMPP node a has stopped because its state differs, and may hold the only copy of accepted stanzas.
               runbook_url: monitoring.md#xmppstatediffers
 
+  # One member cannot reach the directory for a minute, and later for long.
+  - interval: 1m
+    input_series:
+      - {series: 'xmpp_directory_failing{namespace="calls", xmpp_cluster="xmpp", instance="a", domain="example.test"}', values: 0 1 0x7 1x10}
+      - {series: 'xmpp_directory_failing{namespace="calls", xmpp_cluster="xmpp", instance="b", domain="example.test"}', values: 0x20}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: XmppDirectoryFails}
+      - eval_time: 15m
+        alertname: XmppDirectoryFails
+        exp_alerts:
+          - exp_labels: {namespace: calls, xmpp_cluster: xmpp, domain: example.test, severity: critical}
+            exp_annotations:
+              summary: The directory of example.test fails in the XMPP cluster xmpp, so its users may not be able to log in.
+              runbook_url: monitoring.md#xmppdirectoryfails
+
   # jicofo leaves, and comes back to no videobridge. The member b is cut off, and still knows both.
   - interval: 1m
     input_series:

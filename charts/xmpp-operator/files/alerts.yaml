@@ -114,6 +114,13 @@ groups:
         annotations:
           summary: The XMPP node {{ $labels.instance }} has {{ $value }} accepted stanzas without an outcome, which is a defect.
           runbook_url: monitoring.md#xmppstanzaunaccounted
+      - alert: XmppDirectoryFails
+        expr: max by (namespace, xmpp_cluster, domain) (xmpp_directory_failing) == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: The directory of {{ $labels.domain }} fails in the XMPP cluster {{ $labels.xmpp_cluster }}, so its users may not be able to log in.
+          runbook_url: monitoring.md#xmppdirectoryfails
       - alert: XmppJicofoMissing
         expr: max by (namespace, xmpp_cluster) (xmpp_jitsi_focus_connected and xmpp_ready == 1) == 0
         for: 2m

@@ -1,16 +1,18 @@
 //! `xmpp domain list`, `add`, `set` and `remove`: the domains of users, and how clients log in at each.
 
+pub(super) mod directory;
 pub(super) mod tokens;
 
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 use xmpp_node_api::admin::{
-    Certificate, Domain, DomainPart, DomainStatus, Request, Response, Secret,
+    Certificate, Directory, Domain, DomainPart, DomainStatus, Request, Response, Secret,
 };
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::nearest::instead;
 
+use self::directory::DirectoryOptions;
 use self::tokens::{TokenOptions, described};
 use super::setup::FirstDomain;
 use super::target::Target;
@@ -41,7 +43,7 @@ enum Further {
     List,
     /// Add a domain of users to the running cluster.
     Add(Box<Change>),
-    /// Change a domain. What is not named stays, but the options for tokens replace all rules for tokens.
+    /// Change a domain. What is not named stays, but the options for tokens, and those for a directory, replace all of their kind.
     Set(Box<Change>),
     /// Remove a domain, and end the sessions there. The first domain gets the settings of the nodes' files back.
     Remove {
@@ -84,8 +86,13 @@ struct Change {
     /// Accept no tokens.
     #[arg(long, conflicts_with = "keys")]
     no_tokens: bool,
+    /// Ask no directory any more. Its users stay.
+    #[arg(long, conflicts_with = "directory")]
+    no_directory: bool,
     #[command(flatten)]
     tokens: TokenOptions,
+    #[command(flatten)]
+    directory: DirectoryOptions,
 }
 
 impl DomainCommand {
@@ -122,8 +129,8 @@ impl Further {
                     format!("`xmpp domain set {name}` changes it"),
                 ));
             }
-            Self::Add(change) => change.request(None)?,
-            Self::Set(change) => change.request(Some(known(&change.domain)?))?,
+            Self::Add(change) => change.checked(client, None).await?,
+            Self::Set(change) => change.checked(client, Some(known(&change.domain)?)).await?,
             Self::Remove { domain, users, yes } => {
                 let text = match known(&domain)?.first {
                     true => format!("{domain} has the settings of the nodes' files"),
@@ -149,9 +156,27 @@ impl Further {
 }
 
 impl Change {
+    async fn checked(
+        &self,
+        client: &AdminClient,
+        before: Option<&DomainStatus>,
+    ) -> Result<(Request, String), Failure> {
+        let (request, text) = self.request(before)?;
+        if let Request::PutDomain { domain, .. } = &request {
+            self.directory
+                .check(client, &domain.name, domain.directory.as_ref())
+                .await?;
+        }
+        Ok((request, text))
+    }
+
     /// The request for a new domain or for an existing one, and what to say after it.
     fn request(&self, before: Option<&DomainStatus>) -> Result<(Request, String), Failure> {
-        let tokens = self.tokens.read()?;
+        let (tokens, directory) = (self.tokens.read()?, self.directory.read()?);
+        let keeps_directory = directory.is_none() && !self.no_directory;
+        let kept_directory = before
+            .and_then(|it| it.directory.as_ref())
+            .filter(|_| keeps_directory);
         let certificate = match (&self.certificate_file, &self.key_file) {
             (Some(chain), Some(key)) => Some(Certificate {
                 chain: prompt::read_text(chain)?.to_string(),
@@ -167,6 +192,7 @@ impl Change {
         if let Some(before) = before {
             if keeps_tokens
                 && keeps_certificate
+                && keeps_directory
                 && (self.passwords, self.anonymous, self.resources) == (None, None, None)
             {
                 return Err(Failure::Usage(
@@ -187,11 +213,12 @@ impl Change {
             keep.extend((keeps_tokens && before.tokens.is_some()).then_some(DomainPart::Tokens));
             keep.extend(keeps_certificate.then_some(DomainPart::Certificate));
             keep.push(DomainPart::Relays);
+            keep.extend(kept_directory.map(|_| DomainPart::Directory));
         }
         let anonymous = self
             .anonymous
             .unwrap_or_else(|| before.is_some_and(|it| it.anonymous));
-        let is_only_way = !anonymous && tokens.is_none();
+        let is_only_way = !anonymous && tokens.is_none() && directory.is_none();
         let domain = Domain {
             name: self.domain.clone(),
             passwords: self
@@ -200,6 +227,7 @@ impl Change {
                 .unwrap_or(is_only_way),
             anonymous,
             tokens,
+            directory,
             certificate,
             relays: Vec::new(),
             resources: self
@@ -215,10 +243,15 @@ impl Change {
             .as_ref()
             .map(described)
             .or_else(|| kept.map(|keys| format!("tokens ({keys})")));
+        let directory = domain
+            .directory
+            .as_ref()
+            .map(Directory::described)
+            .or_else(|| kept_directory.map(|it| it.place.clone()));
         let text = format!(
             "{} admits {}",
             domain.name,
-            ways(domain.passwords, anonymous, tokens)
+            ways(directory, domain.passwords, anonymous, tokens)
         );
         Ok((
             Request::PutDomain {
@@ -237,7 +270,12 @@ pub(super) async fn list(client: &AdminClient) -> Result<Vec<DomainStatus>, Fail
     }
 }
 
-fn ways(passwords: bool, anonymous: bool, tokens: Option<String>) -> String {
+fn ways(
+    directory: Option<String>,
+    passwords: bool,
+    anonymous: bool,
+    tokens: Option<String>,
+) -> String {
     let simple = [
         (passwords, "users with passwords"),
         (anonymous, "everybody without a password"),
@@ -246,7 +284,13 @@ fn ways(passwords: bool, anonymous: bool, tokens: Option<String>) -> String {
         .into_iter()
         .filter(|(is, _)| *is)
         .map(|(_, way)| way.to_owned());
-    simple.chain(tokens).collect::<Vec<_>>().join("; ")
+    let directory = directory.map(|place| format!("users of {place}"));
+    directory
+        .into_iter()
+        .chain(simple)
+        .chain(tokens)
+        .collect::<Vec<_>>()
+        .join("; ")
 }
 
 fn render(domain: &DomainStatus) -> String {
@@ -259,13 +303,45 @@ fn render(domain: &DomainStatus) -> String {
         .tokens
         .as_ref()
         .map(|keys| format!("tokens ({keys})"));
+    let directory = domain.directory.as_ref();
     let rows = [
         ("Domain", Some(format!("{}{kind}", domain.name))),
         (
             "Admits",
-            Some(ways(domain.passwords, domain.anonymous, tokens)),
+            Some(ways(
+                directory.map(|it| it.place.clone()),
+                domain.passwords,
+                domain.anonymous,
+                tokens,
+            )),
         ),
         ("Keys fail", domain.keys_fault.clone()),
+        (
+            "Directory",
+            directory.and_then(|it| Some(format!("fails: {}", it.fault.as_ref()?))),
+        ),
+        (
+            "Compared",
+            directory.and_then(|it| Some(it.compared?.shown())),
+        ),
+        (
+            "No SHA-256",
+            (domain.lack_sha256 > 0).then(|| {
+                format!(
+                    "{} imported users, until they get new passwords",
+                    domain.lack_sha256
+                )
+            }),
+        ),
+        (
+            "No SHA-1",
+            (domain.lack_sha1 > 0).then(|| {
+                format!(
+                    "{} imported users, until they get new passwords",
+                    domain.lack_sha1
+                )
+            }),
+        ),
         (
             "Certificate",
             domain

@@ -5,6 +5,7 @@ mod certificates;
 mod clocks;
 mod cluster;
 mod complete;
+mod directories;
 mod dns;
 mod nodes;
 mod ports;
@@ -23,6 +24,7 @@ pub fn findings(facts: &Facts) -> Vec<Finding> {
     found.extend(ports::findings(facts));
     found.extend(certificates::findings(facts));
     found.extend(authorities::findings(facts));
+    found.extend(directories::findings(facts));
     found.extend(nodes::findings(facts));
     found.extend(cluster::findings(facts));
     found.extend(clocks::findings(facts));

@@ -93,6 +93,9 @@ codes! {
     RelayUnreachable = "relay_unreachable", "A STUN or TURN server that clients are told of does not answer.";
     RelayWithoutPassword = "relay_without_password", "Clients are told of a TURN server, and get no password for it.";
     TokenKeysUnavailable = "token_keys_unavailable", "A node cannot fetch the keys for the tokens of a domain.";
+    DirectoryFails = "directory_fails", "A node cannot use the directory of a domain, or only a part of it.";
+    DirectorySkipped = "directory_skipped", "The leader could not bring some users in line with the directory.";
+    MechanismMissing = "mechanism_missing", "A domain offers no mechanism for which some of its imported users have keys.";
     JitsiPortMissing = "jitsi_port_missing", "Jitsi Meet is set up, and a node has no port for its programs or for browsers.";
     JicofoMissing = "jicofo_missing", "Jitsi Meet is set up, and jicofo is not connected.";
     VideobridgeMissing = "videobridge_missing", "Jitsi Meet is set up, and no videobridge is connected.";

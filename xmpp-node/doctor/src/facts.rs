@@ -6,6 +6,7 @@
 use std::net::{IpAddr, SocketAddr};
 
 use xmpp_core::error::StreamCondition;
+use xmpp_node_api::admin::DirectoryReport;
 use xmpp_node_api::config::Fault;
 use xmpp_node_api::status::{NodeStatus, RelayStatus};
 use xmpp_node_api::time::Timestamp;
@@ -29,6 +30,8 @@ pub struct Facts {
     pub ports: Vec<Port>,
     /// The relays that nodes name.
     pub relays: Vec<Relay>,
+    /// The directories that nodes have tried.
+    pub directories: Vec<TriedDirectory>,
     /// Certificate files.
     pub files: Vec<KeyFiles>,
     /// Faults of a configuration file, with its path.
@@ -113,6 +116,17 @@ pub struct Relay {
     pub relay: RelayStatus,
     /// Why it did not answer, if it did not.
     pub failure: Option<String>,
+}
+
+/// The directory of a domain, as one node has found it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TriedDirectory {
+    /// The name of the node.
+    pub node: String,
+    /// The domain.
+    pub domain: String,
+    /// The outcome.
+    pub report: DirectoryReport,
 }
 
 impl Service {

@@ -5,6 +5,7 @@
 //! timeout of a few seconds (see the constants in the modules), and a timeout is a fact too. Bounds: [`MAX_NODES`]
 //! nodes, [`MAX_PORTS`] ports, [`MAX_RESOLVERS`] DNS servers, and 32 records and targets for each service.
 
+mod directories;
 mod dns;
 mod files;
 mod places;
@@ -113,6 +114,7 @@ pub async fn observe(scope: Scope, progress: &mut dyn FnMut(&str)) -> Facts {
         facts.resolvers = join_all(servers).await;
     }
     ask_others(&scope, &mut facts).await;
+    facts.directories = directories::try_all(&scope, &facts).await;
     if let Some(domain) = facts.domain.clone() {
         progress("trying ports");
         facts.ports = try_ports(&facts, &domain, roots).await;
@@ -134,6 +136,14 @@ pub async fn observe(scope: Scope, progress: &mut dyn FnMut(&str)) -> Facts {
 }
 
 impl Scope {
+    /// Where a node was asked.
+    fn endpoint(&self, node: &Node) -> Option<Endpoint> {
+        match &self.node {
+            Some(endpoint) if name(endpoint) == node.at => Some(endpoint.clone()),
+            _ => self.at_port(&node.at.parse().ok()?),
+        }
+    }
+
     fn at_port(&self, address: &HostPort) -> Option<Endpoint> {
         Some(Endpoint::Tls {
             address: address.clone(),
@@ -166,16 +176,12 @@ async fn ask_others(scope: &Scope, facts: &mut Facts) {
 
 /// Asks the nodes that answered a second time.
 async fn ask_again(scope: &Scope, facts: &mut Facts) {
-    let endpoint = |node: &Node| match &scope.node {
-        Some(endpoint) if name(endpoint) == node.at => Some(endpoint.clone()),
-        _ => scope.at_port(&node.at.parse().ok()?),
-    };
     let again: Vec<_> = facts
         .nodes
         .iter()
         .enumerate()
         .filter(|(_, node)| node.said.is_ok())
-        .filter_map(|(index, node)| Some((index, endpoint(node)?, node.named)))
+        .filter_map(|(index, node)| Some((index, scope.endpoint(node)?, node.named)))
         .collect();
     let again = again
         .into_iter()

@@ -3,6 +3,7 @@
 mod bridges;
 mod budgets;
 mod clients;
+pub(crate) mod directory;
 mod disk;
 mod distance;
 pub(crate) mod divergence;
@@ -29,6 +30,7 @@ pub fn findings(status: &NodeStatus, now: Timestamp) -> Vec<Finding> {
     found.extend(budgets::findings(status));
     found.extend(clients::findings(status));
     found.extend(domains::keys(status));
+    found.extend(directory::findings(status));
     found.extend(jitsi::findings(status));
     found.extend(disk::findings(status));
     found.extend(store::findings(status));

@@ -15,6 +15,7 @@ use xmpp_node_client::nearest::instead;
 
 use super::variables::{self, Report};
 use super::{enabled, env_file, proxy};
+use crate::domain::directory::DirectoryOptions;
 use crate::domain::tokens::{TokenOptions, described};
 use crate::target::Target;
 use crate::{Answer, Failure, Output, managed, prompt, typed_name};
@@ -24,7 +25,7 @@ use crate::{Answer, Failure, Output, managed, prompt, typed_name};
 #[command(group(ArgGroup::new("source").required(true).args(["env", "domain"])))]
 pub(crate) struct Setup {
     /// The file `.env` of docker-jitsi-meet, `-` for standard input. Names, passwords and features come from it.
-    #[arg(long, value_name = "FILE", conflicts_with_all = ["jicofo_password_file", "jvb_password_file", "passwords", "guests", "TokenOptions"])]
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["jicofo_password_file", "jvb_password_file", "passwords", "guests", "TokenOptions", "directory"])]
     env: Option<PathBuf>,
     /// Without such a file: the domain of participants, such as meet.jitsi, from which all other names follow.
     #[arg(long, value_parser = typed_name)]
@@ -36,7 +37,7 @@ pub(crate) struct Setup {
     #[arg(long, value_name = "FILE")]
     jvb_password_file: Option<PathBuf>,
     /// Participants log in as users of the domain [default: by tokens if their keys are named, else everybody may].
-    #[arg(long, conflicts_with = "TokenOptions")]
+    #[arg(long, conflicts_with_all = ["TokenOptions", "directory"])]
     passwords: bool,
     /// Admit guests beside those with a password or token.
     #[arg(long)]
@@ -52,6 +53,8 @@ pub(crate) struct Setup {
     dry_run: bool,
     #[command(flatten)]
     tokens: TokenOptions,
+    #[command(flatten)]
+    directory: DirectoryOptions,
 }
 
 /// The result. It has no secrets.
@@ -86,6 +89,10 @@ impl Setup {
         jitsi.features = switched(&jitsi.features, &self.with, &self.without)?;
         let mut outcome = Outcome::of(&jitsi, report);
         let has_users = jitsi.login == JitsiLogin::Passwords;
+        let directory = match &jitsi.login {
+            JitsiLogin::Directory(it) => Some(it.clone()),
+            _ => None,
+        };
         let request = Request::SetJitsi(Box::new(jitsi));
         if let Some(fault) = request.fault() {
             return Err(Failure::Usage(fault.to_string()));
@@ -93,6 +100,9 @@ impl Setup {
         if !self.dry_run {
             let client = target.client()?;
             let status = client.status().await?;
+            self.directory
+                .check(&client, &outcome.domain, directory.as_ref())
+                .await?;
             client.call(&request).await?;
             outcome.applied = true;
             outcome.missing = proxy::missing(&status).await;
@@ -108,11 +118,13 @@ impl Setup {
 
     /// The settings that the options name.
     fn named(&self) -> Result<Jitsi, Failure> {
-        let login = match self.tokens.read()? {
-            Some(tokens) => JitsiLogin::Tokens { tokens, allow_empty: false },
-            None if self.passwords => JitsiLogin::Passwords,
-            None if self.guests => return Err(Failure::Usage("--guests needs --passwords or the keys of tokens; without them everybody may log in".to_owned())),
-            None => JitsiLogin::Anonymous,
+        let login = match (self.tokens.read()?, self.directory.read()?) {
+            (Some(_), Some(_)) => return Err(Failure::Usage("participants log in either by tokens or by a directory".to_owned())),
+            (Some(tokens), None) => JitsiLogin::Tokens { tokens, allow_empty: false },
+            (None, Some(directory)) => JitsiLogin::Directory(directory),
+            _ if self.passwords => JitsiLogin::Passwords,
+            _ if self.guests => return Err(Failure::Usage("--guests needs --passwords, a directory or the keys of tokens; without them everybody may log in".to_owned())),
+            _ => JitsiLogin::Anonymous,
         };
         let account = |program, password| JitsiAccount {
             program,
@@ -216,6 +228,7 @@ impl Outcome {
             login: match &jitsi.login {
                 JitsiLogin::Anonymous => "everybody".to_owned(),
                 JitsiLogin::Passwords => "users with passwords".to_owned(),
+                JitsiLogin::Directory(it) => format!("users of {}", it.described()),
                 JitsiLogin::Tokens {
                     tokens,
                     allow_empty: false,

@@ -4,6 +4,7 @@
 //! somebody out of a conference and has no counterpart here is refused. Defaults are those of the images, in which no domain
 //! follows from another.
 
+mod ldap;
 mod lua;
 mod reader;
 mod unused;
@@ -135,8 +136,10 @@ fn login(env: &mut Reader<'_>, lua: &Lua, features: &mut JitsiFeatures) -> Jitsi
         true => "PROSODY_AUTH_TYPE",
         false => "AUTH_TYPE",
     };
-    if env.only(name, &["internal", "jwt"]) != Some("jwt") {
-        return JitsiLogin::Passwords;
+    match env.only(name, &["internal", "jwt", "ldap"]) {
+        Some("jwt") => {}
+        Some("ldap") => return JitsiLogin::Directory(ldap::directory(env)),
+        _ => return JitsiLogin::Passwords,
     }
     env.only("JWT_AUTH_TYPE", &["token"]);
     env.only("JWT_TOKEN_AUTH_MODULE", &["token_verification"]);
@@ -277,7 +280,7 @@ fn source(field: &str, jitsi: &Jitsi, hidden: &'static str) -> &'static str {
         ("login.tokens.algorithm", ..) => "JWT_SIGN_TYPE",
         ("login.tokens.issuers", ..) => "JWT_ACCEPTED_ISSUERS",
         ("login.tokens.audiences", ..) => "JWT_ACCEPTED_AUDIENCES",
-        _ => "XMPP_DOMAIN",
+        (field, ..) => ldap::source(field).unwrap_or("XMPP_DOMAIN"),
     }
 }
 

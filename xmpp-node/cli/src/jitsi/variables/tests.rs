@@ -84,6 +84,41 @@ fn tokens_have_the_defaults_of_prosody() {
     );
 }
 
+const LDAP: &str = "ENABLE_AUTH=1\nAUTH_TYPE=ldap\nLDAP_BASE=o=x\n";
+
+#[test]
+fn certificates_of_ldap_are_verified_unless_the_variables_say_otherwise() {
+    use xmpp_node_api::admin::{Directory, LdapTls};
+    for (lines, tls, doubts) in [
+        (
+            "LDAP_URL=ldaps://a.test/ ldaps://b.test/",
+            LdapTls::Verified,
+            1,
+        ),
+        (
+            "LDAP_URL=ldaps://a.test\nLDAP_TLS_CHECK_PEER=0",
+            LdapTls::Unverified,
+            0,
+        ),
+        (
+            "LDAP_URL=ldap://a.test\nLDAP_START_TLS=1\nLDAP_TLS_CHECK_PEER=1",
+            LdapTls::Verified,
+            0,
+        ),
+        ("LDAP_URL=ldap://a.test", LdapTls::Off, 1),
+    ] {
+        let (jitsi, report) = read(&format!("{LDAP}LDAP_FILTER=(cn=%U)\n{lines}")).expect(lines);
+        let JitsiLogin::Directory(Directory::Ldap(ldap)) = jitsi.login else {
+            panic!("another log-in")
+        };
+        assert_eq!(
+            (ldap.tls, &*ldap.filter, report.doubts.len()),
+            (tls, "(cn=%u)", doubts),
+            "{lines}"
+        );
+    }
+}
+
 #[test]
 fn known_modules_become_features() {
     let lines = "ENABLE_AUTH=true\nENABLE_GUESTS=1\nDISABLE_POLLS=1\nXMPP_MODULES=persistent_lobby,muc_size\n\
@@ -139,7 +174,11 @@ fn a_refusal_names_line_and_variable_and_no_secret() {
         "GLOBAL_CONFIG=api_key = \"hunter3\"",
         "XMPP_CONFIGURATION=Include \"hunter3\"",
         "XMPP_CONFIGURATION=asap_require_room_claim = false allow_empty_token = true",
-        "AUTH_TYPE=ldap\nENABLE_AUTH=1",
+        "AUTH_TYPE=matrix\nENABLE_AUTH=1",
+        &format!("LDAP_FILTER=(mail=%u@%d)\n{LDAP}LDAP_URL=ldaps://a.test"),
+        &format!("LDAP_URL=ldaps://me:hunter3@a.test\n{LDAP}"),
+        &format!("LDAP_BINDPW=hunter3\n{LDAP}LDAP_URL=ldaps://a.test"),
+        &format!("LDAP_AUTH_METHOD=fastbind\n{LDAP}LDAP_URL=ldaps://a.test"),
         "ENABLE_VISITORS=1",
         "PROSODY_RESERVATION_ENABLED=true",
         "ENABLE_AUTH=no",

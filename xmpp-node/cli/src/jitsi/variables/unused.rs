@@ -44,7 +44,11 @@ const MISSING: [(&str, &str); 6] = [
 ];
 
 /// Names, or their beginnings with `*`. The first row that fits counts.
-const REASONS: [(&str, &str); 19] = [
+const REASONS: [(&str, &str); 20] = [
+    (
+        "LDAP_TLS_CIPHERS",
+        "the nodes offer TLS 1.2 and 1.3 with their own ciphers",
+    ),
     (
         "JIBRI_RECORDER_USER JIBRI_RECORDER_PASSWORD",
         "the recorder needs ENABLE_RECORDING=1 and its password",

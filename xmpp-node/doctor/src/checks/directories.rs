@@ -1,0 +1,24 @@
+//! Findings from the trials of directories.
+
+use crate::facts::Facts;
+use crate::finding::{Finding, Severity};
+use crate::status::directory::fails;
+
+/// The worst first, since that one words the merged finding.
+pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
+    let mut found = Vec::new();
+    for tried in &facts.directories {
+        for (faults, severity) in [
+            (&tried.report.faults, Severity::Fault),
+            (&tried.report.warnings, Severity::Warning),
+        ] {
+            found.extend(
+                faults
+                    .iter()
+                    .map(|it| fails(&tried.node, &tried.domain, it, severity)),
+            );
+        }
+    }
+    found.sort_by_key(|it| it.severity);
+    found
+}

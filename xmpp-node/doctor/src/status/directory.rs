@@ -1,0 +1,129 @@
+//! Findings about the directories of domains, and about imported users who cannot log in.
+
+use xmpp_node_api::admin::{DirectoryFault, DomainStatus};
+use xmpp_node_api::status::NodeStatus;
+
+use crate::code::Code;
+use crate::finding::{Finding, Severity};
+
+pub(super) fn findings(status: &NodeStatus) -> impl Iterator<Item = Finding> {
+    status.domains.iter().flat_map(|domain| {
+        let fault = domain.directory.as_ref().and_then(|it| it.fault.as_ref());
+        let fails = fault.map(|it| fails(&status.name, &domain.name, it, Severity::Warning));
+        [fails, skipped(domain), without_offer(domain)]
+            .into_iter()
+            .flatten()
+    })
+}
+
+/// The finding for a call of a node that has failed.
+pub(crate) fn fails(
+    node: &str,
+    domain: &str,
+    fault: &DirectoryFault,
+    severity: Severity,
+) -> Finding {
+    let what = match severity {
+        Severity::Fault => {
+            format!("the users in the directory of {domain} cannot log in; their sessions go on")
+        }
+        Severity::Warning | Severity::Notice => {
+            format!("the directory of {domain} does not work as it should")
+        }
+    };
+    Finding::new(
+        Code::DirectoryFails,
+        severity,
+        format!("domain {domain}"),
+        what,
+    )
+    .seen(format!("node {node}: {fault}"))
+    .mended_by(&fault.fix)
+}
+
+fn skipped(domain: &DomainStatus) -> Option<Finding> {
+    let (name, skipped) = (
+        &domain.name,
+        &domain
+            .directory
+            .as_ref()
+            .filter(|it| !it.skipped.is_empty())?
+            .skipped,
+    );
+    let what = format!("some users of {name} are not as the directory has them");
+    let finding = Finding::new(
+        Code::DirectorySkipped,
+        Severity::Warning,
+        format!("domain {name}"),
+        what,
+    );
+    Some(
+        finding
+            .all_seen(skipped.clone())
+            .mended_by("remove these causes; the next comparison does the rest"),
+    )
+}
+
+fn without_offer(domain: &DomainStatus) -> Option<Finding> {
+    let DomainStatus {
+        name,
+        lack_sha1,
+        without_offer,
+        ..
+    } = domain;
+    (!without_offer.is_empty() && domain.directory.is_none()).then(|| {
+        let what = format!("{name} offers only SCRAM-SHA-1, for which {lack_sha1} users have no keys: they can log in only if their clients say who they are");
+        Finding::new(Code::MechanismMissing, Severity::Warning, format!("domain {name}"), what)
+            .all_seen(without_offer.clone())
+            .mended_by("give them new passwords, or the same ones again: xmpp user password <name>")
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use xmpp_node_api::admin::DirectoryStatus;
+    use xmpp_node_api::testing::sample;
+
+    use super::*;
+
+    #[test]
+    fn a_fault_is_named_with_its_field_and_users_without_an_offer_by_their_names() {
+        let fault = DirectoryFault {
+            field: "ldap.base".to_owned(),
+            what: "is unknown".to_owned(),
+            fix: "correct it".to_owned(),
+        };
+        let mut status = sample(2);
+        status.domains = vec![
+            DomainStatus {
+                directory: Some(DirectoryStatus::default()),
+                lack_sha256: 9,
+                ..DomainStatus::default()
+            },
+            DomainStatus {
+                directory: Some(DirectoryStatus {
+                    fault: Some(fault),
+                    ..DirectoryStatus::default()
+                }),
+                ..DomainStatus::default()
+            },
+            DomainStatus {
+                without_offer: vec!["ann@a.test".to_owned()],
+                ..DomainStatus::default()
+            },
+        ];
+        let found: Vec<_> = findings(&status)
+            .map(|it| format!("{} {}", it.code, it.evidence.concat()))
+            .collect();
+        assert_eq!(
+            found,
+            [
+                format!(
+                    "directory_fails node {}: ldap.base: is unknown",
+                    status.name
+                ),
+                "mechanism_missing ann@a.test".to_owned()
+            ]
+        );
+    }
+}
