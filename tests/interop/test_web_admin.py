@@ -296,6 +296,11 @@ async def test_everybody_can_use_the_pages(harness: Harness, look: str) -> None:
         await tour(await visit(site(node), *LOOKS[look]), look, paths)
 
 
+def listed(*command: object) -> int:
+    """The users in what a command prints. To parse so much JSON would stop this process, and so its pings."""
+    return subprocess.check_output(list(map(str, command)), timeout=6 * CEILING).count(b'"jid"')
+
+
 @pytest.mark.slow
 @pytest.mark.judge("Chromium")
 @pytest.mark.ceiling(300)
@@ -303,12 +308,13 @@ async def test_100_000_users_keep_neither_a_page_nor_a_client_waiting(harness: H
     async with harness.node(web=True, clients="users = 200000") as node:
         populate(node, [f"user{number:06}@{node.domain}" for number in range(100_000)])
         client = await ClientStream.user(node, node, "user099999", PASSWORD)
+        socket = node.directory / "data/admin.sock"
         for name, work in {
             "search": lambda: len(call(node, "find_users", text="r099999")["users"]) == 1,
             "online": lambda: len(call(node, "find_users", only="online")["users"]) == 1,
             "suggestion": lambda: "user099999" in exchange(node, "show_user", {"name": "user099999x"})[1]["fix"],
-            "all at once": lambda: len(exchange(node, "list_users", {})[1]) == 100_000,
-            "command": lambda: len(node.xmpp("user", "list")) == 100_000,
+            "all at once": lambda: listed("curl", "-s", "--unix-socket", socket, "-d", "{}", "http://node/v1/list_users") == 100_000,
+            "command": lambda: listed(node.binaries / "xmpp", "--socket", socket, "-o", "json", "user", "list") == 100_000,
         }.items():
             began, waits = time.monotonic(), []
             running = asyncio.create_task(asyncio.to_thread(work))
