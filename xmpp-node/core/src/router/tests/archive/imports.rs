@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::jid::{BareJid, Jid};
-use crate::modules::muc::RoomSettings;
+use crate::modules::muc::{Affiliation, RoomSettings};
 use crate::modules::transfer::{
     self, Command as Import, Contact, Message, NewUser, Part, Progress, RoomData,
 };
@@ -21,7 +21,10 @@ fn stored(id: &str, time: u64, from: &str, content: &str) -> Message {
         "chat"
     };
     let text = format!("<message from='{from}' to='{ANN}' type='{kind}'>{content}</message>");
-    Message::new(id.to_owned(), time, &stanza(&text).to_routed())
+    let mut stanza = stanza(&text);
+    // A node proposes the messages of a room without a recipient.
+    stanza.to.take_if(|_| kind == "groupchat");
+    Message::new(id.to_owned(), time, &stanza.to_routed())
 }
 
 /// Messages whose ids and bodies are `m1` to `m5`.
@@ -103,7 +106,7 @@ impl Chat {
             shows_addresses,
             ..RoomSettings::default()
         };
-        let affiliations = [(ANN.to_owned(), crate::modules::muc::Affiliation::Owner)].into();
+        let affiliations = [(ANN.to_owned(), Affiliation::Owner)].into();
         self.import(Import::Add(
             jid(room),
             Part::Room(
