@@ -10,25 +10,31 @@
 mod chat;
 mod check;
 mod cluster;
+mod directory;
 mod domains;
 mod error;
+mod invitation;
 mod jitsi;
 mod rooms;
+mod search;
+mod storage;
 mod survivors;
+pub mod transfer;
+mod users;
 
 use std::collections::BTreeSet;
 use std::fmt;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize};
 
 pub use self::chat::{Chat, Upload, UploadBucket};
 pub use self::check::{MAX_SECRET_BYTES, MAX_USER_BYTES, MAX_VOTERS};
 pub use self::cluster::{Budget, ClusterLimits, Contacts, LimitChange};
-pub use self::domains::{
-    Certificate, Domain, DomainPart, DomainStatus, Relay, RelayLogin, RoomService, TokenKeys,
-    Tokens,
-};
+pub use self::directory::*;
+pub use self::domains::*;
 pub use self::error::{AdminError, ErrorCode};
+pub use self::invitation::*;
 pub use self::jitsi::{
     Conference, Jitsi, JitsiAccount, JitsiDetails, JitsiDomains, JitsiFeatures, JitsiLogin,
     JitsiProgram, JitsiStatus, Participant, Videobridge,
@@ -37,13 +43,17 @@ pub use self::rooms::{
     Affiliation, AffiliationName, Affiliations, Occupant, RoleName, Room, RoomDetails,
     RoomSettings, Rooms,
 };
+pub use self::search::{DEFAULT_PAGE, MAX_PAGE, Only, RoomPage, Search, UserPage};
+pub use self::storage::{FileUsage, Storage};
 pub use self::survivors::{Place, Survivor, Survivors};
+use self::transfer::{Exported, Import, Imported};
+pub use self::users::{Device, DisabledBy, UserDetails};
 use crate::address::HostPort;
 use crate::dns_name;
 use crate::status::{NodeId, NodeStatus};
 
 /// A request to a node. Externally tagged: the tag is the last part of the path.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Request {
     /// Asks for the status of the node and its cluster. Answers [`Response::Status`].
@@ -188,6 +198,41 @@ pub enum Request {
     },
     /// Lists the users. Answers [`Response::Users`].
     ListUsers {},
+    /// Searches for users. Answers [`Response::UserPage`].
+    FindUsers(Search),
+    /// Shows a user, with its state and its devices. Answers [`Response::User`].
+    ShowUser {
+        /// Name of the user.
+        name: String,
+    },
+    /// Changes the display name and the shared groups of a user, wholly or not at all. Answers [`Response::Done`].
+    SetUser {
+        /// Name of the user.
+        name: String,
+        /// The name under which the members of its groups see it, or an empty text for none. By default it stays.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        display_name: Option<String>,
+        /// All its groups, at most 16. By default they stay.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        groups: Option<Vec<String>>,
+    },
+    /// Ends the sessions of a user and refuses its log-ins. It keeps all that it has. Answers [`Response::Done`].
+    DisableUser {
+        /// Name of the user.
+        name: String,
+    },
+    /// Lets a disabled user log in again. Answers [`Response::Done`].
+    EnableUser {
+        /// Name of the user.
+        name: String,
+    },
+    /// Ends one session of a user. Its client may log in again. Answers [`Response::Done`], also if there is no such session.
+    EndSession {
+        /// Name of the user.
+        name: String,
+        /// The resource of the session.
+        resource: String,
+    },
     /// Offers chat rooms from now on, or changes who may do what in them. Answers [`Response::Done`]. If there are rooms at
     /// another domain, these end.
     ServeRooms {
@@ -205,6 +250,8 @@ pub enum Request {
     StopRooms {},
     /// Lists the chat rooms. Answers [`Response::Rooms`].
     ListRooms {},
+    /// Searches for chat rooms. Answers [`Response::RoomPage`].
+    FindRooms(Search),
     /// Shows a chat room, with those who are in it. Answers [`Response::Room`].
     ShowRoom {
         /// Name of the room: the whole address, or in the default service the part before `@`.
@@ -283,6 +330,8 @@ pub enum Request {
     SetChat(Box<Chat>),
     /// Shows the services for chat, without secrets. Answers [`Response::Chat`].
     ShowChat {},
+    /// Shows how much the cluster stores. Answers [`Response::Storage`].
+    ShowStorage {},
     /// Moves the store to a database while the cluster runs, or starts it there. Answers [`Response::Done`] once the database is
     /// checked; the status shows the progress. Naming the present database ends a move, and replaces its password and CA.
     MoveStore {
@@ -295,6 +344,20 @@ pub enum Request {
     },
     /// Lets a store that has a gap go on without the records that no reachable member has. Answers [`Response::Done`].
     AcceptStoreGap {},
+    /// Takes over users and rooms from another server. Answers [`Response::Imported`].
+    Import(Box<Import>),
+    /// Reads a page of all that a user or a room has, with the keys of its password. Answers [`Response::Exported`].
+    Export {
+        /// The bare address of the user or the room.
+        owner: String,
+        /// The value of `next` in the page before.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        after: Option<String>,
+    },
+    /// Tries the directory of a domain from this node. Answers [`Response::DirectoryReport`].
+    TryDirectory(Box<TryDirectory>),
+    /// Makes an invitation, by which further hosts join. Answers [`Response::Invitation`].
+    Invite(Box<Invite>),
     /// Reads certificates and keys again. Answers [`Response::Done`] if all are good, or [`Response::Reloaded`] if
     /// the configuration file has changed too.
     Reload {},
@@ -340,9 +403,16 @@ names! {
     PutUser = "put_user",
     RemoveUser = "remove_user",
     ListUsers = "list_users",
+    FindUsers = "find_users",
+    ShowUser = "show_user",
+    SetUser = "set_user",
+    DisableUser = "disable_user",
+    EnableUser = "enable_user",
+    EndSession = "end_session",
     ServeRooms = "serve_rooms",
     StopRooms = "stop_rooms",
     ListRooms = "list_rooms",
+    FindRooms = "find_rooms",
     ShowRoom = "show_room",
     CreateRoom = "create_room",
     SetRoom = "set_room",
@@ -361,8 +431,13 @@ names! {
     ShowJitsi = "show_jitsi",
     SetChat = "set_chat",
     ShowChat = "show_chat",
+    ShowStorage = "show_storage",
     MoveStore = "move_store",
     AcceptStoreGap = "accept_store_gap",
+    Import = "import",
+    Export = "export",
+    TryDirectory = "try_directory",
+    Invite = "invite",
     Reload = "reload",
 }
 
@@ -377,7 +452,11 @@ impl Request {
                 | Self::MayRestart { .. }
                 | Self::ListBridges { reveal: false }
                 | Self::ListUsers {}
+                | Self::FindUsers(_)
+                | Self::ShowUser { .. }
                 | Self::ListRooms {}
+                | Self::FindRooms(_)
+                | Self::ShowStorage {}
                 | Self::ShowRoom { .. }
                 | Self::ShowLimits {}
                 | Self::ShowContacts {}
@@ -406,6 +485,10 @@ impl Request {
             }
             Self::ListBridges { .. } => Vec::deserialize(answer).map(Response::Bridges),
             Self::ListUsers {} => Vec::deserialize(answer).map(Response::Users),
+            Self::FindUsers(_) => UserPage::deserialize(answer).map(Response::UserPage),
+            Self::ShowUser { .. } => Box::deserialize(answer).map(Response::User),
+            Self::FindRooms(_) => RoomPage::deserialize(answer).map(Response::RoomPage),
+            Self::ShowStorage {} => Box::deserialize(answer).map(Response::Storage),
             Self::ListRooms {} => Rooms::deserialize(answer).map(Response::Rooms),
             Self::ShowRoom { .. } => RoomDetails::deserialize(answer).map(Response::Room),
             Self::ShowLimits {} | Self::SetLimits(_) => {
@@ -417,6 +500,10 @@ impl Request {
             Self::ListDomains {} => Vec::deserialize(answer).map(Response::Domains),
             Self::ShowJitsi {} => Box::deserialize(answer).map(Response::Jitsi),
             Self::ShowChat {} => Box::deserialize(answer).map(Response::Chat),
+            Self::Import(_) => Box::deserialize(answer).map(Response::Imported),
+            Self::Export { .. } => Box::deserialize(answer).map(Response::Exported),
+            Self::TryDirectory(_) => Box::deserialize(answer).map(Response::DirectoryReport),
+            Self::Invite(_) => Box::deserialize(answer).map(Response::Invitation),
             Self::Reload {} => Reloaded::deserialize(answer).map(Response::from),
             Self::Initialize { .. }
             | Self::Join { .. }
@@ -434,6 +521,10 @@ impl Request {
             | Self::RemoveBridge { .. }
             | Self::PutUser { .. }
             | Self::RemoveUser { .. }
+            | Self::SetUser { .. }
+            | Self::DisableUser { .. }
+            | Self::EnableUser { .. }
+            | Self::EndSession { .. }
             | Self::ServeRooms { .. }
             | Self::StopRooms {}
             | Self::CreateRoom { .. }
@@ -455,7 +546,7 @@ impl Request {
 }
 
 /// A member, named or identified.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Member {
     /// By its name.
@@ -465,7 +556,7 @@ pub enum Member {
 }
 
 /// The answer to a request. On the wire it is the inner value alone.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(untagged)]
 pub enum Response {
     /// The request is done; a change of the cluster is committed and applied. `{}` on the wire.
@@ -482,6 +573,14 @@ pub enum Response {
     Bridges(Vec<Bridge>),
     /// All users, sorted by name.
     Users(Vec<User>),
+    /// A page of users.
+    UserPage(UserPage),
+    /// One user.
+    User(Box<UserDetails>),
+    /// A page of chat rooms.
+    RoomPage(RoomPage),
+    /// The storage in use.
+    Storage(Box<Storage>),
     /// All chat rooms.
     Rooms(Rooms),
     /// One chat room.
@@ -496,12 +595,20 @@ pub enum Response {
     Jitsi(Box<JitsiDetails>),
     /// The services for chat.
     Chat(Box<Chat>),
+    /// What has become of an import.
+    Imported(Box<Imported>),
+    /// A page of an export.
+    Exported(Box<Exported>),
+    /// What is right and wrong with a directory.
+    DirectoryReport(Box<DirectoryReport>),
+    /// An invitation.
+    Invitation(Box<Invitation>),
     /// Certificates were reloaded, but changed settings were not.
     Reloaded(Reloaded),
 }
 
 /// What a reload has left as it was.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Reloaded {
     /// The keys that have changed in the configuration file since the node started, sorted.
     #[serde(default)]
@@ -521,7 +628,7 @@ impl From<Reloaded> for Response {
 }
 
 /// Whether something is allowed, and why.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Decision {
     /// Whether it is allowed.
     pub allowed: bool,
@@ -530,7 +637,7 @@ pub struct Decision {
 }
 
 /// A bridge with its secrets.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Bridge {
     /// Name of the bridge.
     pub name: String,
@@ -547,7 +654,7 @@ pub struct Bridge {
 }
 
 /// Limits of one bridge; the configuration of the cluster applies where one is absent.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct BridgeLimits {
     /// Stanzas that a node reads from it per second; more must wait, and none is refused. 1 to 1 000 000.
@@ -573,7 +680,7 @@ impl BridgeLimits {
 }
 
 /// A user.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct User {
     /// Name of the user: the part of the address before `@`, or outside the first domain the whole address.
     pub name: String,
@@ -586,7 +693,7 @@ pub struct User {
 }
 
 /// A bridge that a joining node knows already.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct KnownBridge {
     /// Name of the bridge.
@@ -597,7 +704,7 @@ pub struct KnownBridge {
 }
 
 /// One secret of a bridge.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct BridgeSecret {
     /// Counts up with each new secret of this bridge, from 1.
     pub generation: u64,
@@ -607,7 +714,7 @@ pub struct BridgeSecret {
 }
 
 /// A secret in plain text, for a caller that may know it. `Debug` never prints it.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(transparent)]
 pub struct Secret(String);
 

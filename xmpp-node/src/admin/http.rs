@@ -5,7 +5,7 @@
 //! | connections of one listener | 256; past it, see [`xmpp_web::server`] |
 //! | TLS handshake | 10 s |
 //! | header of a request, including the wait for it | 5 s, 64 KiB |
-//! | body of a request | 64 KiB, 10 s |
+//! | body of a request | 64 KiB, or 4 MiB for `import`; 10 s |
 //! | a request | 60 s, then `timeout` |
 //! | requests under way at a stop | 5 s |
 
@@ -19,6 +19,7 @@ use axum::serve::Listener;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
+use xmpp_web::Role;
 pub(super) use xmpp_web::server::Plain;
 use xmpp_web::server::{self, Welcome};
 pub use xmpp_web::server::{HANDSHAKE_TIMEOUT, HEADER_TIMEOUT, STOP_TIMEOUT};
@@ -44,6 +45,8 @@ pub enum Caller {
     Socket,
     /// The holder of this certificate.
     Peer(PeerIdentity),
+    /// Somebody who has logged in to the web pages with this name.
+    Web(String, Role),
     /// Anyone, on the metrics port.
     Anyone,
 }
@@ -53,6 +56,7 @@ impl fmt::Display for Caller {
         match self {
             Self::Socket => f.write_str("socket"),
             Self::Peer(identity) => f.write_str(&identity.uri()),
+            Self::Web(name, _) => write!(f, "web:{name}"),
             Self::Anyone => f.write_str("anyone"),
         }
     }

@@ -1,13 +1,14 @@
 //! Domains of users and room services, which are added and removed while the cluster runs.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{RoomSettings, Secret};
+use super::{Directory, DirectoryStatus, RoomSettings, Secret};
 use crate::config::{RelayKind, Transport};
 use crate::time::Timestamp;
 
 /// A domain of users. Settings for the first domain replace `clients.anonymous` and `[clients.token]` of the nodes' files.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Domain {
     /// Its name, such as `other.example.test`.
@@ -19,6 +20,9 @@ pub struct Domain {
     /// The tokens by which clients may log in.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub tokens: Option<Tokens>,
+    /// The directory that checks the log-ins of its users. Then `passwords` concerns only users who are not in it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub directory: Option<Directory>,
     /// The certificate that its clients are shown; by default that of the node.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub certificate: Option<Certificate>,
@@ -31,7 +35,7 @@ pub struct Domain {
 }
 
 /// A part of a [`Domain`] that has secrets, which no answer shows.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum DomainPart {
     /// [`Domain::tokens`].
@@ -40,10 +44,12 @@ pub enum DomainPart {
     Certificate,
     /// [`Domain::relays`].
     Relays,
+    /// [`Domain::directory`].
+    Directory,
 }
 
 /// The JSON Web Tokens that a domain accepts.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Tokens {
     /// Where the keys come from.
@@ -63,7 +69,7 @@ pub struct Tokens {
 }
 
 /// The keys that tokens are signed with.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum TokenKeys {
     /// A secret for HS256, HS384 and HS512, or a public key or certificate in PEM.
@@ -77,7 +83,7 @@ pub enum TokenKeys {
 }
 
 /// A certificate with its key.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Certificate {
     /// The certificate in PEM, followed by intermediates if there are any.
@@ -87,7 +93,7 @@ pub struct Certificate {
 }
 
 /// A server for STUN or TURN. The fields mean what the keys of `[[relay]]` mean.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Relay {
     /// `stun`, `turn` or `turns`.
@@ -105,7 +111,7 @@ pub struct Relay {
 }
 
 /// How clients log in at a TURN server.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum RelayLogin {
     /// Each gets a password that is made of a secret, which the TURN server has too.
@@ -125,7 +131,7 @@ pub enum RelayLogin {
 }
 
 /// A domain of users without its secrets.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DomainStatus {
     /// Its name.
@@ -144,6 +150,16 @@ pub struct DomainStatus {
     /// Why the answering node could not get these keys from their URL, the last time that it tried.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub keys_fault: Option<String>,
+    /// Its directory.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub directory: Option<DirectoryStatus>,
+    /// The number of imported users without keys for SCRAM-SHA-256. While there are any, the domain does not offer it.
+    pub lack_sha256: u64,
+    /// The number of those without keys for SCRAM-SHA-1.
+    pub lack_sha1: u64,
+    /// Up to ten of the latter, if the domain has both kinds and so offers only SCRAM-SHA-1.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub without_offer: Vec<String>,
     /// When its own certificate expires; absent if it has none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub certificate_expires: Option<Timestamp>,
@@ -155,7 +171,7 @@ pub struct DomainStatus {
 }
 
 /// A domain of chat rooms, and the rules for all rooms there.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct RoomService {
     /// The domain of the rooms.

@@ -200,6 +200,11 @@ impl Router {
             .map(|(jid, user)| (self.name_of(jid), user))
     }
 
+    /// The users that follow a bare JID in that order, or all after an empty text.
+    pub fn users_after(&self, jid: &str) -> impl Iterator<Item = (BareJid<'_>, &User)> + use<'_> {
+        self.users.after(jid)
+    }
+
     /// The users of one domain, by their localparts.
     #[must_use]
     pub fn users_at(&self, domain: &str) -> impl ExactSizeIterator<Item = (&str, &User)> + use<'_> {
@@ -210,6 +215,12 @@ impl Router {
     #[must_use]
     pub fn user_count(&self) -> usize {
         self.users.len()
+    }
+
+    /// The number of users that `clients.users` counts.
+    #[must_use]
+    pub fn lasting_users(&self) -> usize {
+        self.users.lasting()
     }
 
     /// The user with a bare JID.
@@ -248,7 +259,7 @@ impl Router {
         expected: u32,
         sealed: &[u8],
         most: u32,
-        context: &Context,
+        context: &mut Context,
     ) -> Result<(), ConfigureError> {
         let jid = self.jid_named(name);
         let name = jid
@@ -281,6 +292,7 @@ impl Router {
         if present > 0 {
             self.users
                 .change(name, |user| user.credentials = credentials.into());
+            self.emit(Event::PasswordChanged(name), context);
             return Ok(());
         }
         self.users.insert(name, User::new(credentials, context));
@@ -341,5 +353,34 @@ impl Effects<'_> {
         {
             self.router.end_client(other, self.context);
         }
+        self.emit(Event::PasswordChanged(user));
+    }
+
+    /// Adds a user while there are fewer than `most`, or replaces its credentials. Its sessions go on.
+    pub(crate) fn put_user(
+        &mut self,
+        user: BareJid<'_>,
+        sealed: &[u8],
+        most: u32,
+    ) -> Result<(), ConfigureError> {
+        let expected = self.account(user).map_or(0, User::generation);
+        self.router
+            .put_user(user.as_str(), expected, sealed, most, self.context)
+    }
+
+    /// Ends all sessions of a user, and voids the proofs of clients that have no session yet.
+    pub(crate) fn revoke(&mut self, user: BareJid<'_>) {
+        self.router.users.change(user, |user| {
+            let (generation, sealed) = (user.generation() + 1, user.credentials.sealed.clone());
+            user.credentials = SealedSecret { generation, sealed }.into();
+        });
+        for session in self.sessions_of(user) {
+            self.end_client(session);
+        }
+    }
+
+    /// Ends the session of a client.
+    pub(crate) fn end_client(&mut self, session: SessionId) {
+        self.router.end_client(session, self.context);
     }
 }
