@@ -75,7 +75,8 @@ async def test_a_user_is_disabled_and_loses_a_session_and_the_log_says_by_whom(h
     async with harness.node() as node:
         ann = node.user("ann", PASSWORD)
         desk, phone = [await ClientStream.user(node, node, ann, PASSWORD, resource) for resource in ("desk", "phone")]
-        assert re.search(rf"{ann} +online +0 +desk at xmpp1, phone at xmpp1", text(node, "user", "list"))
+        assert re.search(rf"{ann} +online +0 +desk at xmpp1, phone at xmpp1", text(node, "user", "list", "--table"))
+        assert f"Address   : {ann}\nResources : desk, phone\nWaiting   : 0\n" in text(node, "user", "list")
         assert "did you mean ann?" in text(node, "user", "show", "annn", code=1)
         assert "did you mean desk?" in text(node, "user", "end-session", "ann", "deks", code=1)
 
@@ -156,7 +157,7 @@ async def test_the_lists_work_with_a_node_of_release_0_2(harness: Harness) -> No
         before = node.xmpp("user", "list"), node.xmpp("room", "list")
         node.binaries = harness.binaries
         assert (node.xmpp("user", "list"), node.xmpp("room", "list")) == before
-        assert re.search(r"ann@example.test +offline", text(node, "user", "list"))
+        assert re.search(r"ann@example.test +offline", text(node, "user", "list", "--table"))
         node.xmpp("user", "password", "ann", given=PASSWORD)
         assert await logs_in(node, "ann") and "did you mean ann?" in text(node, "user", "password", "annn", code=1)
         assert "a release that cannot do this" in text(node, "user", "disable", "ann", code=1)

@@ -21,6 +21,9 @@ pub(crate) struct List {
     /// List only users in this state.
     #[arg(long, value_name = "STATE")]
     only: Option<State>,
+    /// Print one line for each user, with its state and the nodes of its devices.
+    #[arg(long)]
+    table: bool,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -60,7 +63,10 @@ impl List {
         let users = match find(client, search.clone()).await {
             Err(failure) if is_unknown(&failure) && search == Search::default() => {
                 let users = of_older_node(client).await?;
-                return Answer::of(output, &users, || table(users.iter().map(older_row)));
+                return Answer::of(output, &users, || match self.table {
+                    true => table(users.iter().map(older_row)),
+                    false => users.iter().map(block).collect(),
+                });
             }
             other => other.map_err(newer)?,
         };
@@ -69,8 +75,9 @@ impl List {
             display_name: &it.display_name,
             disabled: it.disabled,
         });
-        Answer::of(output, &listed.collect::<Vec<_>>(), || {
-            table(users.iter().map(row))
+        Answer::of(output, &listed.collect::<Vec<_>>(), || match self.table {
+            true => table(users.iter().map(row)),
+            false => users.iter().map(|it| block(&it.into())).collect(),
         })
     }
 }
@@ -141,6 +148,17 @@ pub(super) async fn require(client: &AdminClient, name: &str) -> Result<(), Fail
     }
     let fix = instead(name, users.iter().map(|user| &*user.name), "xmpp user list");
     Err(Failure::refused(format!("no user is named {name}"), fix))
+}
+
+/// Scripts read these lines, so they stay as the releases print them.
+fn block(user: &User) -> String {
+    format!(
+        "***\nUser      : {}\nAddress   : {}\nResources : {}\nWaiting   : {}\n",
+        user.name,
+        user.jid,
+        user.resources.join(", "),
+        user.waiting
+    )
 }
 
 type Row = [String; 4];
