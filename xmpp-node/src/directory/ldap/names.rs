@@ -32,7 +32,7 @@ impl UserFilter {
         let this = Self {
             attribute: attribute.to_owned(),
             around: (prefix.to_lowercase(), suffix.to_lowercase()),
-            text: text.clone(),
+            text,
         };
         filter(&this.for_all())
             .map_err(|_| "must stay a filter with * in place of %u, which lists all users")?;

@@ -113,7 +113,7 @@ fn use_moving_in(place: &mut Place) {
         accounts::import("eve", Some(crate::scram::Hash::Sha256)),
         shared_roster::set("ann", &["sales"]),
         shared_roster::set("bob", &["sales"]),
-        transfer::Command::Archive(jid("ann"), transfer::Progress::default(), messages).into(),
+        transfer::Command::Add(jid("ann"), transfer::Part::Waiting(messages)).into(),
         transfer::Command::Add(room, transfer::Part::Room(Box::default())).into(),
     ] {
         place.harness.propose(1, &command);
