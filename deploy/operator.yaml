@@ -992,6 +992,241 @@ spec:
                       description: Lets anybody log in without password and token.
                         Default false.
                       type: boolean
+                    directory:
+                      description: The directory that checks log-ins. Then `passwords`
+                        concerns only users who are not in it.
+                      nullable: true
+                      properties:
+                        caRef:
+                          description: 'The CA of its certificate, in PEM. Default:
+                            the CAs in the members'' image.'
+                          nullable: true
+                          properties:
+                            key:
+                              description: Key in the Secret. Its value may have at
+                                most 65 536 bytes.
+                              maxLength: 253
+                              minLength: 1
+                              pattern: ^[-._a-zA-Z0-9]+$
+                              type: string
+                            name:
+                              description: Name of the Secret.
+                              maxLength: 253
+                              minLength: 1
+                              pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                              type: string
+                          required:
+                          - key
+                          - name
+                          type: object
+                        hook:
+                          description: A web service that gets one POST for each log-in.
+                          nullable: true
+                          properties:
+                            secretRef:
+                              description: What it gets as the bearer token of each
+                                request.
+                              properties:
+                                key:
+                                  description: Key in the Secret. Its value may have
+                                    at most 65 536 bytes.
+                                  maxLength: 253
+                                  minLength: 1
+                                  pattern: ^[-._a-zA-Z0-9]+$
+                                  type: string
+                                name:
+                                  description: Name of the Secret.
+                                  maxLength: 253
+                                  minLength: 1
+                                  pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                                  type: string
+                              required:
+                              - key
+                              - name
+                              type: object
+                            url:
+                              description: Its URL, with HTTPS unless it is at localhost.
+                              maxLength: 2048
+                              pattern: ^https?://[^/@ ]+(/[!-~]*)?$
+                              type: string
+                          required:
+                          - secretRef
+                          - url
+                          type: object
+                        ldap:
+                          description: An LDAP server, or Active Directory.
+                          nullable: true
+                          properties:
+                            activeDirectory:
+                              description: 'Takes the defaults for Active Directory:
+                                users log in by `sAMAccountName`, and `objectGUID`
+                                identifies them. Default false.'
+                              type: boolean
+                            base:
+                              description: The entry below which the users are.
+                              maxLength: 2048
+                              minLength: 1
+                              type: string
+                            bindDn:
+                              description: 'The account that searches. Default: anonymous.'
+                              maxLength: 2048
+                              minLength: 1
+                              nullable: true
+                              type: string
+                            bindPasswordRef:
+                              description: Its password.
+                              nullable: true
+                              properties:
+                                key:
+                                  description: Key in the Secret. Its value may have
+                                    at most 65 536 bytes.
+                                  maxLength: 253
+                                  minLength: 1
+                                  pattern: ^[-._a-zA-Z0-9]+$
+                                  type: string
+                                name:
+                                  description: Name of the Secret.
+                                  maxLength: 253
+                                  minLength: 1
+                                  pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                                  type: string
+                              required:
+                              - key
+                              - name
+                              type: object
+                            filter:
+                              description: Finds a user, with `%u` for the name. Default
+                                `(uid=%u)`.
+                              maxLength: 2048
+                              minLength: 1
+                              nullable: true
+                              type: string
+                            groupBase:
+                              description: 'The entry below which the groups are.
+                                Default: `base`.'
+                              maxLength: 2048
+                              minLength: 1
+                              nullable: true
+                              type: string
+                            idAttribute:
+                              description: An attribute such as `entryUUID` that identifies
+                                a person, so that another one of the same name is
+                                refused.
+                              maxLength: 2048
+                              minLength: 1
+                              nullable: true
+                              type: string
+                            loginGroups:
+                              description: 'A filter for the groups whose members
+                                may log in. Default: all users may.'
+                              maxLength: 2048
+                              minLength: 1
+                              nullable: true
+                              type: string
+                            sharedGroups:
+                              description: A filter for the groups whose members have
+                                each other in their rosters.
+                              maxLength: 2048
+                              minLength: 1
+                              nullable: true
+                              type: string
+                            syncSeconds:
+                              description: How often the leader compares the directory
+                                with the users, or 0 for never. Default 300.
+                              format: int32
+                              maximum: 86400
+                              minimum: 0
+                              nullable: true
+                              type: integer
+                            tls:
+                              description: How connections to an LDAP server are protected.
+                              enum:
+                              - Verified
+                              - Unverified
+                              - Disabled
+                              nullable: true
+                              type: string
+                            urls:
+                              description: Servers with the same data, each `ldaps://HOST[:PORT]`,
+                                or `ldap://HOST[:PORT]` with STARTTLS.
+                              items:
+                                maxLength: 300
+                                pattern: ^ldaps?://[^/@ ]+/?$
+                                type: string
+                              maxItems: 8
+                              minItems: 1
+                              type: array
+                          required:
+                          - base
+                          - urls
+                          type: object
+                        oidc:
+                          description: An issuer of OpenID Connect.
+                          nullable: true
+                          properties:
+                            audiences:
+                              description: Accepted audiences (`aud`).
+                              items:
+                                maxLength: 256
+                                minLength: 1
+                                type: string
+                              maxItems: 100
+                              minItems: 1
+                              type: array
+                            displayClaim:
+                              description: The claim with the name that colleagues
+                                see. Default `name`.
+                              maxLength: 2048
+                              minLength: 1
+                              nullable: true
+                              type: string
+                            groupsClaim:
+                              description: The claim with the user's groups. Default
+                                `groups`.
+                              maxLength: 2048
+                              minLength: 1
+                              nullable: true
+                              type: string
+                            issuer:
+                              description: Its URL, exactly as in the claim `iss`.
+                              maxLength: 2048
+                              pattern: ^https?://[^/@ ]+(/[!-~]*)?$
+                              type: string
+                            loginGroups:
+                              description: 'The groups whose members may log in. Default:
+                                all users may.'
+                              items:
+                                maxLength: 256
+                                minLength: 1
+                                type: string
+                              maxItems: 100
+                              type: array
+                            nameClaim:
+                              description: The claim with the user's name or address.
+                                Default `preferred_username`.
+                              maxLength: 2048
+                              minLength: 1
+                              nullable: true
+                              type: string
+                            sharedGroups:
+                              description: The groups whose members have each other
+                                in their rosters, or `*` for all.
+                              items:
+                                maxLength: 256
+                                minLength: 1
+                                type: string
+                              maxItems: 100
+                              type: array
+                          required:
+                          - audiences
+                          - issuer
+                          type: object
+                      type: object
+                      x-kubernetes-validations:
+                      - message: directory must have exactly one of ldap, oidc and
+                          hook
+                        rule: '[has(self.ldap), has(self.oidc), has(self.hook)].exists_one(given,
+                          given)'
                     name:
                       description: Its name, a DNS name in lower case. An entry for
                         `spec.domain` replaces `clients.anonymous` and `clients.token`.
@@ -1158,9 +1393,9 @@ spec:
                   type: object
                   x-kubernetes-validations:
                   - message: 'nobody could log in at this domain: allow passwords,
-                      anonymous or tokens'
+                      anonymous, tokens or a directory'
                     rule: '!has(self.passwords) || self.passwords || (has(self.anonymous)
-                      && self.anonymous) || has(self.tokens)'
+                      && self.anonymous) || has(self.tokens) || has(self.directory)'
                 maxItems: 32
                 type: array
                 x-kubernetes-list-map-keys:
@@ -1273,6 +1508,239 @@ spec:
                     nullable: true
                     pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
                     type: string
+                  directory:
+                    description: 'The directory that checks passwords with `login:
+                      Directory`.'
+                    nullable: true
+                    properties:
+                      caRef:
+                        description: 'The CA of its certificate, in PEM. Default:
+                          the CAs in the members'' image.'
+                        nullable: true
+                        properties:
+                          key:
+                            description: Key in the Secret. Its value may have at
+                              most 65 536 bytes.
+                            maxLength: 253
+                            minLength: 1
+                            pattern: ^[-._a-zA-Z0-9]+$
+                            type: string
+                          name:
+                            description: Name of the Secret.
+                            maxLength: 253
+                            minLength: 1
+                            pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                            type: string
+                        required:
+                        - key
+                        - name
+                        type: object
+                      hook:
+                        description: A web service that gets one POST for each log-in.
+                        nullable: true
+                        properties:
+                          secretRef:
+                            description: What it gets as the bearer token of each
+                              request.
+                            properties:
+                              key:
+                                description: Key in the Secret. Its value may have
+                                  at most 65 536 bytes.
+                                maxLength: 253
+                                minLength: 1
+                                pattern: ^[-._a-zA-Z0-9]+$
+                                type: string
+                              name:
+                                description: Name of the Secret.
+                                maxLength: 253
+                                minLength: 1
+                                pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                                type: string
+                            required:
+                            - key
+                            - name
+                            type: object
+                          url:
+                            description: Its URL, with HTTPS unless it is at localhost.
+                            maxLength: 2048
+                            pattern: ^https?://[^/@ ]+(/[!-~]*)?$
+                            type: string
+                        required:
+                        - secretRef
+                        - url
+                        type: object
+                      ldap:
+                        description: An LDAP server, or Active Directory.
+                        nullable: true
+                        properties:
+                          activeDirectory:
+                            description: 'Takes the defaults for Active Directory:
+                              users log in by `sAMAccountName`, and `objectGUID` identifies
+                              them. Default false.'
+                            type: boolean
+                          base:
+                            description: The entry below which the users are.
+                            maxLength: 2048
+                            minLength: 1
+                            type: string
+                          bindDn:
+                            description: 'The account that searches. Default: anonymous.'
+                            maxLength: 2048
+                            minLength: 1
+                            nullable: true
+                            type: string
+                          bindPasswordRef:
+                            description: Its password.
+                            nullable: true
+                            properties:
+                              key:
+                                description: Key in the Secret. Its value may have
+                                  at most 65 536 bytes.
+                                maxLength: 253
+                                minLength: 1
+                                pattern: ^[-._a-zA-Z0-9]+$
+                                type: string
+                              name:
+                                description: Name of the Secret.
+                                maxLength: 253
+                                minLength: 1
+                                pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                                type: string
+                            required:
+                            - key
+                            - name
+                            type: object
+                          filter:
+                            description: Finds a user, with `%u` for the name. Default
+                              `(uid=%u)`.
+                            maxLength: 2048
+                            minLength: 1
+                            nullable: true
+                            type: string
+                          groupBase:
+                            description: 'The entry below which the groups are. Default:
+                              `base`.'
+                            maxLength: 2048
+                            minLength: 1
+                            nullable: true
+                            type: string
+                          idAttribute:
+                            description: An attribute such as `entryUUID` that identifies
+                              a person, so that another one of the same name is refused.
+                            maxLength: 2048
+                            minLength: 1
+                            nullable: true
+                            type: string
+                          loginGroups:
+                            description: 'A filter for the groups whose members may
+                              log in. Default: all users may.'
+                            maxLength: 2048
+                            minLength: 1
+                            nullable: true
+                            type: string
+                          sharedGroups:
+                            description: A filter for the groups whose members have
+                              each other in their rosters.
+                            maxLength: 2048
+                            minLength: 1
+                            nullable: true
+                            type: string
+                          syncSeconds:
+                            description: How often the leader compares the directory
+                              with the users, or 0 for never. Default 300.
+                            format: int32
+                            maximum: 86400
+                            minimum: 0
+                            nullable: true
+                            type: integer
+                          tls:
+                            description: How connections to an LDAP server are protected.
+                            enum:
+                            - Verified
+                            - Unverified
+                            - Disabled
+                            nullable: true
+                            type: string
+                          urls:
+                            description: Servers with the same data, each `ldaps://HOST[:PORT]`,
+                              or `ldap://HOST[:PORT]` with STARTTLS.
+                            items:
+                              maxLength: 300
+                              pattern: ^ldaps?://[^/@ ]+/?$
+                              type: string
+                            maxItems: 8
+                            minItems: 1
+                            type: array
+                        required:
+                        - base
+                        - urls
+                        type: object
+                      oidc:
+                        description: An issuer of OpenID Connect.
+                        nullable: true
+                        properties:
+                          audiences:
+                            description: Accepted audiences (`aud`).
+                            items:
+                              maxLength: 256
+                              minLength: 1
+                              type: string
+                            maxItems: 100
+                            minItems: 1
+                            type: array
+                          displayClaim:
+                            description: The claim with the name that colleagues see.
+                              Default `name`.
+                            maxLength: 2048
+                            minLength: 1
+                            nullable: true
+                            type: string
+                          groupsClaim:
+                            description: The claim with the user's groups. Default
+                              `groups`.
+                            maxLength: 2048
+                            minLength: 1
+                            nullable: true
+                            type: string
+                          issuer:
+                            description: Its URL, exactly as in the claim `iss`.
+                            maxLength: 2048
+                            pattern: ^https?://[^/@ ]+(/[!-~]*)?$
+                            type: string
+                          loginGroups:
+                            description: 'The groups whose members may log in. Default:
+                              all users may.'
+                            items:
+                              maxLength: 256
+                              minLength: 1
+                              type: string
+                            maxItems: 100
+                            type: array
+                          nameClaim:
+                            description: The claim with the user's name or address.
+                              Default `preferred_username`.
+                            maxLength: 2048
+                            minLength: 1
+                            nullable: true
+                            type: string
+                          sharedGroups:
+                            description: The groups whose members have each other
+                              in their rosters, or `*` for all.
+                            items:
+                              maxLength: 256
+                              minLength: 1
+                              type: string
+                            maxItems: 100
+                            type: array
+                        required:
+                        - audiences
+                        - issuer
+                        type: object
+                    type: object
+                    x-kubernetes-validations:
+                    - message: directory must have exactly one of ldap, oidc and hook
+                      rule: '[has(self.ldap), has(self.oidc), has(self.hook)].exists_one(given,
+                        given)'
                   domain:
                     description: Domain of participants (`xmpp.domain` of the chart).
                       It may be `spec.domain`. Default `meet.jitsi`.
@@ -1403,6 +1871,7 @@ spec:
                     - Anonymous
                     - Passwords
                     - Tokens
+                    - Directory
                     nullable: true
                     type: string
                   mucDomain:
@@ -1702,6 +2171,8 @@ spec:
                     && has(self.secrets.jicofo) && has(self.secrets.jvb))
                 - message: jitsi.login Tokens and jitsi.tokens need each other
                   rule: (has(self.login) && self.login == 'Tokens') == has(self.tokens)
+                - message: jitsi.login Directory and jitsi.directory need each other
+                  rule: (has(self.login) && self.login == 'Directory') == has(self.directory)
               limits:
                 description: Limits of stanzas, connections and queues, the same for
                   all members.

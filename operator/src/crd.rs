@@ -9,6 +9,7 @@ mod bounds;
 mod browsers;
 mod chat;
 mod clients;
+mod directory;
 mod domains;
 mod expose;
 mod jitsi;
@@ -30,6 +31,7 @@ pub use self::browsers::{
 };
 pub use self::chat::{ChatSpec, PostgresqlSpec, UploadS3Spec, UploadSpec};
 pub use self::clients::{CaKeyRef, CaRef, ClientsSpec, UsersFrom};
+pub use self::directory::{DirectorySpec, HookSpec, LdapSpec, LdapTlsKind, OidcSpec};
 pub use self::domains::{
     DomainSpec, DomainTls, RoomDefaults, RoomServiceSpec, TokenKeyRef, TokensSpec, UserSource,
 };

@@ -3,6 +3,7 @@
 //! Each entry stands alone: one with a fault is left as it is, and holds back no other. Messages name field, Secret and key, and never
 //! the content of a Secret. The [`Record`] tells what the operator has made, and so may remove.
 
+mod directory;
 mod jitsi;
 mod record;
 #[cfg(test)]
@@ -16,6 +17,7 @@ use xmpp_node_api::admin::{
     Domain, DomainPart, Request, RoomService, RoomSettings, Secret, TokenKeys, Tokens,
 };
 
+use self::directory::directory;
 pub use self::jitsi::presence;
 pub use self::record::{Kind, Origin, Record, Thing};
 use crate::crd::{DomainSpec, RoomServiceSpec, TokenKeyRef, TokensSpec, XmppClusterSpec};
@@ -141,6 +143,11 @@ fn domain(
         passwords: asked.passwords.unwrap_or(true),
         anonymous: asked.anonymous,
         tokens: accepted.transpose()?,
+        directory: asked
+            .directory
+            .as_ref()
+            .map(|it| directory(at, it, secrets))
+            .transpose()?,
         certificate,
         relays: Vec::new(),
         resources: asked.resources.map(i32::unsigned_abs),
@@ -225,5 +232,12 @@ pub(crate) fn field_of(key: &str) -> String {
         field.extend(letters.next().map(|first| first.to_ascii_uppercase()));
         field.extend(letters);
     }
-    field
+    match field
+        .strip_prefix("directory.")
+        .and_then(|it| it.split_once('.'))
+    {
+        Some((_, "ca")) => "directory.caRef".to_owned(),
+        Some((_, "bindPassword" | "secret")) => field + "Ref",
+        _ => field,
+    }
 }

@@ -2,7 +2,7 @@
 //!
 //! Incoming connections are allowed to the ports for bridges, clients and metrics from everywhere, to the peer port from other members,
 //! to the admin port from the operator and from Jobs for backups, and to the port for Jitsi's web server from its proxy. Outgoing
-//! connections are allowed to other members, to DNS, and to the ports of the URLs of token keys, the database and the bucket.
+//! connections are allowed to other members, to DNS, and to the ports of the URLs of token keys, directories, the database and the bucket.
 //!
 //! The policy has an effect only if the network plugin enforces policies. The two internal ports require mutual TLS in any case.
 
@@ -50,9 +50,10 @@ pub(super) fn policy(cluster: &Cluster, outgoing: &BTreeSet<u16>) -> Value {
         json!({ "ports": [port(PEER_PORT)], "to": members }),
         json!({ "ports": dns_ports() }),
     ];
-    let of_keys: BTreeSet<u16> = cluster.spec.key_urls().filter_map(port_of).collect();
+    let urls = cluster.spec.key_urls().chain(cluster.spec.directory_urls());
+    let of_urls: BTreeSet<u16> = urls.filter_map(port_of).collect();
     egress.extend(
-        (&of_keys | outgoing)
+        (&of_urls | outgoing)
             .into_iter()
             .map(|number| json!({ "ports": [port(number)] })),
     );
@@ -78,7 +79,7 @@ pub(super) fn port(number: u16) -> Value {
     json!({ "protocol": "TCP", "port": number })
 }
 
-/// The port of a URL of HTTP or HTTPS.
+/// The port of a URL of HTTP or LDAP, with or without TLS.
 pub(crate) fn port_of(url: &str) -> Option<u16> {
     let (scheme, rest) = url.split_once("://")?;
     let authority = rest.split(['/', '?', '#']).next()?;
@@ -87,6 +88,11 @@ pub(crate) fn port_of(url: &str) -> Option<u16> {
         .filter(|_| !authority.ends_with(']'))
     {
         Some((_, given)) => given.parse().ok().filter(|port| *port != 0),
-        None => Some(if scheme == "https" { 443 } else { 80 }),
+        None => Some(match scheme {
+            "https" => 443,
+            "ldap" => 389,
+            "ldaps" => 636,
+            _ => 80,
+        }),
     }
 }

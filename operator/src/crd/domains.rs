@@ -4,7 +4,7 @@ use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{SecretRef, UsersFrom, XmppClusterSpec};
+use super::{DirectorySpec, SecretRef, UsersFrom, XmppClusterSpec};
 
 /// A DNS name in lower case.
 pub(super) const DOMAIN: &str =
@@ -12,12 +12,12 @@ pub(super) const DOMAIN: &str =
 /// The name of a Secret.
 pub(super) const OBJECT: &str = r"^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$";
 /// A URL without a password.
-const URL: &str = r"^https?://[^/@ ]+(/[!-~]*)?$";
+pub(super) const URL: &str = r"^https?://[^/@ ]+(/[!-~]*)?$";
 
 /// A domain of users.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-#[x_kube(validation = Rule::new("!has(self.passwords) || self.passwords || (has(self.anonymous) && self.anonymous) || has(self.tokens)").message("nobody could log in at this domain: allow passwords, anonymous or tokens"))]
+#[x_kube(validation = Rule::new("!has(self.passwords) || self.passwords || (has(self.anonymous) && self.anonymous) || has(self.tokens) || has(self.directory)").message("nobody could log in at this domain: allow passwords, anonymous, tokens or a directory"))]
 pub struct DomainSpec {
     /// Its name, a DNS name in lower case. An entry for `spec.domain` replaces `clients.anonymous` and `clients.token`.
     #[schemars(length(min = 1, max = 253), regex(pattern = DOMAIN))]
@@ -31,6 +31,9 @@ pub struct DomainSpec {
     /// Lets clients log in with a JSON Web Token. Default: they cannot.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tokens: Option<TokensSpec>,
+    /// The directory that checks log-ins. Then `passwords` concerns only users who are not in it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub directory: Option<DirectorySpec>,
     /// The certificate that its clients are shown. Default: that of `spec.tls`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls: Option<DomainTls>,
@@ -218,15 +221,26 @@ impl XmppClusterSpec {
         urls.filter_map(|it| it.jwks_url.as_deref().or(it.key_server.as_deref()))
     }
 
+    /// The URLs of directories.
+    pub fn directory_urls(&self) -> impl Iterator<Item = &str> {
+        self.all_directories().flat_map(DirectorySpec::urls)
+    }
+
+    fn all_directories(&self) -> impl Iterator<Item = &DirectorySpec> {
+        let further = self.domains.iter().filter_map(|it| it.directory.as_ref());
+        further.chain(self.jitsi.iter().filter_map(|it| it.directory.as_ref()))
+    }
+
     fn all_tokens(&self) -> impl Iterator<Item = &TokensSpec> {
         let further = self.domains.iter().filter_map(|it| it.tokens.as_ref());
         further.chain(self.jitsi.iter().filter_map(|it| it.tokens.as_ref()))
     }
 
-    /// The Secrets with users, with keys of tokens, and with certificates of domains.
+    /// The Secrets with users, with keys of tokens, for directories, and with certificates of domains.
     pub(super) fn given_for_domains(&self) -> impl Iterator<Item = &str> {
         let keys = self.all_tokens();
         let keys = keys.flat_map(|it| it.key_ref.iter().chain(&it.jwks_ref));
+        let keys = keys.chain(self.all_directories().flat_map(DirectorySpec::references));
         let certificates = self.domains.iter().filter_map(|it| it.tls.as_ref());
         let users = self.user_sources().into_iter().map(|it| it.secret);
         users

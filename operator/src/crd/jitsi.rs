@@ -6,14 +6,15 @@ use serde::{Deserialize, Serialize};
 use xmpp_node_api::admin::{JitsiFeatures, JitsiProgram};
 
 use super::domains::{DOMAIN, OBJECT};
-use super::{PodTemplate, RelaySpec, TokensSpec, UsersFrom};
+use super::{DirectorySpec, PodTemplate, RelaySpec, TokensSpec, UsersFrom};
 
 /// An installation of Jitsi Meet in the same namespace, for which the cluster takes the place of Prosody.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(
     validation = Rule::new("has(self.release) || has(self.fullname) || (has(self.secrets) && has(self.secrets.jicofo) && has(self.secrets.jvb))").message("jitsi must have release, or fullname, or both secrets.jicofo and secrets.jvb"),
-    validation = Rule::new("(has(self.login) && self.login == 'Tokens') == has(self.tokens)").message("jitsi.login Tokens and jitsi.tokens need each other")
+    validation = Rule::new("(has(self.login) && self.login == 'Tokens') == has(self.tokens)").message("jitsi.login Tokens and jitsi.tokens need each other"),
+    validation = Rule::new("(has(self.login) && self.login == 'Directory') == has(self.directory)").message("jitsi.login Directory and jitsi.directory need each other")
 )]
 pub struct JitsiSpec {
     /// Name of the release of Jitsi's Helm chart. The operator takes the accounts of Jitsi's programs from the Secrets of that release.
@@ -58,6 +59,9 @@ pub struct JitsiSpec {
     /// The tokens that are accepted with `login: Tokens`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tokens: Option<TokensSpec>,
+    /// The directory that checks passwords with `login: Directory`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub directory: Option<DirectorySpec>,
     /// With `login: Tokens`, lets participants without a token log in at the same domain (`JWT_ALLOW_EMPTY`). Default false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub allow_empty_token: bool,
@@ -94,6 +98,8 @@ pub enum JitsiLoginKind {
     Passwords,
     /// By tokens.
     Tokens,
+    /// As users of a directory.
+    Directory,
 }
 
 /// Names of the Secrets with the accounts of Jitsi's programs. The keys for the names of users are optional.

@@ -7,7 +7,7 @@ use xmpp_node_api::admin::{
 use xmpp_node_api::config::{self, Transport};
 use xmpp_node_api::status::{ClientRefusalCause, NodeStatus};
 
-use super::{Fault, given, tokens, value};
+use super::{Fault, directory, given, tokens, value};
 use crate::backup::Told;
 use crate::crd::{AccountSource, JitsiLoginKind, JitsiSpec, RelayKind, RelaySpec, RelayTransport};
 use crate::keyring::{Data, Secrets};
@@ -24,6 +24,11 @@ pub(super) fn request(asked: &JitsiSpec, secrets: &Secrets) -> Result<Request, F
     jitsi.login = match asked.login.unwrap_or_default() {
         JitsiLoginKind::Anonymous => JitsiLogin::Anonymous,
         JitsiLoginKind::Passwords => JitsiLogin::Passwords,
+        JitsiLoginKind::Directory => JitsiLogin::Directory(directory(
+            AT,
+            &asked.directory.clone().unwrap_or_default(),
+            secrets,
+        )?),
         JitsiLoginKind::Tokens => JitsiLogin::Tokens {
             tokens: tokens(AT, &asked.tokens.clone().unwrap_or_default(), secrets)?,
             allow_empty: asked.allow_empty_token,
@@ -202,7 +207,8 @@ fn agrees(jitsi: &Jitsi, map: &str, settings: &Data) -> Result<(), Fault> {
     let is_on =
         |it: &str| ["1", "t", "true", "y", "yes", "on"].contains(&&*it.to_ascii_lowercase());
     if of("ENABLE_AUTH").is_some_and(is_on) && jitsi.login == JitsiLogin::Anonymous {
-        let remedy = "set it to Passwords or Tokens, or everybody would count as logged in";
+        let remedy =
+            "set it to Passwords, Directory or Tokens, or everybody would count as logged in";
         return differs("login", "ENABLE_AUTH", remedy);
     }
     Ok(())

@@ -309,3 +309,46 @@ fn a_missing_program_is_named() {
         );
     }
 }
+
+#[test]
+fn a_directory_takes_its_password_from_a_secret() {
+    use xmpp_node_api::admin::Directory;
+    let mut ldap = json!({ "urls": ["ldaps://a.test"], "base": "o=x", "activeDirectory": true, "bindDn": "cn=xmpp" });
+    let asked = |ldap: &Value| json!({ "release": "jitsi", "login": "Directory", "directory": { "ldap": ldap } });
+    let mut secrets = of_chart();
+    let fault =
+        |ldap: &Value, secrets: &Secrets| jitsi(&asked(ldap), secrets).expect_err("a fault").1;
+    assert!(
+        fault(&ldap, &secrets)
+            .starts_with("spec.jitsi.directory.ldap.bindPasswordRef: and bind_dn need")
+    );
+    ldap["bindPasswordRef"] = json!({ "name": "ad", "key": "password" });
+    assert!(
+        fault(&ldap, &secrets).starts_with("spec.jitsi.directory.ldap.bindPasswordRef: Secret ad ")
+    );
+    secrets
+        .given
+        .insert("ad".to_owned(), data(&[("password", PASSWORD)]));
+    let JitsiLogin::Directory(Directory::Ldap(found)) =
+        jitsi(&asked(&ldap), &secrets).expect("complete").login
+    else {
+        panic!("another log-in");
+    };
+    assert_eq!(
+        (
+            found.bind_password.as_ref().map(Secret::expose),
+            found.id_attribute.as_deref()
+        ),
+        (Some(PASSWORD), Some("objectGUID"))
+    );
+
+    let mut spec = cluster("small").spec;
+    spec.domains =
+        serde_json::from_value(json!([{ "name": "a.test", "directory": { "ldap": ldap } }]))
+            .expect("domains");
+    assert!(spec.given_secrets().any(|it| it == "ad"));
+    let request = wanted(&spec, &secrets, now()).remove(0).request;
+    assert!(
+        matches!(request, Some(Request::PutDomain { domain, .. }) if domain.directory == Some(Directory::Ldap(found)))
+    );
+}

@@ -132,3 +132,15 @@ fn a_faulty_addition_leaves_the_proxy_as_it_is_and_a_sleeping_cluster_has_none()
             .all(|it| it.field.is_none() && it.object.is_none())
     );
 }
+
+#[test]
+fn members_may_connect_to_the_ports_of_a_directory() {
+    let ldap = json!({ "urls": ["ldap://a.test", "ldaps://b.test/", "ldaps://c.test:3269"], "base": "o=x" });
+    let cluster =
+        with(&json!({ "domains": [{ "name": "a.test", "directory": { "ldap": ldap } }] }));
+    let policy = &of_kind(&cluster, "NetworkPolicy")[0]["spec"];
+    assert_eq!(
+        [2, 3, 4].map(|at| policy["egress"][at]["ports"][0]["port"].clone()),
+        [389, 636, 3269]
+    );
+}
