@@ -168,6 +168,7 @@ def main():
         lambda: npm(HERE / "bots/xmppjs"),
         lambda: npm(HERE / "bots/converse"),
         lambda: npm(HERE / "bots/strophejs"),
+        lambda: npm(HERE / "bots/oidc"),
         lambda: cargo(HERE / "bots/tokio-xmpp"),
         lambda: debian_source("python-aioxmpp", "0.13.3", without="aioxmpp"),
     ]

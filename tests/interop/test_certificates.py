@@ -11,6 +11,7 @@ from slixmpp import ClientXMPP
 
 from cluster import CEILING
 from lone import Authority, lone
+from meeting import admin
 from stream import header, trusting
 
 PASSWORD = "correct horse"
@@ -91,6 +92,11 @@ async def test_a_user_with_a_certificate_needs_no_password(cluster, tmp_path, fr
         client = Certified(node, jid, romeo)
         await asyncio.wait_for(client.started.wait(), CEILING)
         assert client.boundjid.bare == jid
+        await client.disconnect()
+        # An imported user may have no password at all.
+        admin(node, "import", records=[{"owner": "juliet@example.test", "data": {"user": {}}}])
+        client = Certified(node, "juliet@example.test", users.issue("juliet", "otherName:1.3.6.1.5.5.7.8.5;UTF8:juliet@example.test"))
+        await asyncio.wait_for(client.started.wait(), CEILING)
         await client.disconnect()
         # A certificate of a user who was never added, and one that is not the user's.
         for name, pair in (("nobody", nobody), ("romeo", nobody)):

@@ -1,0 +1,33 @@
+// An issuer of OpenID Connect on loopback: node issuer.mjs PORT CERTIFICATE KEY. Each run signs with a new key.
+// Nobody types a password: the login_hint of a request has the claims of its user, as JSON.
+import { generateKeyPairSync, randomUUID } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { createServer } from "node:https";
+import Provider from "oidc-provider";
+
+const [port, certificate, key] = process.argv.slice(2);
+const users = new Map();
+const signing = generateKeyPairSync("rsa", { modulusLength: 2048 }).privateKey.export({ format: "jwk" });
+const provider = new Provider(`https://127.0.0.1:${port}`, {
+  clients: ["xmpp", "other"].map((id) => ({ client_id: id, client_secret: "secret", redirect_uris: ["https://app.test/back"] })),
+  jwks: { keys: [{ ...signing, kid: randomUUID() }] },
+  claims: { openid: ["sub", "preferred_username", "name", "groups"] },
+  conformIdTokenClaims: false,
+  cookies: { keys: [randomUUID()] },
+  features: { devInteractions: { enabled: false } },
+  pkce: { required: () => false },
+  findAccount: (_, sub) => ({ accountId: sub, claims: () => users.get(sub) }),
+});
+
+async function logIn(request, response) {
+  const { params } = await provider.interactionDetails(request, response);
+  const claims = JSON.parse(params.login_hint);
+  users.set(claims.sub, claims);
+  const grant = new provider.Grant({ accountId: claims.sub, clientId: params.client_id });
+  grant.addOIDCScope("openid");
+  await provider.interactionFinished(request, response, { login: { accountId: claims.sub }, consent: { grantId: await grant.save() } });
+}
+
+const serve = provider.callback();
+const tls = { cert: readFileSync(certificate), key: readFileSync(key) };
+createServer(tls, (request, response) => (request.url.startsWith("/interaction/") ? logIn : serve)(request, response)).listen(port, "127.0.0.1");

@@ -1,0 +1,184 @@
+"""Log-in by OpenID Connect and by a hook, and that of imported and disabled users."""
+
+import asyncio
+import base64
+import hashlib
+import hmac
+import json
+import threading
+from contextlib import ExitStack
+
+import pytest
+
+from clients import Client
+from directories import SECRET, Hook, Issuer, attempt, online, opened, outcome, password, roster
+from hand import final
+from harness import SASL, Authority, ClientStream, Cluster, Harness, SingleNode, encoded, eventually
+from meeting import admin, applied
+from polling import Session
+
+
+async def bearer(node: SingleNode, token: str) -> tuple[str, str]:
+    """How a log-in by OAUTHBEARER ends, with the address that it gets or with the reason."""
+    stream, _ = await opened(node)
+    stream.auth("OAUTHBEARER", f"n,,\1auth=Bearer {token}\1\1")
+    if outcome(answer := await stream.next()) == "challenge":
+        assert json.loads(base64.b64decode(answer.text))["openid-configuration"].endswith("/.well-known/openid-configuration")
+        stream.respond("\1")
+        answer = await stream.next()
+    if outcome(answer) != "success":
+        return outcome(answer), answer.findtext("{*}text")
+    await stream.begin()
+    return "success", (await stream.bind()).split("/")[0]
+
+
+@pytest.mark.judge("oidc-provider")
+async def test_tokens_of_an_issuer_whose_keys_rotate(harness: Harness) -> None:
+    authority = Authority(harness.directory, "issuers")
+    issuer = Issuer(authority, harness.port + 10)
+    with ExitStack() as stack:
+        stack.callback(issuer.kill)
+        async with harness.node() as node:
+            rules = ["--oidc-audience", "xmpp", "--login-groups", "staff", "--shared-groups", "sales", "--passwords=false"]
+            trusted = [*rules, "--directory-ca-file", str(authority.certificate)]
+            for url, more, expected in [(issuer.url, rules, "certificate"), (issuer.url + "/", trusted, "calls itself")]:
+                with pytest.raises(ValueError, match=f"oidc.issuer: .*{expected}"):
+                    node.xmpp("domain", "set", node.domain, "--oidc-issuer", url, *more)
+            node.xmpp("domain", "set", node.domain, "--oidc-issuer", issuer.url, *trusted)
+            assert (await opened(node))[1] == ["OAUTHBEARER", "PLAIN"]
+
+            ann = {"sub": "1", "preferred_username": "Ann", "name": "Ann A", "groups": ["staff", "sales"]}
+            old = issuer.token(**ann)
+            assert await bearer(node, old) == ("success", "ann@example.test")
+            long = issuer.token(
+                sub="2", preferred_username="bob@example.test", groups=["staff", "sales", *(f"group-{at}" for at in range(300))]
+            )
+            assert len(long) > 4096
+            bob = await online(node, "bob", long)
+            assert await roster(bob) == {"ann": ("Ann A", ["sales"])}
+            assert await attempt(node, "bob", old) == "not-authorized"
+            for token, reason in [
+                (issuer.token("other", **ann), "(aud)"),
+                (issuer.token(**ann | {"sub": "3"}), "another person"),
+                (issuer.token(**ann | {"groups": []}), "no group"),
+            ]:
+                ended, text = await bearer(node, token)
+                assert ended == "not-authorized" and reason in text
+
+            issuer.kill()
+            issuer.start()
+            new = issuer.token(**ann)
+            issuer.kill()
+            assert [await attempt(node, "ann", old), await attempt(node, "ann", new)] == ["success", "temporary-auth-failure"]
+            issuer.start()
+            new = issuer.token(**ann)
+            # The node pauses for a second after a request that has failed.
+            async with asyncio.timeout(10):
+                while (ended := await attempt(node, "ann", new)) == "temporary-auth-failure":
+                    await asyncio.sleep(0.1)
+            assert [ended, await attempt(node, "ann", old)] == ["success", "not-authorized"]
+            await bob.fence(bob.jid, node.domain)
+
+
+async def test_a_hook_says_yes_no_gone_or_nothing(harness: Harness) -> None:
+    authority = Authority(harness.directory, "hooks")
+    with Hook(authority, harness.port + 10) as hook, ExitStack() as stack:
+        silence = threading.Event()
+        stack.callback(hook.shutdown)
+        stack.callback(silence.set)
+        async with harness.node() as node:
+            command = ["domain", "set", node.domain, "--hook-url", hook.url, "--hook-secret-file", "-"]
+            command += ["--directory-ca-file", str(authority.certificate)]
+            with pytest.raises(ValueError, match=r"hook\.secret"):
+                node.xmpp(*command, given="wrong")
+            node.xmpp(*command, given=SECRET)
+            hook.answers = {name: {"result": "yes", "name": name.title(), "groups": ["all"]} for name in ("ann", "bob")}
+            ann, bob = await online(node, "ann"), await online(node, "bob")
+            assert await roster(ann) == {"bob": ("Bob", ["all"])}
+            for answer, expected in [
+                ({"result": "no"}, "not-authorized"),
+                ({"result": "yes", "user": "bób"}, "not-authorized"),
+                *((it, "temporary-auth-failure") for it in ({"result": "unavailable"}, {"result": True}, 500, 307)),
+            ]:
+                hook.answers["bob"] = answer
+                assert await attempt(node, "bob") == expected, answer
+            assert set(hook.asked) == {"/check"}
+            await bob.fence(bob.jid, node.domain)
+
+            hook.answers["bob"] = {"result": "gone"}
+            assert [await attempt(node, "bob"), await bob.error(), await roster(ann)] == ["not-authorized", "not-authorized", {}]
+            hook.answers["bob"] = {"result": "yes"}
+            assert await attempt(node, "bob") == "success"
+            node.xmpp("user", "disable", "bob")
+            assert await attempt(node, "bob") == "account-disabled"
+
+            hook.answers["cat"], hook.asked = silence, []
+            waiting = [asyncio.create_task(attempt(node, "cat")) for _ in range(40)]
+            await eventually(lambda: len(hook.asked) >= 32, "the node asks")
+            await ann.fence(ann.jid, node.domain)
+            assert len(hook.asked) == 32
+            assert (await asyncio.wait(waiting, return_when=asyncio.FIRST_COMPLETED))[0].pop().result() == "temporary-auth-failure"
+            silence.set()
+            await asyncio.gather(*waiting)
+
+
+def keys(name: str, digest: str) -> dict[str, object]:
+    salted = hashlib.pbkdf2_hmac(digest, password(name).encode(), b"salt", 4096)
+    stored, server = hashlib.new(digest, hmac.digest(salted, b"Client Key", digest)).digest(), hmac.digest(salted, b"Server Key", digest)
+    return {"iterations": 4096, "salt": encoded(b"salt"), "stored_key": encoded(stored), "server_key": encoded(server)}
+
+
+@pytest.mark.judge("slixmpp")
+async def test_imported_users_are_offered_what_they_have_keys_for(harness: Harness) -> None:
+    async with harness.node(clients="plain = true") as node:
+
+        async def offered(name: str = "") -> set[str]:
+            stream, names = await opened(node, more=name and f" from='{name}@{node.domain}'")
+            stream.abort()
+            return {it.split("-")[2] for it in names if it.startswith("SCRAM")}
+
+        def bring(name: str, **user: object) -> None:
+            admin(node, "import", records=[{"owner": f"{name}@{node.domain}", "data": {"user": user}}])
+
+        node.user("new", password("new"))
+        bring("ann", scram_sha_1=keys("ann", "sha1"))
+        bring("bare")
+        assert [await offered(name) for name in ("", "ann", "new")] == [{"1"}, {"1"}, {"1", "256"}]
+        strangers = [await offered(f"x{at}") for at in range(24)]
+        assert set(map(frozenset, strangers)) == {frozenset({"1"}), frozenset({"1", "256"})}
+        assert [await offered(f"x{at}") for at in range(24)] == strangers
+        await (await Client(node, f"ann@{node.domain}", password("ann"), node).start()).end()
+        assert [await attempt(node, name) for name in ("ann", "bare")] == ["success", "not-authorized"]
+        stream, _ = await opened(node, more=f" from='new@{node.domain}'")
+        assert outcome(await stream.scram("ann", password("ann"))) == "not-authorized"
+
+        bring("bob", scram_sha_256=keys("bob", "sha256"))
+        assert [await offered(), await offered("bob")] == [{"1"}, {"256"}]
+        assert node.xmpp("domain", "list")[0]["without_offer"] == [f"bob@{node.domain}"]
+        for name in ("ann", "bob"):
+            node.xmpp("user", "password", name, given="another\n")
+        assert await offered() == {"1", "256"}
+
+
+async def test_a_disabled_user_cannot_come_back_by_resumption_or_bosh(cluster: Cluster) -> None:
+    first, second, _ = cluster.nodes
+    jid = cluster.user("tybalt", "right")
+    stream = await ClientStream.user(cluster, first, jid, "right")
+    previd = await stream.enable()
+    early = await ClientStream.proved(cluster, second, jid, "right")
+    cluster.xmpp(first, "user", "disable", "tybalt")
+    assert await stream.error() == "not-authorized"
+    early.send(f"<resume xmlns='urn:xmpp:sm:3' previd='{previd}' h='0'/>")
+    assert (await early.take()).tag.split("}")[1] in ("failed", "error")
+    stream, _ = await opened(cluster, second)
+    assert [outcome(await stream.scram("tybalt", it)) for it in ("wrong", "right")] == ["not-authorized", "account-disabled"]
+
+    await applied(cluster)
+    session = Session(cluster.ca, cluster.domain, [it.websocket for it in cluster.nodes])
+    await session.create()
+    challenge = await session.post(session.next(f"<auth xmlns='{SASL}' mechanism='SCRAM-SHA-256'>{encoded('n,,n=tybalt,r=x')}</auth>"))
+    proof = encoded(final("right", "n=tybalt,r=x", challenge.body[0].text, b"n,,"))
+    assert "<account-disabled/>" in (await session.post(session.next(f"<response xmlns='{SASL}'>{proof}</response>"))).text
+
+    cluster.xmpp(first, "user", "enable", "tybalt")
+    assert outcome(await stream.scram("tybalt", "right")) == "success"
