@@ -33,6 +33,7 @@ mod rate_limit;
 mod session;
 mod starttls;
 mod window;
+mod writing;
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,7 +1,7 @@
-//! A bound session: proposes the stanzas that its stream reads, and writes those that wait in its queue.
+//! A bound session: proposes the stanzas that its stream reads. [`writing`](super::writing) has the other direction.
 
 use std::sync::Arc;
-use std::time::{Duration, SystemTime};
+use std::time::SystemTime;
 
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
@@ -11,31 +11,26 @@ use xmpp_core::jid::Jid;
 use xmpp_core::router::{Command, SessionId, StanzaPacker};
 use xmpp_core::stanza::Stanza;
 use xmpp_core::stream::Input;
-use xmpp_core::stream::client_state::{ClientState, Next};
+use xmpp_core::stream::client_state::ClientState;
 use xmpp_core::stream::confirmation::{Confirmation, Mode};
 
 use super::context::rates;
-use super::delivery;
 use super::fan_out::{Share, Turn};
 use super::flood::Flood;
 use super::lost::why_lost;
 use super::outgoing::Outgoing;
-
 use super::rate_limit::RateLimit;
 use super::window::{Window, shown};
 use super::{StreamContext, Welcome};
 use crate::applied_state::Signal;
 use crate::metrics::Paced;
 use crate::proposals::Proposals;
-use crate::ticks;
 use crate::trace::{self, Step};
 
 /// A stanza is longer in the log than on the stream. Growth beyond this counts for the rate limit.
 const FREE_BYTES: usize = 512;
 /// An acknowledgement of fewer stanzas frees no space that a sender needs soon.
 const FEW_STANZAS: u64 = 16;
-/// A multiple of the period of heartbeats, for which the node is awake anyway.
-const IDLE_PERIOD: Duration = Duration::from_millis(200);
 
 /// The state that a stream keeps for its session.
 pub(super) struct Bound {
@@ -317,104 +312,5 @@ impl Bound {
     /// Whether reading pauses, since the peer is faster than it may be.
     pub(super) fn is_paced(&self) -> bool {
         self.waits_until.is_some() || self.turn.is_later()
-    }
-
-    /// Whether anything may be written now.
-    pub(super) fn writes(&self, context: &StreamContext) -> bool {
-        let condensed = context.applied.last_request() >= self.condensing;
-        !self.ended && !self.enabling && condensed && context.contact.is_open()
-    }
-
-    /// When a peer that was last heard at this time is asked whether it is alive. It may be a little early, so that thousands of idle
-    /// streams wake the node a few times a second.
-    pub(super) fn idle_at(&self, context: &StreamContext, heard_at: Instant) -> Instant {
-        ticks::last_before(heard_at + self.idle(context), IDLE_PERIOD)
-    }
-
-    /// How long the peer may be silent before it is asked whether it is alive.
-    pub(super) fn idle(&self, context: &StreamContext) -> Duration {
-        match self.name.local() {
-            Some(_) => context.client_timing.idle,
-            None => context.limits.idle,
-        }
-    }
-
-    pub(super) fn fill(&mut self, context: &StreamContext, start: Instant, out: &mut Outgoing) {
-        if !self.writes(context) {
-            return;
-        }
-        if self.more && out.len() < delivery::FILL_BYTES {
-            let router = context.applied.router();
-            // What the queue got after another stream took over is for that one.
-            let session = router
-                .session(self.session)
-                .filter(|session| session.is_served_by(context.applied.run(), self.stream));
-            let cursor = self.confirmation.written();
-            let next = session.map(|session| self.client_state.next(&session.queue, cursor));
-            if let (Some(session), Some(Next::Write)) = (session, next) {
-                let position =
-                    delivery::fill(&router, session, cursor, &mut out.bytes, &mut self.scratch);
-                self.more = position < session.queue.end();
-                drop(router);
-                let confirmed = self.confirmation.wrote(position);
-                self.acknowledge = confirmed.or(self.acknowledge);
-            } else if next == Some(Next::Condense) {
-                drop(router);
-                self.condensing = context.proposals.propose(&Command::Condense {
-                    session: self.session,
-                    stream: self.stream,
-                    written: cursor,
-                });
-                return;
-            }
-        }
-        let (server, peer) = (own_domain(&self.name, context), &self.address);
-        self.confirmation
-            .remind(out.end(), server, peer, &mut out.bytes);
-        let before = out.len();
-        self.confirmation
-            .ask(start.elapsed(), server, peer, &mut out.bytes);
-        self.asked(before, out);
-        // If delivery counts as soon as something is written, the lines above confirmed it.
-        self.submit(&context.proposals);
-    }
-
-    pub(super) fn ask_for_life(
-        &mut self,
-        context: &StreamContext,
-        start: Instant,
-        out: &mut Outgoing,
-    ) {
-        let before = out.len();
-        self.confirmation.probe(
-            start.elapsed(),
-            own_domain(&self.name, context),
-            &self.address,
-            &mut out.bytes,
-        );
-        self.asked(before, out);
-    }
-
-    /// Notes where a question ends that was appended to `out`.
-    fn asked(&mut self, before: usize, out: &Outgoing) {
-        if out.len() > before {
-            self.question_end = Some(out.end());
-        }
-    }
-
-    /// The socket took everything up to `position` of the stream.
-    pub(super) fn taken_by_socket(&mut self, position: u64, start: Instant) {
-        if self.question_end.take_if(|end| *end <= position).is_some() {
-            self.confirmation.sent(start.elapsed());
-        }
-    }
-}
-
-/// The domain from which the server writes to the stream that has this name.
-fn own_domain<'a>(name: &'a Jid, context: &'a StreamContext) -> &'a str {
-    if name.local().is_some() {
-        name.domain()
-    } else {
-        &context.server.domain
     }
 }

@@ -45,7 +45,7 @@ fn read_table(
     let mut all = database
         .prepare(&format!("SELECT * FROM \"{}\"", table.replace('"', "\"\"")))
         .map_err(failed)?;
-    let columns: Vec<String> = all.column_names().into_iter().map(str::to_owned).collect();
+    let columns: Vec<String> = all.column_names().map(str::to_owned).collect();
     let mut rows = all.query([]).map_err(failed)?;
     while let Some(row) = rows.next().map_err(failed)? {
         *number += 1;

@@ -53,6 +53,16 @@ impl UserMap {
             .map(|(jid, ())| (jid, &*self.users[jid.as_str()]))
     }
 
+    /// The users that follow a bare JID. An empty text comes before all.
+    pub(in crate::router) fn after(
+        &self,
+        jid: &str,
+    ) -> impl Iterator<Item = (BareJid<'_>, &User)> + use<'_> {
+        self.order
+            .after(jid)
+            .map(|(jid, ())| (jid, &*self.users[jid.as_str()]))
+    }
+
     pub(in crate::router) fn values(&self) -> impl Iterator<Item = &User> + Clone {
         self.iter().map(|(_, user)| user)
     }

@@ -1,0 +1,117 @@
+//! What a bound session writes to its stream: the stanzas of its queue, and the questions by which the peer confirms them or shows that it is alive.
+
+use std::time::Duration;
+
+use tokio::time::Instant;
+use xmpp_core::jid::Jid;
+use xmpp_core::router::Command;
+use xmpp_core::stream::client_state::Next;
+
+use super::bound::Bound;
+use super::outgoing::Outgoing;
+use super::{StreamContext, delivery};
+use crate::ticks;
+
+/// A multiple of the period of heartbeats, for which the node is awake anyway.
+const IDLE_PERIOD: Duration = Duration::from_millis(200);
+
+impl Bound {
+    /// Whether anything may be written now.
+    pub(super) fn writes(&self, context: &StreamContext) -> bool {
+        let condensed = context.applied.last_request() >= self.condensing;
+        !self.ended && !self.enabling && condensed && context.contact.is_open()
+    }
+
+    /// When a peer that was last heard at this time is asked whether it is alive. It may be a little early, so that thousands of idle
+    /// streams wake the node a few times a second.
+    pub(super) fn idle_at(&self, context: &StreamContext, heard_at: Instant) -> Instant {
+        ticks::last_before(heard_at + self.idle(context), IDLE_PERIOD)
+    }
+
+    /// How long the peer may be silent before it is asked whether it is alive.
+    pub(super) fn idle(&self, context: &StreamContext) -> Duration {
+        match self.name.local() {
+            Some(_) => context.client_timing.idle,
+            None => context.limits.idle,
+        }
+    }
+
+    pub(super) fn fill(&mut self, context: &StreamContext, start: Instant, out: &mut Outgoing) {
+        if !self.writes(context) {
+            return;
+        }
+        if self.more && out.len() < delivery::FILL_BYTES {
+            let router = context.applied.router();
+            // What the queue got after another stream took over is for that one.
+            let session = router
+                .session(self.session)
+                .filter(|session| session.is_served_by(context.applied.run(), self.stream));
+            let cursor = self.confirmation.written();
+            let next = session.map(|session| self.client_state.next(&session.queue, cursor));
+            if let (Some(session), Some(Next::Write)) = (session, next) {
+                let position =
+                    delivery::fill(&router, session, cursor, &mut out.bytes, &mut self.scratch);
+                self.more = position < session.queue.end();
+                drop(router);
+                let confirmed = self.confirmation.wrote(position);
+                self.acknowledge = confirmed.or(self.acknowledge);
+            } else if next == Some(Next::Condense) {
+                drop(router);
+                self.condensing = context.proposals.propose(&Command::Condense {
+                    session: self.session,
+                    stream: self.stream,
+                    written: cursor,
+                });
+                return;
+            }
+        }
+        let (server, peer) = (own_domain(&self.name, context), &self.address);
+        self.confirmation
+            .remind(out.end(), server, peer, &mut out.bytes);
+        let before = out.len();
+        self.confirmation
+            .ask(start.elapsed(), server, peer, &mut out.bytes);
+        self.asked(before, out);
+        // If delivery counts as soon as something is written, the lines above confirmed it.
+        self.submit(&context.proposals);
+    }
+
+    pub(super) fn ask_for_life(
+        &mut self,
+        context: &StreamContext,
+        start: Instant,
+        out: &mut Outgoing,
+    ) {
+        let before = out.len();
+        self.confirmation.probe(
+            start.elapsed(),
+            own_domain(&self.name, context),
+            &self.address,
+            &mut out.bytes,
+        );
+        self.asked(before, out);
+    }
+
+    /// Notes where a question ends that was appended to `out`.
+    fn asked(&mut self, before: usize, out: &Outgoing) {
+        if out.len() > before {
+            self.question_end = Some(out.end());
+        }
+    }
+
+    /// The socket took everything up to `position` of the stream.
+    pub(super) fn taken_by_socket(&mut self, position: u64, start: Instant) {
+        if self.question_end.take_if(|end| *end <= position).is_some() {
+            self.confirmation.sent(start.elapsed());
+        }
+    }
+}
+
+/// The domain from which the server writes to the stream that has this name.
+fn own_domain<'a>(name: &'a Jid, context: &'a StreamContext) -> &'a str {
+    if name.local().is_some() {
+        name.domain()
+    } else {
+        &context.server.domain
+    }
+}
