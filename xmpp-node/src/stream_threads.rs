@@ -178,24 +178,26 @@ mod tests {
             .thread_name("streams")
             .enable_all()
             .build()
-            .unwrap();
+            .expect("a runtime");
         let pool: &Pool = Box::leak(Box::new(Pool {
             runtime,
             serving: Handle::current(),
             is_on: AtomicBool::new(false),
         }));
-        let (mut near, mut far) = tokio::net::UnixStream::pair().unwrap();
+        let (mut near, mut far) = tokio::net::UnixStream::pair().expect("a pair of sockets");
         pool.place(Box::pin(async move {
             while far.read_u8().await.is_ok() {
                 tokio::time::sleep(Duration::from_millis(1)).await;
                 let is_moved = std::thread::current().name() == Some("streams");
-                far.write_u8(is_moved.into()).await.unwrap();
+                far.write_u8(is_moved.into())
+                    .await
+                    .expect("the answer is written");
             }
         }));
         for is_on in [false, true, true, false, true, false] {
             pool.is_on.store(is_on, Ordering::Relaxed);
-            near.write_u8(0).await.unwrap();
-            assert_eq!(near.read_u8().await.unwrap(), u8::from(is_on));
+            near.write_u8(0).await.expect("the question is written");
+            assert_eq!(near.read_u8().await.expect("an answer"), u8::from(is_on));
         }
     }
 }

@@ -198,7 +198,7 @@ pub(in crate::modules) fn export(router: &Router, owner: BareJid<'_>) -> Vec<Par
             .iter()
             .map(|it| (it.id.clone(), text(all.collection(), &it.payload)));
         if name.is_empty() {
-            return Some(Part::Vcard(items.next_back()?.1));
+            return items.next_back().map(|(_, vcard)| Part::Vcard(vcard));
         }
         Some(Part::Node(PepNode {
             name: name.to_owned(),
