@@ -62,7 +62,8 @@ def options(slapd: Slapd, authority: Authority, changes: dict[str, str | None], 
 
 
 async def connect(cluster: Cluster, *arguments: str) -> None:
-    cluster.xmpp(cluster.nodes[0], "domain", "set", cluster.domain, *arguments)
+    kept = [] if any(it.startswith("--passwords") for it in arguments) else ["--passwords"]
+    cluster.xmpp(cluster.nodes[0], "domain", "set", cluster.domain, *arguments, *kept)
     await applied(cluster)
 
 

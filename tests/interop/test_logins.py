@@ -89,6 +89,9 @@ async def test_a_hook_says_yes_no_gone_or_nothing(harness: Harness) -> None:
         async with harness.node() as node:
             command = ["domain", "set", node.domain, "--hook-url", hook.url, "--hook-secret-file", "-"]
             command += ["--directory-ca-file", str(authority.certificate)]
+            with pytest.raises(ValueError, match="would keep their passwords"):
+                node.xmpp(*command, given=SECRET)
+            command += ["--passwords"]
             with pytest.raises(ValueError, match=r"hook\.secret"):
                 node.xmpp(*command, given="wrong")
             node.xmpp(*command, given=SECRET)

@@ -191,36 +191,38 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
             room,
             ..
         } = &mut *connection;
-        let (mut answer, is_watched) = (None, session.is_watched());
+        // The node may have woken all streams on its own thread just before this one had a session.
+        let is_watched = session.is_watched() && !welcome.has_changed().unwrap_or(false);
+        let mut answer = None;
         let heard = tokio::select! {
-                    read = reader.read_buf(framer.buffer()), if reading => match read {
-                        Ok(0) | Err(_) => break,
-                        Ok(bytes) => {
-                            trace::passed(Step::Read, framer.buffer().rchunks(bytes).next());
-                            *room = if bytes < FEW_BYTES { FEW_BYTES } else { READ_BYTES };
-                            true
-                        }
-                    },
-                    done = out.put(&mut writer), if writing => {
-                        let Ok(all) = done else { break };
-                        flushed = all;
-                        session.taken_by_socket(out.position(), *start);
-                        false
-                    }
-                    () = session.changed() => false,
-                    done = pending.done() => {
-                        answer = Some(done);
-                        false
-                    }
-                    // All streams would share this list of waiters.
-        _ = welcome.changed(), if !is_watched => false,
-                    () = displaced(unauthenticated.as_ref()) => {
-                        connection.context.displace(connection.source);
-                        connection.close(StreamError::new(StreamCondition::ResourceConstraint));
-                        false
-                    }
-                    () = &mut alarm => false,
-                };
+            read = reader.read_buf(framer.buffer()), if reading => match read {
+                Ok(0) | Err(_) => break,
+                Ok(bytes) => {
+                    trace::passed(Step::Read, framer.buffer().rchunks(bytes).next());
+                    *room = if bytes < FEW_BYTES { FEW_BYTES } else { READ_BYTES };
+                    true
+                }
+            },
+            done = out.put(&mut writer), if writing => {
+                let Ok(all) = done else { break };
+                flushed = all;
+                session.taken_by_socket(out.position(), *start);
+                false
+            }
+            () = session.changed() => false,
+            done = pending.done() => {
+                answer = Some(done);
+                false
+            }
+            // All streams would share this list of waiters.
+            _ = welcome.changed(), if !is_watched => false,
+            () = displaced(unauthenticated.as_ref()) => {
+                connection.context.displace(connection.source);
+                connection.close(StreamError::new(StreamCondition::ResourceConstraint));
+                false
+            }
+            () = &mut alarm => false,
+        };
         if let Some(answer) = answer {
             connection.go_on(answer);
         }

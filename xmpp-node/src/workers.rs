@@ -1,7 +1,7 @@
 //! The worker threads, which do what costs much CPU time before a peer is known: TLS handshakes, passwords of PLAIN, and
 //! signatures of tokens.
 //!
-//! One thread serves consensus and all streams. A signature with an RSA key takes 1 to 10 ms, so a few hundred of them on
+//! One thread serves consensus, and all streams while the node is calm. A signature with an RSA key takes 1 to 10 ms, so a few hundred of them on
 //! that thread would delay heartbeats until the leader is voted out. A socket stays registered with that thread all the
 //! time, so an established stream pays nothing for the workers.
 //!

@@ -190,6 +190,16 @@ impl Change {
         );
         let mut keep = Vec::new();
         if let Some(before) = before {
+            if directory.is_some()
+                && self.passwords.is_none()
+                && before.passwords
+                && before.directory.is_none()
+            {
+                return Err(Failure::Usage(
+                    "users whom the directory refuses, also imported ones who have left, would keep their passwords: add --passwords=false, or --passwords to keep them for bots"
+                        .to_owned(),
+                ));
+            }
             if keeps_tokens
                 && keeps_certificate
                 && keeps_directory
@@ -326,7 +336,7 @@ fn render(domain: &DomainStatus) -> String {
         ),
         (
             "No SHA-256",
-            (domain.lack_sha256 > 0).then(|| {
+            (domain.lack_sha256 > 0 && directory.is_none()).then(|| {
                 format!(
                     "{} imported users, until they get new passwords",
                     domain.lack_sha256

@@ -58,7 +58,7 @@ pub(super) struct Bound {
     pub(super) acknowledge: Option<u64>,
     /// The position up to which it is proposed.
     pub(super) acknowledged: u64,
-    /// The limits of the session's queue leave room for what a peer has got, and is asked about only later.
+    /// The limits of the session's queue leave room for stanzas whose acknowledgement waits.
     pub(super) has_long_queue: bool,
     /// The session's queue has more than was written.
     pub(super) more: bool,

@@ -273,9 +273,6 @@ impl ServedSession {
                 }
                 let (stanzas, bytes) = session.queue_limits(&router.limits());
                 let has_long_queue = stanzas >= LONG_QUEUE.0 && bytes >= LONG_QUEUE.1;
-                if has_long_queue && name.local().is_some() {
-                    confirmation = confirmation.with_allowance();
-                }
                 let bound = Bound {
                     deriving: None,
                     session: asked.session,
@@ -545,7 +542,6 @@ impl ServedSession {
                 bound.detach_seconds,
             ),
         };
-        context.applied.unwatch_session(session, signal);
         // Without a quorum, a request may not have left this node. It must not be decided when its stream is gone.
         let over = match &self {
             Self::Bound(bound) => bound.ended,
@@ -556,6 +552,7 @@ impl ServedSession {
         let lasts = !matches!(&self, Self::Bound(bound) if !bound.resumable);
         let closed = closed_by_peer || !lasts;
         if over {
+            context.applied.unwatch_session(session, signal);
             return None;
         }
         // A node that has lost its quorum may have lost its whole network, so its clients may not learn that it closes.
@@ -566,11 +563,14 @@ impl ServedSession {
                 propose_detach_time(context, session, stream, seconds);
             }
         }
-        Some(context.proposals.propose(&Command::Detach {
+        let request = context.proposals.propose(&Command::Detach {
             session,
             stream,
             closed,
-        }))
+        });
+        // A node that stops waits for streams and for commands, and must see one of them at any time.
+        context.applied.unwatch_session(session, signal);
+        Some(request)
     }
 }
 

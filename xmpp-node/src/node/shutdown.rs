@@ -40,11 +40,13 @@ impl Node {
                 {
                     quorum_seen = Instant::now();
                 }
+                // A stream proposes its last command before it ends, so streams are counted first.
+                let streams = self.streams.applied.streams();
                 // Without a quorum, or with an old copy, nothing is applied any more. No peer has been told that
                 // these commands were accepted.
                 let decided = self.streams.proposals.waiting().0 == 0
                     || quorum_seen.elapsed() > self.consensus.times().silence;
-                if decided && self.streams.applied.streams() == 0 {
+                if decided && streams == 0 {
                     return;
                 }
                 sleep(Duration::from_millis(5)).await;

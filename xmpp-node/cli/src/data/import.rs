@@ -206,8 +206,16 @@ async fn missing_domains(
             }
             DomainKind::Rooms => format!("xmpp room serve {domain}"),
         };
+        let how = match kind {
+            DomainKind::Users => {
+                " with its SRV records, and with --certificate-file and --key-file unless the nodes' certificate is valid for it"
+            }
+            DomainKind::Rooms => "",
+        };
         steps.push(Step {
-            why: format!("{domain} is not served here. Choose the others by --domain, or add it"),
+            why: format!(
+                "{domain} is not served here. Choose the others by --domain, or add it{how}"
+            ),
             fix,
         });
     }

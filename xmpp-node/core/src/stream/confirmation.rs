@@ -9,9 +9,6 @@
 //! ([`Confirmation::with_patience`]). It receives little, may be about to enable XEP-0198, and some
 //! clients end their streams when they get a ping that they do not know.
 //!
-//! Each question costs a read and a command. So a client that gets a few stanzas all the time is asked only once a second, after the first
-//! four questions ([`Confirmation::with_allowance`]).
-//!
 //! # Peers that do not answer
 //! | The peer | Its queue |
 //! |---|---|
@@ -36,10 +33,6 @@ const BYTES_PER_REMINDER: u64 = 256 << 10;
 const QUESTION_INTERVAL: Duration = Duration::from_millis(50);
 /// The same for clients without XEP-0198.
 const CLIENT_INTERVAL: Duration = Duration::from_secs(1);
-/// With an allowance, so many questions may come sooner than [`CLIENT_INTERVAL`] after each other.
-const ALLOWANCE: u32 = 4;
-/// After so many bytes, a question needs no allowance.
-const BYTES_PER_QUESTION: u64 = 64 << 10;
 /// The default time after which a silent component counts as unconfirmed.
 const SILENCE: Duration = Duration::from_secs(10);
 /// The beginning of the `id` of every ping.
@@ -90,10 +83,6 @@ pub struct Confirmation {
     heard: Duration,
     silence: Duration,
     interval: Duration,
-    /// When the allowance will be whole again, if there is one.
-    whole_at: Option<Duration>,
-    /// The bytes that the stream has, and that it had at the last question.
-    bytes: (u64, u64),
 }
 
 impl Confirmation {
@@ -114,8 +103,6 @@ impl Confirmation {
             heard: Duration::ZERO,
             silence: SILENCE,
             interval: QUESTION_INTERVAL,
-            whole_at: None,
-            bytes: (0, 0),
         }
     }
 
@@ -132,15 +119,6 @@ impl Confirmation {
         Self {
             interval: CLIENT_INTERVAL,
             asked: Some(now),
-            ..self
-        }
-    }
-
-    /// Makes questions rare while few stanzas come all the time.
-    #[must_use]
-    pub fn with_allowance(self) -> Self {
-        Self {
-            whole_at: Some(Duration::ZERO),
             ..self
         }
     }
@@ -201,7 +179,7 @@ impl Confirmation {
     /// [`Self::wrote`] reported, and [`Self::sent`] must follow.
     pub fn ask(&mut self, now: Duration, server: &str, peer: &str, out: &mut impl Extend<u8>) {
         let waiting = self.written - self.confirmed;
-        let due = self.asked.is_none_or(|asked| now >= self.due_after(asked));
+        let due = self.asked.is_none_or(|asked| now >= asked + self.interval);
         if self.outstanding.is_some() || (waiting < STANZAS_PER_QUESTION && !(due && waiting > 0)) {
             return;
         }
@@ -213,25 +191,9 @@ impl Confirmation {
         self.question(now, server, peer, out);
     }
 
-    /// When the question after one at this time is due.
-    fn due_after(&self, asked: Duration) -> Duration {
-        let whole_at = self
-            .whole_at
-            .filter(|_| self.bytes.0 < self.bytes.1 + BYTES_PER_QUESTION);
-        (asked + self.interval).max(
-            whole_at
-                .unwrap_or_default()
-                .saturating_sub((ALLOWANCE - 1) * CLIENT_INTERVAL),
-        )
-    }
-
     fn question(&mut self, now: Duration, server: &str, peer: &str, out: &mut impl Extend<u8>) {
         self.questions += 1;
         self.asked = Some(now);
-        self.whole_at = self
-            .whole_at
-            .map(|at| at.clamp(now, now + (ALLOWANCE - 1) * CLIENT_INTERVAL) + CLIENT_INTERVAL);
-        self.bytes.1 = self.bytes.0;
         // The silence of the peer began with the oldest question that it has not answered.
         let sent = self.outstanding.and_then(|question| question.sent);
         self.outstanding = Some(Question {
@@ -245,7 +207,6 @@ impl Confirmation {
     /// Appends a further request if many bytes have followed the last one, so that a slow reader gives signs of life while it
     /// works through them. `bytes` counts all that was written to the stream.
     pub fn remind(&mut self, bytes: u64, server: &str, peer: &str, out: &mut impl Extend<u8>) {
-        self.bytes.0 = bytes;
         if self.outstanding.is_none() || !self.answers() {
             self.reminded = bytes;
         } else if bytes >= self.reminded + BYTES_PER_REMINDER {
@@ -286,7 +247,7 @@ impl Confirmation {
                 .sent
                 .filter(|_| self.mode == Mode::Plain && !self.unconfirmed)
                 .map(|sent| sent + self.silence),
-            (None, Some(asked)) if self.written > self.confirmed => Some(self.due_after(asked)),
+            (None, Some(asked)) if self.written > self.confirmed => Some(asked + self.interval),
             _ => None,
         }
     }

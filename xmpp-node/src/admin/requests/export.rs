@@ -100,7 +100,11 @@ impl Node {
             .load()
             .as_ref()
             .and_then(|key| key.open(user.as_str(), sealed).ok());
-        let credentials = opened.and_then(|it| Credentials::decode(it.expose_secret()));
+        let account = accounts::account(router, user.as_str())?;
+        // The keys of a user of a directory are those of a password that no longer works.
+        let credentials = opened
+            .filter(|_| account.subject.is_none())
+            .and_then(|it| Credentials::decode(it.expose_secret()));
         let keys = |hash| {
             let (salt, iterations, keys) = credentials
                 .as_ref()
@@ -122,7 +126,7 @@ impl Node {
             scram_sha_1: keys(Hash::Sha1),
             scram_sha_256: keys(Hash::Sha256),
             password: None,
-            disabled: accounts::account(router, user.as_str())?.disabled.is_some(),
+            disabled: account.disabled.is_some(),
             groups: membership.groups,
             display_name: membership.name,
         })

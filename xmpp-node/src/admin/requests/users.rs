@@ -35,7 +35,10 @@ impl Node {
         let domain = name
             .split_once('@')
             .map_or(&*self.settings.domain, |(_, domain)| domain);
-        if self.served(domain).is_some_and(|it| !it.settings.passwords) {
+        // A new password also ends the tie of a user to the directory.
+        if self.served(domain).is_some_and(|it| {
+            !it.settings.passwords && !(replace && it.settings.directory.is_some())
+        }) {
             let text = format!("name: nobody can log in with a password at {domain}");
             return Err(AdminError::new(ErrorCode::Conflict, text).with_fix("`xmpp domain list` shows how one logs in at each domain, and `xmpp domain set` changes it"));
         }

@@ -73,35 +73,35 @@ impl Handshake<'_> {
 
 fn check(context: &StreamContext, handshake: &Handshake<'_>, caught_up: bool) -> Option<Proof> {
     let Handshake { source, domain, .. } = *handshake;
-    let throttle = || {
-        context
-            .throttle
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-    };
+    // One lock from the check to the count, or each thread would allow a further guess.
+    let mut throttle = context
+        .throttle
+        .lock()
+        .unwrap_or_else(PoisonError::into_inner);
     let now = Instant::now();
     let allowed = match caught_up {
         true => Ok(()),
-        false => throttle().check(source, domain, now),
+        false => throttle.check(source, domain, now),
     };
     let proof = match allowed.map(|()| compare(context, handshake)) {
         Ok(Some(generation)) if handshake.is_certified(context) => {
-            throttle().proved(source, domain, now);
+            throttle.proved(source, domain, now);
             Proof::Right(generation)
         }
         Ok(Some(_)) => {
             if !caught_up {
-                throttle().failed(source, domain, now);
+                throttle.failed(source, domain, now);
             }
             Proof::Uncertified
         }
         Ok(None) if !caught_up => {
-            throttle().failed(source, domain, now);
+            throttle.failed(source, domain, now);
             return None;
         }
         Ok(None) => Proof::Wrong,
         Err(wait) => Proof::TooEarly(wait),
     };
+    drop(throttle);
     // The peer gets the same answer for all reasons. Administrators see the reason in the status.
     let known = || context.applied.router().bridge(domain).is_some();
     let reason = match proof {

@@ -310,32 +310,3 @@ fn a_reader_finds_a_request_in_every_part_of_a_flood() {
         );
     }
 }
-
-/// The times in ms at which a client is asked that gets a stanza of so many bytes every 100 ms, and answers at once.
-fn questions(mut confirmation: Confirmation, bytes: u64) -> Vec<u64> {
-    let mut asked = Vec::new();
-    for number in 1..=30 {
-        let (now, mut out) = (100 * number, Vec::new());
-        confirmation.wrote(number);
-        confirmation.remind(number * bytes, "s", "p", &mut out);
-        confirmation.ask(Duration::from_millis(now), "s", "p", &mut out);
-        if out.is_empty() {
-            assert!(confirmation.next_tick() <= Some(Duration::from_millis(now + 1000)));
-        } else {
-            assert_eq!(confirmation.acknowledged(number as u32), Ok(Some(number)));
-            asked.push(now);
-        }
-    }
-    asked
-}
-
-#[test]
-fn an_allowance_makes_questions_rare_unless_the_stanzas_are_large() {
-    let new = || Confirmation::new(Mode::Managed, 0);
-    assert_eq!(questions(new(), 300).len(), 30);
-    assert_eq!(
-        questions(new().with_allowance(), 300),
-        [100, 200, 300, 400, 1100, 2100]
-    );
-    assert_eq!(questions(new().with_allowance(), 64 << 10).len(), 30);
-}

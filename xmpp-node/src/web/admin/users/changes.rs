@@ -66,7 +66,7 @@ async fn password(admin: Admin, mut form: Form) -> Page {
         return done("/user", &user.jid, "password");
     }
     let fields = html! {
-        @if user.directory { p.note { "With a password of its own, this user no longer logs in by the directory." } }
+        @if user.directory { p.note { "This password works only until the directory next confirms the user. To lock a device out, change the password in the directory, or disable the user." } }
         (form.secret_twice("password", "New password", "Devices that are connected stay connected. To cut them off, disable the user and enable it again."))
     };
     dialog(
@@ -171,7 +171,7 @@ async fn end(admin: Admin, mut form: Form) -> Page {
     }
     let fields = html! {
         (form.hidden("resource"))
-        p { "The device " strong { (text(&resource)) } " loses its connection and leaves its rooms. It can log in again, unless you set a new password first." }
+        p { "The device " strong { (text(&resource)) } " loses its connection and leaves its rooms. It can log in again, unless its password is changed first, here or in the directory." }
     };
     dialog(
         &admin,
