@@ -109,10 +109,11 @@ impl Node {
         let local = &self.consensus.local;
         let seen = voters.iter().filter(|id| self.is_reachable(**id)).count();
         let health = self.own_health();
+        let promoted = self.consensus.promoted_voters();
         let mut peers: Vec<PeerStatus> = members
             .iter()
             .filter(|(id, _)| *id != local.id)
-            .map(|(id, member)| self.peer(*id, member, leader, voters.contains(id)))
+            .map(|(id, member)| self.peer(*id, member, leader, promoted.contains(id)))
             .collect();
         peers.sort_by(|a, b| a.name.cmp(&b.name));
         let (digest, configuration_digest, bridges, strangers, ledger, cluster, web_apps) = {

@@ -34,11 +34,27 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
 
 impl Consensus {
     /// Whether two sets of voters must agree, the old one and the new one.
-    pub(super) fn is_joint(&self) -> bool {
+    pub(crate) fn is_joint(&self) -> bool {
         let metrics = self.raft.server_metrics();
         let metrics = metrics.borrow_watched();
         let membership = metrics.membership_config.membership();
         membership.get_joint_config().len() > 1
+    }
+
+    /// The voters without those whose promotion the leader has not completed. Until the last configuration is committed, the cluster
+    /// may still need every old voter, so nobody must be told that it survives the loss of one.
+    pub(crate) fn promoted_voters(&self) -> BTreeSet<u64> {
+        let voters = self.voters();
+        if !self.raft.is_leader() {
+            return voters;
+        }
+        let metrics = self.raft.server_metrics();
+        let metrics = metrics.borrow_watched();
+        let committed = metrics.committed_membership_config.membership();
+        match committed.get_joint_config().first() {
+            Some(old) => &voters & old,
+            None => voters,
+        }
     }
 
     async fn leave_joint(&self) -> Result<(), ConsensusError> {

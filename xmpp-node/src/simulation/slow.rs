@@ -4,6 +4,8 @@ use std::sync::Arc;
 
 use xmpp_core::router::Command;
 
+use xmpp_node_api::status::MemberRole;
+
 use super::Announce;
 use super::bridge::domain;
 use super::host::Setup;
@@ -109,4 +111,24 @@ fn a_new_leader_changes_no_members_before_an_entry_of_its_term_is_committed() {
         assert!(!consensus.changes_members_too_early());
         consensus.voters().len() == 2
     });
+}
+
+#[test]
+fn a_member_is_called_a_voter_only_when_a_majority_has_left_the_joint_configuration() {
+    let _announce = Announce(1);
+    let mut world = World::of(1, Some(3), Setup::default());
+    let leader = world.leader().expect("the cluster is complete");
+    let newcomer = world.add_host();
+    world.start(newcomer);
+    world.until("the leader names three other voters", 20_000, |world| {
+        let peers = world.hosts[leader].node().expect("it runs").status().peers;
+        peers
+            .iter()
+            .filter(|it| it.role == MemberRole::Voter)
+            .count()
+            == 3
+    });
+    let nodes = world.hosts.iter().filter_map(|host| host.node());
+    let done = nodes.filter(|it| it.consensus.voters().len() == 4 && !it.consensus.is_joint());
+    assert!(done.count() >= 3);
 }
