@@ -45,11 +45,11 @@ const NODE_FIELDS: [(&str, &str); 3] = [
 
 pub(crate) fn is_data_folder(folder: &Path) -> bool {
     let mut hosts = folder.read_dir().into_iter().flatten().flatten();
-    hosts.any(|host| {
-        USUAL
-            .iter()
-            .any(|store| has_values(&host.path().join(store)))
-    })
+    hosts.any(|host| is_host(&host.path()))
+}
+
+fn is_host(folder: &Path) -> bool {
+    USUAL.iter().any(|store| has_values(&folder.join(store)))
 }
 
 fn has_values(store: &Path) -> bool {
@@ -63,8 +63,8 @@ fn has_values(store: &Path) -> bool {
 
 pub(crate) fn read(root: &Path, out: &mut Collector) -> Result<(), Error> {
     each(root, root, &mut |path, host| match path.is_dir() {
-        // Modules have folders here too. Their names have an `_`, which no domain has.
-        true if host.contains('_') => {
+        // Modules have folders here too. Their names have an `_`, which few domains have.
+        true if host.contains('_') && !is_host(&path) => {
             match host {
                 "http_upload" => out.leave_out(UPLOADS, ""),
                 _ => out.note(BESIDE, host),

@@ -1,12 +1,15 @@
 //! Sends the records of a source to a node. A thread makes the next batch while the node takes one.
 
+use std::collections::HashMap;
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use tokio::sync::mpsc;
 use tokio::task::spawn_blocking;
-use xmpp_migrate::{Remarks, Source};
+use xmpp_core::modules::muc::ROOMS;
+use xmpp_core::modules::shared_roster::MEMBERS;
+use xmpp_migrate::{Notes, Remarks, Source};
 use xmpp_node_api::admin::transfer::{Import, Imported, MAX_IMPORT_BYTES, Record, RecordData};
 use xmpp_node_api::admin::{Request, Response};
 use xmpp_node_client::admin::AdminClient;
@@ -76,10 +79,13 @@ fn make(
     pass: Pass,
     sender: &mpsc::Sender<Vec<Record>>,
 ) -> Result<(Found, Remarks), xmpp_migrate::Error> {
-    let (mut found, mut too_large) = (Found::default(), xmpp_migrate::Notes::default());
-    let (mut batch, mut bytes) = (Vec::new(), 0);
+    let (mut found, mut too_large) = (Found::default(), Notes::default());
+    let (mut batch, mut bytes, mut bounds) = (Vec::new(), 0, Bounds::default());
     let mut remarks = source.records(&mut |record| {
         found.count(&record.data);
+        if pass == Pass::Check {
+            bounds.count(&record, &mut too_large);
+        }
         if pass == Pass::Count
             || pass == Pass::CheckBudgets && matches!(record.data, RecordData::Archive(_))
         {
@@ -151,6 +157,40 @@ fn add(totals: &mut Totals, records: &[Record], answer: Imported) {
         .get_or_insert((answer.free_users, answer.max_users));
 }
 
+/// The bounds that only several records together exceed. A node cannot see that in a dry run, which keeps nothing.
+#[derive(Default)]
+struct Bounds {
+    rooms: usize,
+    /// The number of members by domain and group.
+    groups: HashMap<(String, String), usize>,
+}
+
+impl Bounds {
+    fn count(&mut self, record: &Record, left_out: &mut Notes) {
+        match &record.data {
+            RecordData::Room(_) => {
+                self.rooms += 1;
+                if self.rooms > ROOMS {
+                    left_out.add(&format!("rooms: a cluster may have {ROOMS}"), &record.owner);
+                }
+            }
+            RecordData::User(user) => {
+                let domain = record.owner.rsplit('@').next().unwrap_or_default();
+                let keys = || user.groups.iter().map(|it| (domain.to_owned(), it.clone()));
+                if keys().any(|it| self.groups.get(&it) >= Some(&MEMBERS)) {
+                    left_out.add(
+                        &format!("shared groups of users: a group may have {MEMBERS} members"),
+                        &record.owner,
+                    );
+                } else {
+                    keys().for_each(|it| *self.groups.entry(it).or_default() += 1);
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
 /// Counts bytes.
 struct Size(usize);
 
@@ -162,5 +202,33 @@ impl io::Write for Size {
 
     fn flush(&mut self) -> io::Result<()> {
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use xmpp_node_api::admin::transfer::UserData;
+
+    use super::*;
+
+    #[test]
+    fn a_dry_run_names_those_whom_a_full_group_leaves_out() {
+        let (mut bounds, mut left_out) = (Bounds::default(), Notes::default());
+        let owners = (0..MEMBERS + 2).map(|it| format!("{it}@a.test"));
+        for owner in owners.chain(["first@b.test".to_owned()]) {
+            let user = UserData {
+                groups: vec!["all".to_owned()],
+                ..UserData::default()
+            };
+            bounds.count(
+                &Record {
+                    owner,
+                    data: RecordData::User(user),
+                },
+                &mut left_out,
+            );
+        }
+        let examples: Vec<_> = left_out.0.values().flat_map(|it| &it.examples).collect();
+        assert_eq!(examples, ["1000@a.test", "1001@a.test"]);
     }
 }

@@ -108,7 +108,7 @@ use crate::router::{ConfigureError, Digest, Effects, Item, Level, Router, Sessio
 use crate::stanza::{Kind, RoutedStanza};
 
 /// Rooms in all.
-pub(crate) const ROOMS: usize = 10_000;
+pub const ROOMS: usize = 10_000;
 /// Occupants of a room.
 pub(crate) const OCCUPANTS: u32 = 1000;
 /// Rooms in which one address may be at the same time.

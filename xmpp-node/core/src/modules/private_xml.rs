@@ -162,6 +162,14 @@ pub(super) fn import_fault(element: &Child<'_>) -> Option<&'static str> {
     }
 }
 
+/// Whether a user has an element of this name.
+pub(super) fn has(router: &Router, user: BareJid<'_>, element: &Child<'_>) -> bool {
+    key(element).is_some_and(|key| {
+        get(router, user, &key).is_some()
+            || key == bookmarks::KEY && bookmarks::as_storage(router, user).is_some()
+    })
+}
+
 /// Stores an element of another server, and `replaces` that of the same name.
 pub(super) fn import(
     cx: &mut Effects<'_>,

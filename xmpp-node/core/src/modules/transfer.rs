@@ -212,6 +212,7 @@ pub fn archive_of(router: &Router, owner: BareJid<'_>) -> Option<Collection> {
 /// All that a user or a room has, but for credentials and archive; `None` if there is no such owner.
 #[must_use]
 pub fn export(router: &Router, owner: BareJid<'_>) -> Option<Vec<Part<Text>>> {
+    let mut waiting = None;
     let mut parts = match muc::transfer::export(router, owner) {
         Some(room) => vec![Part::Room(room.into())],
         None => {
@@ -220,17 +221,17 @@ pub fn export(router: &Router, owner: BareJid<'_>) -> Option<Vec<Part<Text>>> {
                 .offline
                 .items()
                 .filter(|it| it.stanza.kind == Kind::Message);
+            waiting = Some(Part::Waiting(
+                messages
+                    .map(|it| Message::new(String::new(), it.stamp, &it.stanza))
+                    .collect(),
+            ));
             let lists = [
                 Part::Contacts(roster::export(router, owner)),
                 Part::Blocked(
                     blocking::list_of(router, owner)
                         .entries()
                         .map(str::to_owned)
-                        .collect(),
-                ),
-                Part::Waiting(
-                    messages
-                        .map(|it| Message::new(String::new(), it.stamp, &it.stanza))
                         .collect(),
                 ),
             ];
@@ -247,7 +248,17 @@ pub fn export(router: &Router, owner: BareJid<'_>) -> Option<Vec<Part<Text>>> {
         }
     };
     parts.extend(pep::transfer::export(router, owner));
+    // Pages are counted from the start, so what a log-in takes away comes last.
+    parts.extend(waiting);
     Some(parts)
+}
+
+/// Whether an import has brought this waiting message before.
+fn had_waiting(router: &Router, user: BareJid<'_>, message: &Message) -> bool {
+    let sum = checksum(&(&message.time, &message.stanza()));
+    router
+        .user_state(THIS, user)
+        .is_some_and(|it| it.waiting.contains_key(&sum))
 }
 
 fn touch(cx: &mut Effects<'_>, user: BareJid<'_>) {
@@ -262,8 +273,11 @@ fn add_user(cx: &mut Effects<'_>, user: BareJid<'_>, new: &NewUser) -> Result<()
     if cx.account(user).is_some() && (is_of_directory || !is_untouched(cx, user)) {
         return Err(ConfigureError::Exists);
     }
-    cx.put_user(user, &new.sealed, new.most)?;
-    accounts::set_lacking(cx, user, new.lacks);
+    // A source without accounts, such as the database of an archive, must not take the passwords of an earlier one away.
+    if !new.sealed.is_empty() || cx.account(user).is_none() {
+        cx.put_user(user, &new.sealed, new.most)?;
+        accounts::set_lacking(cx, user, new.lacks);
+    }
     if new.is_disabled {
         accounts::disable(cx, user, accounts::DisabledBy::Administrator);
     }

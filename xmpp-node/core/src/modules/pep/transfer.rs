@@ -101,8 +101,9 @@ pub(in crate::modules) fn import_node(
     let name = new.name.as_str();
     if name == bookmarks::LEGACY {
         let list = new.items.last().and_then(|(_, text)| parsed(text));
+        // Private storage may have had another list.
         return list.map_or(Ok(()), |it| {
-            private_xml::import(cx, user, it, replaces).map_err(|_| ConfigureError::Full)
+            private_xml::import(cx, user, it, false).map_err(|_| ConfigureError::Full)
         });
     }
     if name == bookmarks::NODE {
@@ -171,10 +172,24 @@ pub(in crate::modules) fn import_vcard(
     card: &Child<'_>,
     replaces: bool,
 ) -> Result<(), ConfigureError> {
-    if replaces || directory(cx, user).node("").is_none() {
-        vcard::store(cx, user, card, false)?;
+    if !replaces && has_vcard(cx, user) {
+        return Ok(());
     }
-    Ok(())
+    // The photo must not displace an avatar that the user has published here.
+    let has_avatar = !replaces && directory(cx, user).node(avatar::METADATA).is_some();
+    let text = has_avatar.then(|| vcard::split(card)).transpose()?;
+    let without_photo = text.as_ref().and_then(|(_, text)| parsed(text));
+    Ok(vcard::store(
+        cx,
+        user,
+        without_photo.as_ref().unwrap_or(card),
+        false,
+    )?)
+}
+
+/// Whether a user or a room has a vCard.
+pub(in crate::modules) fn has_vcard(router: &Router, owner: BareJid<'_>) -> bool {
+    directory(router, owner).node("").is_some() || rooms::stored_card(router, owner).is_some()
 }
 
 /// Stores the vCard of a room that has none.

@@ -2,13 +2,13 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Contact, PepNode, RoomData};
+use super::{Contact, PepNode, RoomData, had_waiting};
 use crate::jid::BareJid;
 use crate::modules::pep::bookmarks::{self, parsed};
 use crate::modules::roster::OVERHEAD;
 use crate::modules::shared_roster::Membership;
 use crate::modules::store::{Collection, Data, RowId};
-use crate::modules::{archive, blocking, muc, pep, private_xml, roster};
+use crate::modules::{archive, blocking, muc, pep, private_xml, roster, shared_roster};
 use crate::router::Router;
 use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::Xml;
@@ -127,12 +127,26 @@ impl Part {
     }
 
     /// The name of the budget that it counts for, about the bytes that it adds to that, and those that it adds to the store. Offline
-    /// messages count for `state_bytes`, of which they may take half.
+    /// messages count for `state_bytes`, of which they may take half. What an earlier import has brought costs nothing.
     #[must_use]
     pub fn cost(&self, router: &Router, owner: BareJid<'_>) -> (&'static str, u64, u64) {
         let entry = |text: &str| text.len() as u64 + OVERHEAD;
         match self {
             Self::Room(_) if muc::find_room(router, owner).is_some() => ("muc", 0, 0),
+            Self::Groups(it) if shared_roster::membership(router, owner.as_str()) == Some(it) => {
+                ("shared_roster", 0, 0)
+            }
+            Self::Private(text)
+                if parsed(text).is_some_and(|it| private_xml::has(router, owner, &it)) =>
+            {
+                ("private_xml", 0, 0)
+            }
+            Self::Vcard(_) if pep::transfer::has_vcard(router, owner) => ("pep", 0, 0),
+            Self::ArchivePreferences(_)
+                if archive::transfer::export_preferences(router, owner).is_some() =>
+            {
+                ("archive", 0, 0)
+            }
             Self::Room(room) => ("muc", room.cost(), 0),
             Self::Groups(it) => (
                 "shared_roster",
@@ -167,7 +181,11 @@ impl Part {
             }
             Self::Waiting(messages) => (
                 "state_bytes",
-                messages.iter().map(|it| 2 * it.size()).sum(),
+                messages
+                    .iter()
+                    .filter(|it| !had_waiting(router, owner, it))
+                    .map(|it| 2 * it.size())
+                    .sum(),
                 0,
             ),
             Self::ArchivePreferences(text) => ("archive", 2 * entry(text), 0),

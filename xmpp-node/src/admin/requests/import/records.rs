@@ -303,6 +303,23 @@ impl Converter {
             .flatten()
             .chain([&given.name])
             .try_for_each(|it| xml::text(it))?;
+        for (field, usual) in [
+            ("pubsub#publish_model", "publishers"),
+            ("pubsub#item_expire", "max"),
+        ] {
+            if given
+                .config
+                .get(field)
+                .into_iter()
+                .flatten()
+                .any(|it| ![usual, "", "0"].contains(&it.as_str()))
+            {
+                omissions.note(
+                    None,
+                    format!("only the setting {field} is left out, which this server lacks"),
+                );
+            }
+        }
         let mut node = PepNode {
             name: given.name,
             config: given.config,

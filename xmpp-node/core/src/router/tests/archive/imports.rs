@@ -3,8 +3,9 @@
 use super::*;
 use crate::jid::{BareJid, Jid};
 use crate::modules::muc::{Affiliation, RoomSettings};
+use crate::modules::pep;
 use crate::modules::transfer::{
-    self, Command as Import, Contact, Message, NewUser, Part, Progress, RoomData,
+    self, Command as Import, Contact, Message, NewUser, Part, PepNode, Progress, RoomData,
 };
 
 const EVE: &str = "eve@example.test";
@@ -132,6 +133,7 @@ fn an_import_replaces_its_own_until_the_user_binds_a_resource() {
     let mut chat = Chat::new();
     chat.import_user(EVE, b"rehearsal", "Old");
     chat.import_user(EVE, b"move", "New");
+    chat.import_user(EVE, b"", "New");
     let moved = (b"move".to_vec(), vec!["New".to_owned()]);
     assert_eq!(chat.belongings(EVE), moved);
     let generation = chat.harness.router.user(EVE).expect("a user").generation();
@@ -151,6 +153,63 @@ fn an_import_replaces_its_own_until_the_user_binds_a_resource() {
         chat.belongings(ANN),
         (b"sealed".to_vec(), vec!["Missing".to_owned()])
     );
+}
+
+#[test]
+fn a_repeated_import_needs_no_more_space_and_keeps_what_was_published_here() {
+    let mut chat = Chat::new();
+    chat.harness.propose(1, &pep::Command::Enable(true).into());
+    let list = |room: &str| {
+        format!("<storage xmlns='storage:bookmarks'><conference jid='{room}@a.test'/></storage>")
+    };
+    let card = "<vCard xmlns='vcard-temp'><FN>Old</FN><PHOTO><TYPE>image/png</TYPE><BINVAL>AAAA</BINVAL></PHOTO></vCard>";
+    let node = |name: &str, payload: String| {
+        Part::Node(PepNode {
+            name: name.to_owned(),
+            items: vec![("current".to_owned(), payload)],
+            ..PepNode::default()
+        })
+    };
+    let parts = [
+        Part::Private(list("private")),
+        node("storage:bookmarks", list("published")),
+        Part::Private("<a xmlns='urn:a'/>".to_owned()),
+        Part::Vcard(card.to_owned()),
+        Part::Waiting(vec![stored("", 5, BOB, "<body>waits</body>")]),
+    ];
+    let exported = |chat: &Chat, user| {
+        format!(
+            "{:?}",
+            transfer::export(&chat.harness.router, BareJid::of(user).expect("bare"))
+        )
+    };
+    chat.import_user(EVE, b"move", "New");
+    for part in &parts {
+        let cost = |chat: &Chat| {
+            part.cost(&chat.harness.router, BareJid::of(EVE).expect("bare"))
+                .1
+        };
+        assert!(cost(&chat) > 0, "{part:?}");
+        chat.import(Import::Add(jid(EVE), part.clone()));
+        assert!(
+            cost(&chat) == 0 || matches!(part, Part::Node(_)),
+            "{part:?}"
+        );
+    }
+    let all = exported(&chat, EVE);
+    assert!(
+        all.contains("private@a.test") && all.contains("published@a.test"),
+        "{all}"
+    );
+
+    let avatar = "<metadata xmlns='urn:xmpp:avatar:metadata'><info id='newer' type='image/png' bytes='1'/></metadata>";
+    chat.import(Import::Add(
+        jid(ANN),
+        node("urn:xmpp:avatar:metadata", avatar.to_owned()),
+    ));
+    chat.import(Import::Add(jid(ANN), Part::Vcard(card.to_owned())));
+    let all = exported(&chat, ANN);
+    assert!(all.contains("newer") && all.contains("Old"), "{all}");
 }
 
 #[test]
