@@ -47,6 +47,8 @@ pub struct Plan {
     pub crowd_modes: Vec<Mode>,
     /// Clients in each of these parts, at least 2; without it, each has its usual number.
     pub crowd: Option<usize>,
+    /// These parts also measure this build with so many threads for streams.
+    pub threads: Option<u8>,
     /// Duration of each measurement of [`Part::Idle`].
     pub idle_measure: Duration,
     /// The messages in the stores of [`Part::History`].
@@ -198,8 +200,12 @@ pub async fn run(plan: &Plan, say: &dyn Fn(&str)) -> Result<Records> {
             servers.push(Server::chatting(&binary, 0).await?);
         }
         if part == Part::Archive {
-            let archiving = [Peer::Ejabberd, Peer::Prosody].into_iter();
-            for peer in archiving.filter(|peer| plan.peers.contains(peer)) {
+            let archiving = plan.peers.iter().flat_map(|peer| match peer {
+ Peer::Ejabberd => &[Peer::Ejabberd][..],
+ Peer::Prosody => &[Peer::Prosody, Peer::ProsodyWal],
+ _ => &[],
+ });
+ for &peer in archiving {
                 say(&format!("starting {} with an archive", peer.name()));
                 servers.push(Server::peer(peer, 1, true).await?);
             }

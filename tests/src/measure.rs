@@ -24,10 +24,20 @@ pub fn cpu(pid: u32) -> Option<Duration> {
 /// Resident memory of a process in bytes; `None` if it has ended.
 #[must_use]
 pub fn resident(pid: u32) -> Option<u64> {
+    memory(pid, "VmRSS:")
+}
+
+/// The part of that which no file backs.
+#[must_use]
+pub fn anonymous(pid: u32) -> Option<u64> {
+    memory(pid, "RssAnon:")
+}
+
+fn memory(pid: u32, key: &str) -> Option<u64> {
     let status = std::fs::read_to_string(format!("/proc/{pid}/status")).ok()?;
     let line = status
         .lines()
-        .find_map(|line| line.strip_prefix("VmRSS:"))?;
+        .find_map(|line| line.strip_prefix(key))?;
     let kilobytes: u64 = line.trim().strip_suffix(" kB")?.parse().ok()?;
     Some(kilobytes * 1024)
 }

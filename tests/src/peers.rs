@@ -37,6 +37,9 @@ pub enum Peer {
     Ejabberd,
     /// One Prosody.
     Prosody,
+    /// The same with a write-ahead log for its archive, which no setting of Prosody 0.12 gives.
+    #[value(skip)]
+    ProsodyWal,
     /// A process that only copies bytes between two bridges.
     Relay,
     /// Two relays, a leader and a follower, that both sync the bytes before they are delivered.
@@ -51,6 +54,7 @@ impl Peer {
             Self::EjabberdCluster => "ejabberd, three nodes",
             Self::Ejabberd => "ejabberd",
             Self::Prosody => "Prosody",
+Self::ProsodyWal => "Prosody, WAL",
             Self::Relay => "relay of bytes",
             Self::BareLog => "bare log",
         }
@@ -59,7 +63,7 @@ impl Peer {
     pub(crate) const fn package(self) -> Option<&'static str> {
         match self {
             Self::EjabberdCluster | Self::Ejabberd => Some("ejabberd"),
-            Self::Prosody => Some("prosody"),
+            Self::Prosody | Self::ProsodyWal => Some("prosody"),
             Self::Relay | Self::BareLog => None,
         }
     }
@@ -85,7 +89,7 @@ impl Peer {
         let count = match self {
             Self::EjabberdCluster => 3,
             Self::BareLog => 2,
-            Self::Ejabberd | Self::Prosody | Self::Relay => 1,
+            Self::Ejabberd | Self::Prosody | Self::ProsodyWal | Self::Relay => 1,
         };
         for number in 1..=count {
             let at = |port| SocketAddr::from(([127, 0, 0, number], port));
@@ -111,6 +115,7 @@ impl Peer {
                     ejabberd::READY,
                 ),
                 Self::Prosody => (prosody::command(&site)?, ""),
+Self::ProsodyWal => { prosody::use_write_ahead_log(site.dir)?; (prosody::command(&site)?, "") }
                 Self::Relay => (relay::command(&site, None)?, ""),
                 Self::BareLog => (relay::command(&site, Some(distribution))?, ""),
             };

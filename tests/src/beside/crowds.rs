@@ -2,6 +2,8 @@
 //!
 //! The clients log in anew for each turn, so that those of one server do not disturb the turn of another.
 
+use std::fs::{self, Permissions};
+use std::os::unix::fs::{PermissionsExt as _, symlink};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, ensure};
@@ -50,6 +52,12 @@ pub(super) async fn run(
         server.name = build_name(build, number);
         servers.push(server);
     }
+    let folder = tempfile::tempdir()?;
+    if let Some(threads) = plan.threads {
+        let mut server = Server::ours_with(&with_threads(binary, threads, folder.path())?, population).await?;
+        server.name = format!("with {threads} threads");
+        servers.push(server);
+    }
     // No peer keeps a session when its node dies.
     let suits = |peer: &&Peer| peer.package().is_some() && part != Part::Resume;
     for &peer in plan.peers.iter().filter(suits) {
@@ -90,6 +98,15 @@ pub(super) async fn run(
         _ => messages(&mut turns, clients, plan).await,
     }
     Ok(turns.record)
+}
+
+/// Writes a script into the folder that runs the program with so many threads for streams.
+fn with_threads(binary: &Path, threads: u8, folder: &Path) -> Result<PathBuf> {
+    symlink(binary.canonicalize()?, folder.join("xmpp-node.program"))?;
+    let script = folder.join("xmpp-node");
+    fs::write(&script, format!("#!/bin/sh\nXMPP_NODE_THREADS={threads} exec \"$0.program\" \"$@\"\n"))?;
+    fs::set_permissions(&script, Permissions::from_mode(0o700))?;
+    Ok(script)
 }
 
 async fn messages(turns: &mut Turns<'_>, clients: usize, plan: &Plan) {

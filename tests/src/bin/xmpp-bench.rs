@@ -69,6 +69,9 @@ struct Arguments {
         required_if_eq("part", "builds")
     )]
     build: Vec<PathBuf>,
+    /// In the parts from `chatter` to `idle`, compare with this build when its streams always have so many threads of their own.
+    #[arg(long, value_name = "N", requires = "part")]
+    threads: Option<u8>,
     /// Compare with this build too when its services for chat are on.
     #[arg(long, requires = "build")]
     chat: bool,
@@ -207,6 +210,7 @@ async fn main() -> ExitCode {
             idle_measure: arguments.measure.unwrap_or(Duration::from_secs(30)),
             messages: arguments.messages,
             chat: arguments.chat,
+threads: arguments.threads,
             transports: arguments.transport,
             measure,
             rounds: arguments.rounds,

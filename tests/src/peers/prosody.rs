@@ -70,9 +70,7 @@ muc_room_cache_size = 10000
     fs::write(&config, text)?;
 
     populate(&dir.join(DOMAIN.replace('.', "%2e")), site.population)?;
-    if site.archives {
-        create_archive(dir)?;
-    }
+    
     let mut command = Command::new("prosody");
     command.arg("-F").arg("--config").arg(config);
     Ok(command)
@@ -108,7 +106,7 @@ fn populate(host: &Path, population: Population) -> Result<()> {
 
 /// Prosody commits twice for each message. With SQLite's default journal, each commit creates a file, syncs four times and deletes the
 /// file. With a write-ahead log it syncs once, and is as durable. Prosody 0.12 has no setting for that, but the database remembers it.
-fn create_archive(dir: &Path) -> Result<()> {
+pub(super) fn use_write_ahead_log(dir: &Path) -> Result<()> {
     let script = "local db = assert(require('DBI').Connect('SQLite3', 'prosody.sqlite')); db:autocommit(true); \
         local set = assert(db:prepare('PRAGMA journal_mode = WAL')); assert(set:execute()); assert(set:fetch()[1] == 'wal')";
     let ran = Command::new("lua5.4")

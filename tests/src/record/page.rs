@@ -116,7 +116,7 @@ const fn section(part: Part) -> (&'static str, &'static str, &'static [Figure]) 
             "The morning's login",
             "Users log in at all nodes, 32 at a time. Each fetches the roster and sends presence with capabilities (XEP-0115), for which no\n\
              server asks, since none has PEP. The load ends when all have the presence of all their contacts; each of these is a delivery.\n\
-             The latency is the time from connecting until the roster has come.",
+             The latency is the time from connecting until the roster has come. The peers load each roster at the login; our nodes have all in memory.",
             &[],
         ),
         Part::Conference => (
@@ -183,7 +183,8 @@ const fn section(part: Part) -> (&'static str, &'static str, &'static [Figure]) 
         Part::Archive => (
             "With an archive",
             "Twenty users on all nodes chat in pairs, and each message is archived for both. Each of our three nodes writes it to SQLite,\n\
-             ejabberd to PostgreSQL, and Prosody to SQLite with a write-ahead log, all with their default durability. The CPU time includes that of the database,\n\
+             ejabberd to PostgreSQL, and Prosody to SQLite, all with their default durability. Prosody is also measured with a\n\
+             write-ahead log (WAL), which its version has no setting for. The CPU time includes that of the database,\n\
              and runs until all our stores have synced the last message, at least 1.3 s after it on every server. Queries then check that\n\
              the archives have grown by two messages for each delivery.",
             &[],

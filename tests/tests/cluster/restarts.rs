@@ -7,7 +7,7 @@ use anyhow::{Context as _, Result, ensure};
 use tokio::time::{sleep, timeout};
 use xmpp_node_api::status::{MemberRole, NodeRole, NodeStatus, PeerStatus};
 use xmpp_tests::lab::{Lab, PATIENCE, progress, until};
-use xmpp_tests::measure::resident;
+use xmpp_tests::measure::anonymous;
 
 const BRIDGES: [&str; 3] = ["cb1", "cb2", "cb3"];
 
@@ -190,19 +190,15 @@ async fn bulk(lab: &Lab, bytes: usize) -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_idle_node_is_small() -> Result<()> {
-    // The aim is that of a release build; an unoptimised one needs somewhat more.
-    const MOST: u64 = if cfg!(debug_assertions) {
-        64 << 20
-    } else {
-        40 << 20
-    };
+    // The pages of the program do not count: they are the system's cache, and some kernels map the whole file at once.
+    const MOST: u64 = 32 << 20;
     let lab = Lab::start().await?;
     let run = lab.traffic(&BRIDGES, 300).await?;
     lab.settle(run, false).await?;
     for node in 0..3 {
         let process = lab.cluster.process(node).context("it was started")?;
-        let resident = resident(process.pid()).context("it runs")?;
-        println!("node {node}: {} MiB resident", resident >> 20);
+        let resident = anonymous(process.pid()).context("it runs")?;
+        println!("node {node}: {} MiB", resident >> 20);
         ensure!(resident < MOST, "{resident} bytes");
     }
     Ok(())
