@@ -88,7 +88,13 @@ pub fn wanted(spec: &XmppClusterSpec, secrets: &Secrets, now: Timestamp) -> Vec<
         let thing = Thing::new(Kind::Domain, &asked.name);
         let mut certificate = None;
         let request = free(&thing).and_then(|()| {
-            let (request, fault) = domain(&thing.field(), asked, secrets, now)?;
+            let of_clients = asked.name == spec.domain
+                && spec
+                    .clients
+                    .as_ref()
+                    .is_some_and(|it| it.users_from.is_some());
+            let has_users = of_clients || asked.users_from.is_some();
+            let (request, fault) = domain(&thing.field(), asked, has_users, secrets, now)?;
             certificate = fault;
             Ok(request)
         });
@@ -118,6 +124,7 @@ pub fn taken(spec: &XmppClusterSpec) -> BTreeSet<String> {
 fn domain(
     at: &str,
     asked: &DomainSpec,
+    has_users: bool,
     secrets: &Secrets,
     now: Timestamp,
 ) -> Result<(Request, Option<Fault>), Fault> {
@@ -140,7 +147,9 @@ fn domain(
     let accepted = asked.tokens.as_ref().map(|it| tokens(at, it, secrets));
     let domain = Box::new(Domain {
         name: asked.name.clone(),
-        passwords: asked.passwords.unwrap_or(true),
+        passwords: asked
+            .passwords
+            .unwrap_or(asked.directory.is_none() || has_users),
         anonymous: asked.anonymous,
         tokens: accepted.transpose()?,
         directory: asked

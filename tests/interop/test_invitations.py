@@ -250,6 +250,6 @@ def test_a_backup_begins_a_cluster_that_can_invite(site: Site) -> None:
     site.do(1, "backup", backup, "--recipient", recipient)
     site.do(1, "disable")
     site.do(2, "init", DOMAIN, "--for-restore")
-    site.do(2, "restore", backup, "--identity", key)
+    assert "xmpp invite" in site.run(2, "restore", backup, "--identity", key).stdout
     site.do(3, "join", site.do(2, "invite")["invitation"])
     assert "juliet" in site.run(3, "user", "list").stdout

@@ -22,6 +22,7 @@ pytestmark = pytest.mark.judge("OpenLDAP")
 CROWD = [f"u{at}" for at in range(600)]
 ENTRIES = "".join(
     [
+        person("fay", "mail: eve@example.test\n"),
         person("ann", "uid: annie\ndisplayName: Ann <A>\n"),
         *map(person, ["bob", "cat", "dan", "eve", "a(b)", *CROWD]),
         group("staff", "member", "ann", "bob", "cat", "dan", "a(b)", *CROWD),
@@ -150,6 +151,29 @@ async def test_who_leaves_is_disabled_and_who_returns_finds_its_messages(
     await ann.fence(ann.jid, cluster.domain)
 
 
+async def test_a_server_that_lacks_many_entries_disables_nobody(
+    cluster: Cluster, company: None, slapd: Slapd, authority: Authority
+) -> None:
+    slapd.change(group("team-d", "member", *CROWD[:20]))
+    await connect(cluster, *options(slapd, authority, GROUPS))
+    await eventually(lambda: len(admin(cluster, "list_users")) == 24, "the members of groups are added")
+    gone = "".join(f"member: {dn(name)}\n" for name in CROWD[:20])
+    slapd.change(f"dn: cn=staff,ou=groups,{BASE}\nchangetype: modify\ndelete: member\n{gone}")
+    await eventually(lambda: "20 users are missing" in json.dumps(cluster.xmpp(cluster.leader(), "domain", "list")), "the leader doubts")
+    assert not any(disabled(cluster).values())
+
+
+async def test_a_posix_group_has_the_uid_of_an_entry_and_not_its_name_for_log_ins(
+    cluster: Cluster, company: None, slapd: Slapd, authority: Authority
+) -> None:
+    # Fay logs in as eve, which is the uid of a member.
+    for member, expected in [("eve", "not-authorized"), ("fay", "success")]:
+        slapd.change(group(f"only-{member}", "memberUid", member))
+        by_mail = {"--ldap-filter": "(mail=%u@example.test)", "--login-groups": f"(cn=only-{member})"}
+        await connect(cluster, *options(slapd, authority, by_mail), "--no-directory-check")
+        assert await attempt(cluster, "eve", password("fay")) == expected
+
+
 @pytest.mark.parametrize("fault", ["killed", "frozen"])
 async def test_an_outage_under_load_ends_no_session_and_locks_nobody_out(
     cluster: Cluster, company: None, slapd: Slapd, authority: Authority, fault: str
@@ -245,3 +269,7 @@ async def test_jitsi_takes_its_ldap_variables_over(harness: Harness, slapd: Slap
         done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=60)
         assert f"users of LDAP at {slapd.url}" in done.stdout and SECRET not in done.stdout, done.stderr
         assert [await attempt(node, "eve"), await attempt(node, "eve", "wrong")] == ["success", "not-authorized"]
+        subprocess.run([*command[:4], "remove", "--yes"], capture_output=True, check=True, timeout=60)
+        assert await attempt(node, "eve") == "success", "the users keep their directory"
+        env.write_text(env.read_text().replace("AUTH_TYPE=ldap", "AUTH_TYPE=internal"))
+        assert "has a directory" in subprocess.run(command, capture_output=True, text=True, check=False, timeout=60).stderr

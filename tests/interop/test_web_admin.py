@@ -72,7 +72,7 @@ async def test_a_user_from_its_addition_to_its_removal(cluster: Cluster) -> None
         await send(page, "Add the user", {"Password": PASSWORD, "The same again": PASSWORD})
         await faulty(page, "Name or address", "RFC 7622")
         await at.shot("user-add-fault")
-        await send(page, "Add the user", {"Name or address": ODD, "Password": "the first", "The same again": "the first"})
+        await send(page, "Add the user", {"Name or address": ODD, "Password": "a first password", "The same again": "a first password"})
         await reported(page, "The user is added.")
         await follow(page, "Set a password")
         await send(page, "Set the password", {"New password": PASSWORD, "The same again": PASSWORD})
@@ -115,7 +115,7 @@ async def test_a_user_from_its_addition_to_its_removal(cluster: Cluster) -> None
     log = (cluster.directory / f"{first.name}.log").read_text()
     done = re.findall(rf'admin request done request="(\w+)" caller=web:boss object="{re.escape(ODD)}', log)
     assert done[-7:] == ["put_user", "put_user", "set_user", "end_session", "disable_user", "enable_user", "remove_user"]
-    assert PASSWORD not in log and "the first" not in log
+    assert PASSWORD not in log and "a first password" not in log
 
 
 @pytest.mark.judge("Chromium")

@@ -178,7 +178,8 @@ impl Served {
             && (self.settings.anonymous || self.tokens.is_some() && other.tokens.is_none())
     }
 
-    pub(crate) fn status(&self, router: &Router) -> DomainStatus {
+    /// `of_node` is the certificate that is shown for a domain without one.
+    pub(crate) fn status(&self, router: &Router, of_node: &Shown) -> DomainStatus {
         let Domain {
             name,
             passwords,
@@ -201,6 +202,7 @@ impl Served {
             tokens: self.tokens.as_ref().map(|it| it.origin()),
             keys_fault: self.tokens.as_ref().and_then(|it| it.fault()),
             certificate_expires: self.certificate.as_ref().map(|(_, expires)| *expires),
+            lacks_certificate: self.certificate.is_none() && of_node.valid_for(name).is_none(),
             relays: relays.len() as u32,
             resources: *resources,
         }

@@ -22,7 +22,8 @@ pub struct DomainSpec {
     /// Its name, a DNS name in lower case. An entry for `spec.domain` replaces `clients.anonymous` and `clients.token`.
     #[schemars(length(min = 1, max = 253), regex(pattern = DOMAIN))]
     pub name: String,
-    /// Lets its users log in with their passwords. Default true.
+    /// Lets its users log in with their passwords. Default true, but false with a `directory` and no `usersFrom`: whom the directory refuses
+    /// must not keep a password from before.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub passwords: Option<bool>,
     /// Lets anybody log in without password and token. Default false.

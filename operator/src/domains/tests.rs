@@ -349,6 +349,6 @@ fn a_directory_takes_its_password_from_a_secret() {
     assert!(spec.given_secrets().any(|it| it == "ad"));
     let request = wanted(&spec, &secrets, now()).remove(0).request;
     assert!(
-        matches!(request, Some(Request::PutDomain { domain, .. }) if domain.directory == Some(Directory::Ldap(found)))
+        matches!(request, Some(Request::PutDomain { domain, .. }) if !domain.passwords && domain.directory == Some(Directory::Ldap(found)))
     );
 }

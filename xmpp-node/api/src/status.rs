@@ -5,6 +5,7 @@
 
 mod disk;
 mod divergence;
+mod domains;
 mod health;
 mod level;
 mod peer;

@@ -30,6 +30,7 @@ pub fn findings(status: &NodeStatus, now: Timestamp) -> Vec<Finding> {
     found.extend(budgets::findings(status));
     found.extend(clients::findings(status));
     found.extend(domains::keys(status));
+    found.extend(domains::certificates(status));
     found.extend(directory::findings(status));
     found.extend(jitsi::findings(status));
     found.extend(disk::findings(status));

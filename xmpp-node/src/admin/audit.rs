@@ -1,6 +1,8 @@
 //! What the log says of an admin request: on what it acts, and what it changes there. It never has a secret.
 
-use xmpp_node_api::admin::{Affiliations, Member, Request, RoomSettings};
+use xmpp_node_api::admin::{
+    Affiliations, Directory, Domain, DomainPart, JitsiLogin, Member, Request, RoomSettings,
+};
 
 /// The member, bridge, user, room or domain on which a request acts; `None` if it acts on the node or on the whole cluster.
 pub(super) fn object(request: &Request) -> Option<String> {
@@ -33,6 +35,7 @@ pub(super) fn object(request: &Request) -> Option<String> {
         Request::EndSession { name, resource } => format!("{name}/{resource}"),
         Request::PutDomain { domain, .. } => domain.name.clone(),
         Request::PutRoomService(service) => service.domain.clone(),
+        Request::SetJitsi(jitsi) => jitsi.domain.clone(),
         Request::ServeRooms { domain, .. } => domain.clone()?,
         Request::Join { address, .. } => address.to_string(),
         Request::RemoveMember { member: it } => member(it),
@@ -69,10 +72,11 @@ pub(super) fn change(request: &Request) -> Option<String> {
             affiliations,
             ..
         } => of_room(settings, affiliations),
-        Request::PutDomain { domain, .. } => format!(
-            "passwords={} anonymous={}",
-            domain.passwords, domain.anonymous
-        ),
+        Request::PutDomain { domain, keep } => of_domain(domain, keep),
+        Request::SetJitsi(jitsi) => match &jitsi.login {
+            JitsiLogin::Directory(it) => format!("directory={}", it.described()),
+            _ => return None,
+        },
         Request::RemoveDomain { users: true, .. } => "with its users".to_owned(),
         Request::Import(import) => format!(
             "records={} dry_run={}",
@@ -90,6 +94,27 @@ pub(super) fn change(request: &Request) -> Option<String> {
         _ => return None,
     };
     (!change.is_empty()).then(|| bounded(&change))
+}
+
+/// Who may log in. A directory receives passwords, so its place is named.
+fn of_domain(domain: &Domain, keep: &[DomainPart]) -> String {
+    let part = |part, new: Option<String>| match keep.contains(&part) {
+        true => "kept".to_owned(),
+        false => new.unwrap_or_else(|| "none".to_owned()),
+    };
+    format!(
+        "passwords={} anonymous={} tokens={} directory={}",
+        domain.passwords,
+        domain.anonymous,
+        part(
+            DomainPart::Tokens,
+            domain.tokens.as_ref().map(|_| "set".to_owned())
+        ),
+        part(
+            DomainPart::Directory,
+            domain.directory.as_ref().map(Directory::described)
+        ),
+    )
 }
 
 /// Texts, such as the password, appear only by their names.

@@ -1,14 +1,14 @@
 //! The periodic work for directories: the leader compares LDAP with the users, and each node tries a directory again that has failed.
 //!
-//! A listing only proposes changes. Each is confirmed by a search for that one name, so a listing that is incomplete or old disables
-//! nobody. Nothing is remembered between two comparisons, so the next leader simply begins anew.
+//! A listing only proposes changes. Each is confirmed by a search for that one name, so an old listing disables nobody. If many users
+//! are missing at once, the server may be a replica that is still being filled: then nothing changes for [`DOUBT`].
 
-use std::collections::{BTreeSet, HashMap};
-use std::sync::Arc;
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures::{StreamExt as _, stream};
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 use tokio_util::task::AbortOnDropHandle;
 use tracing::warn;
 use xmpp_node_api::admin::DirectoryFault;
@@ -27,6 +27,8 @@ const LOOK: Duration = Duration::from_secs(1);
 const RETRY: Duration = Duration::from_secs(30);
 /// The names that are changed at the same time.
 const AT_ONCE: usize = 8;
+/// How long many users must be missing before they count as having left.
+const DOUBT: Duration = Duration::from_mins(30);
 
 /// Keeps a task for each directory. It rests while the log does not grow.
 pub(crate) async fn run(context: Arc<StreamContext>, consensus: Arc<Consensus>) {
@@ -97,9 +99,13 @@ impl Directory {
     }
 
     async fn keep_comparing(&self, ldap: &Ldap, users: &Users<'_>) {
+        let missing_since = Mutex::new(None);
         loop {
-            let outcome = ldap.at_any_server(|session| compare(session, users)).await;
+            let outcome = ldap
+                .at_any_server(|session| compare(session, users, &missing_since))
+                .await;
             let pause = if outcome.is_ok() {
+                *lock(&missing_since) = None;
                 ldap.period()
             } else {
                 ldap.period().min(RETRY)
@@ -127,7 +133,11 @@ impl Directory {
 }
 
 /// Returns some of what could not be done.
-async fn compare(session: Session<'_>, users: &Users<'_>) -> Result<Vec<String>, DirectoryFault> {
+async fn compare(
+    session: Session<'_>,
+    users: &Users<'_>,
+    missing_since: &Mutex<Option<Instant>>,
+) -> Result<Vec<String>, DirectoryFault> {
     let listed = session.everybody().await?;
     if listed.is_empty() {
         return Err(fault(
@@ -136,16 +146,28 @@ async fn compare(session: Session<'_>, users: &Users<'_>) -> Result<Vec<String>,
             "check base, filter and login_groups, and what the account may read",
         ));
     }
-    let mut names: BTreeSet<String> = users
-        .context
-        .applied
-        .router()
-        .users_at(users.domain)
-        .map(|(local, _)| local.to_owned())
-        .collect();
-    names.extend(listed.keys().cloned());
+    let mut names = users.of_directory().await;
+    let admitted = || names.iter().filter(|(_, is_enabled)| **is_enabled);
+    let missing = admitted()
+        .filter(|(name, _)| !listed.contains_key(*name))
+        .count();
+    if missing > (admitted().count() / 5).max(10)
+        && lock(missing_since)
+            .get_or_insert_with(Instant::now)
+            .elapsed()
+            < DOUBT
+    {
+        return Err(fault(
+            "ldap.filter",
+            format!(
+                "{missing} users are missing from the directory at once, so nobody is disabled for half an hour"
+            ),
+            "check that the server has all entries; if these users have left, wait, or use `xmpp user disable`",
+        ));
+    }
+    names.extend(listed.keys().map(|it| (it.clone(), true)));
     let (session, listed) = (&session, &listed);
-    let each = stream::iter(names).map(|name| async move {
+    let each = stream::iter(names.into_keys()).map(|name| async move {
         if !users.differs(&name, listed.get(&name)) {
             tokio::task::coop::consume_budget().await;
             return Ok(None);

@@ -1,5 +1,6 @@
 //! Brings a user of the replicated state in line with what the directory says. Only what differs is proposed.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use tokio::time::timeout;
@@ -15,6 +16,8 @@ use crate::connection::StreamContext;
 
 /// How long the cluster may take for a command.
 const PATIENCE: Duration = Duration::from_secs(5);
+/// The users that are looked at while the router is locked.
+const STEP: usize = 256;
 
 /// The users of one domain.
 pub(super) struct Users<'a> {
@@ -38,14 +41,34 @@ pub(super) enum Refusal {
 }
 
 impl Users<'_> {
+    /// The localparts of those who belong to the directory, each with whether it is enabled.
+    pub(super) async fn of_directory(&self) -> BTreeMap<String, bool> {
+        let (mut all, mut after) = (BTreeMap::new(), String::new());
+        loop {
+            {
+                let router = self.context.applied.router();
+                let step: Vec<_> = router
+                    .users_after(&after)
+                    .take(STEP)
+                    .map(|(jid, _)| jid)
+                    .collect();
+                let Some(last) = step.last() else { return all };
+                after = last.to_string();
+                all.extend(step.iter().filter_map(|jid| {
+                    let local = jid.as_str().strip_suffix(self.domain)?.strip_suffix('@')?;
+                    let account = accounts::account(&router, jid.as_str())
+                        .filter(|it| it.subject.is_some())?;
+                    Some((local.to_owned(), account.disabled.is_none()))
+                }));
+            }
+            tokio::task::yield_now().await;
+        }
+    }
+
     /// Whether the state of a name differs from what the directory lists for it.
     pub(super) fn differs(&self, local: &str, listed: Option<&Person>) -> bool {
         let (account, membership) = self.state(local);
-        let has_groups = |it: &Person| {
-            it.membership
-                .as_ref()
-                .is_some_and(|it| !it.groups.is_empty())
-        };
+        let has_groups = |it: &Person| self.groups(it).is_some_and(|it| !it.groups.is_empty());
         match (account, listed) {
             // Others are added at their first log-in.
             (None, listed) => listed.is_some_and(has_groups),
@@ -55,10 +78,7 @@ impl Users<'_> {
             }
             (Some(account), Some(person)) => {
                 !is_admitted(&account, person)
-                    || person
-                        .membership
-                        .as_ref()
-                        .is_some_and(|it| *it != membership)
+                    || self.groups(person).is_some_and(|it| it != membership)
             }
         }
     }
@@ -87,7 +107,7 @@ impl Users<'_> {
             self.propose(command.into(), Refusal::TooManyUsers).await?;
             info!(%user, "admitted a user of the directory");
         }
-        match person.membership.clone().filter(|it| *it != membership) {
+        match self.groups(person).filter(|it| *it != membership) {
             Some(new) => {
                 self.propose(
                     shared_roster::Command::Set(user, new).into(),
@@ -144,6 +164,20 @@ impl Users<'_> {
             },
             None => Login::Unavailable,
         }
+    }
+
+    /// The groups of a person that have room for it. The others would be refused again at each comparison.
+    fn groups(&self, person: &Person) -> Option<Membership> {
+        let (mut wanted, address) = (person.membership.clone()?, self.address(&person.local));
+        let router = self.context.applied.router();
+        wanted
+            .groups
+            .retain(|group| shared_roster::has_room(&router, &address, group));
+        Some(if wanted.groups.is_empty() {
+            Membership::default()
+        } else {
+            wanted
+        })
     }
 
     fn state(&self, local: &str) -> (Option<Account>, Membership) {

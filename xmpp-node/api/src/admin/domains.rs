@@ -163,6 +163,8 @@ pub struct DomainStatus {
     /// When its own certificate expires; absent if it has none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub certificate_expires: Option<Timestamp>,
+    /// Whether it has no certificate of its own, and that of the answering node is not valid for it.
+    pub lacks_certificate: bool,
     /// The number of its own relays.
     pub relays: u32,
     /// See [`Domain::resources`].

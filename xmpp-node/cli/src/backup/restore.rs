@@ -16,6 +16,7 @@ use super::place::Source;
 use super::secrets::OpenWith;
 use super::{Open, PIECE_BYTES, Shown, local, open};
 use crate::home::cluster_file::ClusterFile;
+use crate::home::node_file::NodeFile;
 use crate::target::Target;
 use crate::{Answer, Failure, Output};
 
@@ -40,8 +41,12 @@ fn cluster_id(text: &str) -> Result<String, &'static str> {
 
 impl RestoreCommand {
     pub(crate) async fn execute(self, target: &Target, output: Output) -> Result<Answer, Failure> {
+        let mut next = "on the others: xmpp cluster join <address>";
         if let Some(home) = target.set_up() {
             ClusterFile::read_enabled(&home)?;
+            if NodeFile::open_or_new(&home)?.has("cluster", "ca_dir") {
+                next = "for the others: xmpp invite";
+            }
         }
         let client = target.client()?;
         // Before anybody types a passphrase.
@@ -99,7 +104,7 @@ impl RestoreCommand {
         shown.place = Some(chosen.place.to_string());
         shown.report();
         let text = format!(
-            "{}{}Success: this node is the first member of cluster {id}, with everything in the backup; next, on the others: xmpp cluster join <address>\n",
+            "{}{}Success: this node is the first member of cluster {id}, with everything in the backup; next, {next}\n",
             shown.place_line(),
             shown.text()
         );

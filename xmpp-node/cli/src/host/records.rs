@@ -23,6 +23,8 @@ pub(super) struct Records {
 /// The domain, and the ports of the node that was asked.
 struct Served<'a> {
     domain: &'a str,
+    /// The other domains at which people log in.
+    further: Vec<&'a str>,
     /// The name and the port of each service with SRV records.
     services: Vec<(&'static str, u16)>,
     /// The host of the URL for files, if that leads to the nodes themselves and not to a proxy.
@@ -61,6 +63,11 @@ impl Records {
         let browsers = url.as_deref().and_then(https_host);
         let served = Served {
             domain: &serves.domain,
+            further: status
+                .chat_domains()
+                .filter(|it| !it.first)
+                .map(|it| it.name.as_str())
+                .collect(),
             services: services
                 .into_iter()
                 .filter_map(|(name, at)| Some((name, port(at)?)))
@@ -86,11 +93,22 @@ impl Records {
             .iter()
             .filter_map(|it| address(&it.target(domain), it))
             .collect();
-        for (service, port) in &served.services {
+        let first = served.services.iter().map(|it| (domain, it));
+        let of_clients = || {
+            served
+                .services
+                .iter()
+                .filter(|(service, _)| service.ends_with("-client"))
+        };
+        let further = served
+            .further
+            .iter()
+            .flat_map(|name| of_clients().map(move |it| (*name, it)));
+        for (name, (service, port)) in first.chain(further) {
             records.extend(members.iter().map(|it| {
                 let port = i32::from(*port) + it.offset;
                 let data = format!("10 50 {port} {}.", it.target(domain));
-                line(&format!("{service}._tcp.{domain}"), "SRV", &data)
+                line(&format!("{service}._tcp.{name}"), "SRV", &data)
             }));
         }
         if let Some(name) = &served.browsers {
@@ -167,6 +185,7 @@ mod tests {
     fn each_kind_of_address_gets_its_records() {
         let served = Served {
             domain: "a.test",
+            further: Vec::new(),
             services: vec![("_xmpp-client", 5222)],
             browsers: Some("chat.a.test".to_owned()),
         };
@@ -212,6 +231,30 @@ mod tests {
                 expected
             );
         }
+    }
+
+    #[test]
+    fn a_further_domain_leads_its_clients_to_the_same_hosts() {
+        let served = Served {
+            domain: "a.test",
+            further: vec!["b.test"],
+            services: vec![("_xmpp-client", 5222), ("_xmpp-component", 5347)],
+            browsers: None,
+        };
+        let member = Member {
+            name: "one",
+            host: "192.0.2.1",
+            offset: 0,
+        };
+        let records = Records::new(&served, &[member]).records;
+        let further = records
+            .iter()
+            .filter(|it| it.contains("b.test"))
+            .flat_map(|it| it.split_whitespace());
+        assert_eq!(
+            further.collect::<Vec<_>>().join(" "),
+            "_xmpp-client._tcp.b.test. 3600 IN SRV 10 50 5222 one.a.test."
+        );
     }
 
     #[test]

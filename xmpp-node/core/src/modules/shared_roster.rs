@@ -83,6 +83,13 @@ pub fn membership<'a>(router: &'a Router, user: &str) -> Option<&'a Membership> 
     Some(&router.user_state(THIS, BareJid::of(user)?)?.0.as_ref()?.0)
 }
 
+/// Whether the user with this bare JID is in a group, or could be added to it.
+#[must_use]
+pub fn has_room(router: &Router, user: &str, name: &str) -> bool {
+    let group = BareJid::of(user).and_then(|user| group(router, user, name));
+    group.is_none_or(|it| it.members.len() < MEMBERS || it.members.get(user).is_some())
+}
+
 /// A user's membership and the position of its last change. Most users have none, and pay one word.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Member(Option<Shared<(Membership, Position)>>);

@@ -17,6 +17,32 @@ pub(super) fn keys(status: &NodeStatus) -> impl Iterator<Item = Finding> {
     })
 }
 
+/// Only domains for the ports of clients count: a browser checks the name in its URL, and Jitsi's programs have their own settings.
+pub(super) fn certificates(status: &NodeStatus) -> impl Iterator<Item = Finding> {
+    let has_port = status
+        .serves
+        .as_ref()
+        .is_some_and(|it| it.client.or(it.client_direct).is_some());
+    let lacking = status
+        .chat_domains()
+        .filter(move |it| has_port && it.lacks_certificate);
+    lacking.map(|domain| {
+        let name = &domain.name;
+        let what = format!(
+            "the node's certificate is not valid for {name}, so clients of this domain refuse it"
+        );
+        Finding::new(
+            Code::WrongName,
+            Severity::Warning,
+            format!("domain {name}"),
+            what,
+        )
+        .mended_by(format!(
+            "give it one: xmpp domain set {name} --certificate-file <file> --key-file <file>"
+        ))
+    })
+}
+
 pub(super) fn expiry(status: &NodeStatus, now: Timestamp) -> impl Iterator<Item = Finding> {
     status.domains.iter().filter_map(move |domain| {
         let (name, end) = (&domain.name, domain.certificate_expires?);
@@ -35,10 +61,35 @@ pub(super) fn expiry(status: &NodeStatus, now: Timestamp) -> impl Iterator<Item 
 
 #[cfg(test)]
 mod tests {
-    use xmpp_node_api::admin::DomainStatus;
+    use xmpp_node_api::admin::{DomainStatus, JitsiStatus};
     use xmpp_node_api::testing::{NOW, sample};
 
     use super::*;
+
+    #[test]
+    fn a_domain_of_people_needs_a_certificate() {
+        let mut status = sample(2);
+        status.serves.as_mut().expect("it has ports").client = Some(([127, 0, 0, 1], 5222).into());
+        status.jitsi = Some(JitsiStatus {
+            domain: "meet.test".to_owned(),
+            ..JitsiStatus::default()
+        });
+        for (name, passwords, lacks_certificate) in [
+            ("people.test", true, true),
+            ("certified.test", true, false),
+            ("guests.test", false, true),
+            ("auth.meet.test", true, true),
+        ] {
+            status.domains.push(DomainStatus {
+                name: name.to_owned(),
+                passwords,
+                lacks_certificate,
+                ..DomainStatus::default()
+            });
+        }
+        let found: Vec<_> = certificates(&status).map(|it| it.object).collect();
+        assert_eq!(found, ["domain people.test"]);
+    }
 
     #[test]
     fn a_certificate_is_named_in_time_and_so_are_missing_keys() {

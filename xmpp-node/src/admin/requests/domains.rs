@@ -20,12 +20,20 @@ const REMOVALS: usize = 16;
 impl Node {
     /// All domains, beginning with the first one.
     pub(crate) fn list_domains(&self) -> Vec<DomainStatus> {
+        let shown = self.settings.tls.shown().in_force();
         let (router, first) = (self.streams.applied.router(), &self.settings.domain);
         let names = [first]
             .into_iter()
             .chain(router.domains().keys().filter(|it| *it != first));
         names
-            .filter_map(|name| Some(self.streams.domains.get(&router, name)?.status(&router)))
+            .filter_map(|name| {
+                Some(
+                    self.streams
+                        .domains
+                        .get(&router, name)?
+                        .status(&router, &shown),
+                )
+            })
             .collect()
     }
 

@@ -149,14 +149,17 @@ impl Node {
         }) {
             return Err(taken("domain", &name));
         }
+        let present = self.streams.domains.get(&router, &site.domain);
+        let has_passwords = present.as_ref().is_none_or(|it| it.settings.passwords);
+        let wants_directory = matches!(wanted.login, JitsiLogin::Directory(_));
         // Its users may be there for chat.
         let loses_passwords = |name: &String| {
             Some(name) == site.guests.as_ref()
                 || *name == site.domain
-                    && !matches!(
-                        wanted.login,
-                        JitsiLogin::Passwords | JitsiLogin::Directory(_)
-                    )
+                    && match wanted.login {
+                        JitsiLogin::Passwords => false,
+                        _ => has_passwords || !wants_directory,
+                    }
         };
         let is_new = |name: &String| old.is_none_or(|it| !Names::of(it).users.contains(name));
         if let Some(name) = names
@@ -169,10 +172,25 @@ impl Node {
                 "give Jitsi a domain of its own, such as meet.jitsi, or remove these users",
             );
         }
+        let loses_directory = |name: &String| {
+            let present = self.streams.domains.get(&router, name);
+            present.is_some_and(|it| it.settings.directory.is_some())
+                && !(*name == site.domain && wants_directory)
+        };
+        if let Some(name) = names
+            .users
+            .iter()
+            .find(|it| is_new(it) && loses_directory(it))
+        {
+            return conflict(
+                format!("domain: {name} has a directory, whose users could not log in any more"),
+                "give Jitsi that directory too, or a domain of its own, such as meet.jitsi",
+            );
+        }
         Ok(old.cloned())
     }
 
-    /// Removes what an installation has and its successor has not. A domain with other users stays, for their passwords.
+    /// Removes what an installation has and its successor has not. A domain with other users stays, for their passwords or their directory.
     async fn remove_unused(&self, old: &Site, new: Option<&Site>) -> Result<(), AdminError> {
         let (names, kept) = (Names::of(old), new.map(Names::of));
         let is_kept = |name: &String| {
@@ -204,14 +222,21 @@ impl Node {
             .iter()
             .filter(|it| !is_kept(it) && self.served(it).is_some_and(|it| it.is_replicated))
         {
-            if *name != self.settings.domain && has_users(&self.streams.applied.router(), name) {
+            let has_directory = self
+                .served(name)
+                .is_some_and(|it| it.settings.directory.is_some());
+            if (has_directory || *name != self.settings.domain)
+                && has_users(&self.streams.applied.router(), name)
+            {
                 let domain = Domain {
                     name: name.clone(),
-                    passwords: true,
+                    passwords: !has_directory,
                     ..Domain::default()
                 };
-                self.put_domain(self.changed_domain(domain, &[DomainPart::Certificate])?)
-                    .await?;
+                self.put_domain(
+                    self.changed_domain(domain, &[DomainPart::Certificate, DomainPart::Directory])?,
+                )
+                .await?;
             } else {
                 done(self.remove_domain(name, false).await)?;
             }

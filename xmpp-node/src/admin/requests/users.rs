@@ -9,6 +9,7 @@ mod lists;
 use secrecy::{ExposeSecret as _, SecretString};
 use tokio::task::spawn_blocking;
 use xmpp_core::jid::Jid;
+use xmpp_core::modules::accounts;
 use xmpp_core::router::{self, Command, ConfigureError};
 use xmpp_core::scram::{Credentials, DEFAULT_ITERATIONS};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Secret};
@@ -36,9 +37,10 @@ impl Node {
             .split_once('@')
             .map_or(&*self.settings.domain, |(_, domain)| domain);
         // A new password also ends the tie of a user to the directory.
-        if self.served(domain).is_some_and(|it| {
-            !it.settings.passwords && !(replace && it.settings.directory.is_some())
-        }) {
+        let ends_tie = replace
+            && accounts::account(&self.streams.applied.router(), &address(&name, domain))
+                .is_some_and(|it| it.subject.is_some());
+        if !ends_tie && self.served(domain).is_some_and(|it| !it.settings.passwords) {
             let text = format!("name: nobody can log in with a password at {domain}");
             return Err(AdminError::new(ErrorCode::Conflict, text).with_fix("`xmpp domain list` shows how one logs in at each domain, and `xmpp domain set` changes it"));
         }

@@ -78,19 +78,15 @@ impl Session<'_> {
                 "its entry lacks the attribute that id_attribute names",
             ));
         };
-        // `memberUid` is compared with its capitals.
-        let spelling = values(entry, &self.ldap.users.attribute)
-            .iter()
-            .find(|it| it.to_lowercase() == local);
-        let (settings, spelling) = (&self.ldap.settings, spelling.map_or(local, String::as_str));
+        let (settings, uid) = (&self.ldap.settings, self.uid(entry, local));
         let login = self
-            .groups_of(settings.login_groups.as_deref(), &entry.dn, spelling)
+            .groups_of(settings.login_groups.as_deref(), &entry.dn, uid)
             .await?;
         if login.is_some_and(|it| it.is_empty()) {
             return Ok(Found::Nobody);
         }
         let shared = self
-            .groups_of(settings.shared_groups.as_deref(), &entry.dn, spelling)
+            .groups_of(settings.shared_groups.as_deref(), &entry.dn, uid)
             .await?;
         let membership = shared.map(|it| membership(shown(entry), it.iter().map(String::as_str)));
         Ok(Found::One(
@@ -140,13 +136,14 @@ impl Session<'_> {
         let mut all = BTreeMap::new();
         let add = |entry: SearchEntry| {
             if let Some((local, subject)) = self.name(&entry).zip(self.subject(&entry))
+                && let uid = self.uid(&entry, &local).to_lowercase()
                 && login
                     .as_ref()
-                    .is_none_or(|it| it.of(&entry.dn, &local).next().is_some())
+                    .is_none_or(|it| it.of(&entry.dn, &uid).next().is_some())
             {
                 let membership = shared
                     .as_ref()
-                    .map(|it| membership(shown(&entry), it.of(&entry.dn, &local)));
+                    .map(|it| membership(shown(&entry), it.of(&entry.dn, &uid)));
                 all.insert(
                     local.clone(),
                     Person {
@@ -165,6 +162,19 @@ impl Session<'_> {
         self.ldap
             .users
             .name(&entry.dn, values(entry, &self.ldap.users.attribute))
+    }
+
+    /// What `memberUid` has for an entry, with its capitals. The name for log-ins may be of another attribute, and be another person's `uid`.
+    fn uid<'a>(&self, entry: &'a SearchEntry, local: &'a str) -> &'a str {
+        let (uids, names) = (
+            values(entry, "uid"),
+            values(entry, &self.ldap.users.attribute),
+        );
+        let spelled = |all: &'a [String]| all.iter().find(|it| it.to_lowercase() == local);
+        spelled(uids)
+            .or(uids.first())
+            .or_else(|| spelled(names))
+            .map_or(local, String::as_str)
     }
 
     fn subject(&self, entry: &SearchEntry) -> Option<String> {
@@ -205,6 +215,9 @@ impl Session<'_> {
             "cn".to_owned(),
         ];
         attributes.extend(settings.id_attribute.clone());
+        if !self.ldap.users.attribute.eq_ignore_ascii_case("uid") {
+            attributes.push("uid".to_owned());
+        }
         let done = self
             .search(&settings.base, filter, attributes, most, each)
             .await;

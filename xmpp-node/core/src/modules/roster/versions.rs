@@ -60,11 +60,11 @@ impl ChecksumInput for Version {
 
 /// Answers a roster get. From now on the client gets roster pushes (RFC 6121, 2.1.6).
 pub(super) fn get(cx: &mut Effects<'_>, iq: &Iq<'_>, user: BareJid<'_>) -> Option<Outcome> {
-    let roster = as_seen(cx, user)?;
     let known = iq
         .stanza
         .payload_attribute("ver")
         .and_then(|it| Version::read(&it, cx.cluster()));
+    let roster = as_seen(cx, user, known)?;
     let changed = known.and_then(|known| changed_since(&roster, known));
     let bytes = changed.as_ref().map_or_else(
         || roster.item_bytes(),
@@ -141,13 +141,17 @@ pub(in crate::modules) fn push_shared(cx: &mut Effects<'_>, user: BareJid<'_>, j
 }
 
 /// The roster with the user's colleagues. A change among these counts like a removal: an older client gets the whole roster.
-fn as_seen(router: &Router, user: BareJid<'_>) -> Option<Roster> {
+/// A client that knows the present version gets no items, so they are not made.
+fn as_seen(router: &Router, user: BareJid<'_>, known: Option<Version>) -> Option<Roster> {
     let mut roster = router.user_state(THIS, user)?.clone();
     let changed = Version(shared_roster::changed(router, user));
     (roster.version, roster.last_removal) = (
         roster.version.max(changed),
         roster.last_removal.max(changed),
     );
+    if known == Some(roster.version) {
+        return Some(roster);
+    }
     for jid in shared_roster::colleagues(router, user) {
         if let Some(item) = shared_roster::item(router, user, jid, roster.get(jid)) {
             roster.put(jid, item);

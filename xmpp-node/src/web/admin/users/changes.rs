@@ -66,7 +66,7 @@ async fn password(admin: Admin, mut form: Form) -> Page {
         return done("/user", &user.jid, "password");
     }
     let fields = html! {
-        @if user.directory { p.note { "This password works only until the directory next confirms the user. To lock a device out, change the password in the directory, or disable the user." } }
+        @if user.directory { p.note { "This ends the tie to the directory until it next confirms the user. Only so long does the password work, and only if the domain allows passwords. To lock a device out, change the password in the directory, or disable the user." } }
         (form.secret_twice("password", "New password", "Devices that are connected stay connected. To cut them off, disable the user and enable it again."))
     };
     dialog(
