@@ -62,6 +62,7 @@ pub(super) fn expiry(status: &NodeStatus, now: Timestamp) -> impl Iterator<Item 
 #[cfg(test)]
 mod tests {
     use xmpp_node_api::admin::{DomainStatus, JitsiStatus};
+    use xmpp_node_api::status::ServiceStatus;
     use xmpp_node_api::testing::{NOW, sample};
 
     use super::*;
@@ -69,7 +70,17 @@ mod tests {
     #[test]
     fn a_domain_of_people_needs_a_certificate() {
         let mut status = sample(2);
-        status.serves.as_mut().expect("it has ports").client = Some(([127, 0, 0, 1], 5222).into());
+        let port = ([127, 0, 0, 1], 5222).into();
+        status.serves = Some(ServiceStatus {
+            domain: "a.test".to_owned(),
+            component: port,
+            client: Some(port),
+            client_direct: None,
+            peer: port,
+            admin: None,
+            http: None,
+            metrics: None,
+        });
         status.jitsi = Some(JitsiStatus {
             domain: "meet.test".to_owned(),
             ..JitsiStatus::default()
