@@ -201,11 +201,11 @@ pub async fn run(plan: &Plan, say: &dyn Fn(&str)) -> Result<Records> {
         }
         if part == Part::Archive {
             let archiving = plan.peers.iter().flat_map(|peer| match peer {
- Peer::Ejabberd => &[Peer::Ejabberd][..],
- Peer::Prosody => &[Peer::Prosody, Peer::ProsodyWal],
- _ => &[],
- });
- for &peer in archiving {
+                Peer::Ejabberd => &[Peer::Ejabberd][..],
+                Peer::Prosody => &[Peer::Prosody, Peer::ProsodyWal],
+                _ => &[],
+            });
+            for &peer in archiving {
                 say(&format!("starting {} with an archive", peer.name()));
                 servers.push(Server::peer(peer, 1, true).await?);
             }

@@ -54,7 +54,7 @@ impl Peer {
             Self::EjabberdCluster => "ejabberd, three nodes",
             Self::Ejabberd => "ejabberd",
             Self::Prosody => "Prosody",
-Self::ProsodyWal => "Prosody, WAL",
+            Self::ProsodyWal => "Prosody, WAL",
             Self::Relay => "relay of bytes",
             Self::BareLog => "bare log",
         }
@@ -115,7 +115,10 @@ Self::ProsodyWal => "Prosody, WAL",
                     ejabberd::READY,
                 ),
                 Self::Prosody => (prosody::command(&site)?, ""),
-Self::ProsodyWal => { prosody::use_write_ahead_log(site.dir)?; (prosody::command(&site)?, "") }
+                Self::ProsodyWal => {
+                    prosody::use_write_ahead_log(site.dir)?;
+                    (prosody::command(&site)?, "")
+                }
                 Self::Relay => (relay::command(&site, None)?, ""),
                 Self::BareLog => (relay::command(&site, Some(distribution))?, ""),
             };

@@ -54,7 +54,8 @@ pub(super) async fn run(
     }
     let folder = tempfile::tempdir()?;
     if let Some(threads) = plan.threads {
-        let mut server = Server::ours_with(&with_threads(binary, threads, folder.path())?, population).await?;
+        let mut server =
+            Server::ours_with(&with_threads(binary, threads, folder.path())?, population).await?;
         server.name = format!("with {threads} threads");
         servers.push(server);
     }
@@ -104,7 +105,10 @@ pub(super) async fn run(
 fn with_threads(binary: &Path, threads: u8, folder: &Path) -> Result<PathBuf> {
     symlink(binary.canonicalize()?, folder.join("xmpp-node.program"))?;
     let script = folder.join("xmpp-node");
-    fs::write(&script, format!("#!/bin/sh\nXMPP_NODE_THREADS={threads} exec \"$0.program\" \"$@\"\n"))?;
+    fs::write(
+        &script,
+        format!("#!/bin/sh\nXMPP_NODE_THREADS={threads} exec \"$0.program\" \"$@\"\n"),
+    )?;
     fs::set_permissions(&script, Permissions::from_mode(0o700))?;
     Ok(script)
 }

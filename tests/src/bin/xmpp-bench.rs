@@ -210,7 +210,7 @@ async fn main() -> ExitCode {
             idle_measure: arguments.measure.unwrap_or(Duration::from_secs(30)),
             messages: arguments.messages,
             chat: arguments.chat,
-threads: arguments.threads,
+            threads: arguments.threads,
             transports: arguments.transport,
             measure,
             rounds: arguments.rounds,

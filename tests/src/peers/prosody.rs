@@ -70,7 +70,6 @@ muc_room_cache_size = 10000
     fs::write(&config, text)?;
 
     populate(&dir.join(DOMAIN.replace('.', "%2e")), site.population)?;
-    
     let mut command = Command::new("prosody");
     command.arg("-F").arg("--config").arg(config);
     Ok(command)
