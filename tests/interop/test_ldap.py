@@ -15,7 +15,7 @@ from own_cluster import demo  # noqa: F401
 from clients import Client
 from directories import BASE, SEARCHER, SECRET, Slapd, attempt, dn, group, online, opened, password, person, roster
 from harness import Authority, Cluster, Harness, eventually
-from meeting import admin, applied
+from meeting import Refused, admin, applied
 
 pytestmark = pytest.mark.judge("OpenLDAP")
 
@@ -149,6 +149,22 @@ async def test_who_leaves_is_disabled_and_who_returns_finds_its_messages(
     await eventually(lambda: cluster.metric(cluster.leader(), "xmpp_directory_failing"), "the leader finds nobody")
     assert disabled(cluster) == {"ann": None, "bob": None, "cat": "directory", "u599": None}
     await ann.fence(ann.jid, cluster.domain)
+
+
+async def test_a_user_of_the_directory_exports_no_old_keys_and_a_password_ends_its_tie(
+    cluster: Cluster, company: None, slapd: Slapd, authority: Authority, tmp_path: Path
+) -> None:
+    for name in ("bot", "dan"):
+        admin(cluster, "put_user", name=name, password="local")
+    await connect(cluster, *options(slapd, authority, {"--ldap-sync-seconds": "0"}), "--passwords=false")
+    assert await attempt(cluster, "dan", at=cluster.nodes[0]) == "success"
+    for name, has_keys in [("bot", True), ("dan", False)]:
+        cluster.xmpp(cluster.nodes[0], "data", "export", "--user", name, str(tmp_path / f"{name}.xml"))
+        assert ("stored-key" in (tmp_path / f"{name}.xml").read_text()) == has_keys
+    admin(cluster, "put_user", name="dan", password="another", replace=True)
+    assert "directory" not in admin(cluster, "show_user", name="dan")
+    with pytest.raises(Refused, match="nobody can log in with a password"):
+        admin(cluster, "put_user", name="nobody", password="useless", replace=True)
 
 
 async def test_a_server_that_lacks_many_entries_disables_nobody(
