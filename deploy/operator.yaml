@@ -1235,8 +1235,9 @@ spec:
                       pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
                       type: string
                     passwords:
-                      description: Lets its users log in with their passwords. Default
-                        true.
+                      description: |-
+                        Lets its users log in with their passwords. Default true, but false with a `directory` and no `usersFrom`: whom the directory refuses
+                        must not keep a password from before.
                       nullable: true
                       type: boolean
                     resources:
