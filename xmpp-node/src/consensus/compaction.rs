@@ -17,13 +17,16 @@ const REPLY_BYTES: u64 = 16;
 /// Writing a user or a session into a snapshot takes about a third of the time that so many bytes of stanzas take.
 const RECORD_BYTES: u64 = 512;
 
-/// So many bytes in queues count like a record. Large stanzas that are under way are in each snapshot, and must be a small part of what is written.
-const QUEUED_BYTES: u64 = RECORD_BYTES / 16;
+/// Large stanzas that are under way are in each snapshot, and must be a small part of what is written: the log may grow to so
+/// many times the bytes in queues.
+const PER_QUEUED_BYTE: u64 = 16;
 
 /// Bytes of log after which the next snapshot is due.
-fn enough(configured: u64, snapshot: u64, records: u64) -> u64 {
-    // Otherwise a busy node with many of them would do little else. A slow member may need as much log anyway.
-    let worth = (records * RECORD_BYTES).clamp(configured, SHARES * configured);
+fn enough(configured: u64, snapshot: u64, records: u64, queued: u64) -> u64 {
+    // The log is in memory, and one recipient that does not read can fill a queue.
+    let for_queues = (queued * PER_QUEUED_BYTE).min(SHARES / 2 * configured);
+    // Otherwise a busy node with many records would do little else. A slow member may need as much log anyway.
+    let worth = (records * RECORD_BYTES + for_queues).clamp(configured, SHARES * configured);
     // A large snapshot takes long to write.
     worth.max(snapshot / 2)
 }
@@ -40,18 +43,20 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
             .borrow_watched()
             .snapshot
             .map(|log_id| log_id.index);
-        let (replies, records) = {
+        let (replies, records, queued) = {
             let router = consensus.applied.router();
             let records = router.user_count() + router.sessions().len();
             (
                 router.ledger().replies,
-                records as u64 + router.queued_bytes() / QUEUED_BYTES,
+                records as u64,
+                router.queued_bytes(),
             )
         };
         let enough = enough(
             consensus.timing.snapshot_log_bytes,
             consensus.receiver.store().len(),
             records,
+            queued,
         );
         if at_snapshot.0 != snapshot {
             at_snapshot = (snapshot, replies);
@@ -71,18 +76,20 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
 mod tests {
     #[test]
     fn a_large_state_is_written_less_often_and_the_log_stays_bounded() {
-        for (snapshot_mib, records, log_mib) in [
-            (0, 0, 8),
-            (2, 10_000, 8),
-            (6, 50_000, 24),
-            (19, 100_000, 48),
-            (95, 500_000, 64),
-            (400, 10, 200),
+        for (snapshot_mib, records, queued_mib, log_mib) in [
+            (0, 0, 0, 8),
+            (2, 10_000, 0, 8),
+            (6, 50_000, 0, 24),
+            (19, 100_000, 0, 48),
+            (95, 500_000, 0, 64),
+            (400, 10, 0, 200),
+            (1, 0, 1, 16),
+            (16, 0, 16, 32),
         ] {
             assert_eq!(
-                super::enough(8 << 20, snapshot_mib << 20, records) >> 20,
+                super::enough(8 << 20, snapshot_mib << 20, records, queued_mib << 20) >> 20,
                 log_mib,
-                "{records} users and sessions"
+                "{records} users and sessions, {queued_mib} MiB in queues"
             );
         }
     }
