@@ -149,7 +149,7 @@ fn domain(
         name: asked.name.clone(),
         passwords: asked
             .passwords
-            .unwrap_or(asked.directory.is_none() || has_users),
+            .unwrap_or_else(|| asked.directory.is_none() || has_users),
         anonymous: asked.anonymous,
         tokens: accepted.transpose()?,
         directory: asked

@@ -172,7 +172,7 @@ impl Session<'_> {
         );
         let spelled = |all: &'a [String]| all.iter().find(|it| it.to_lowercase() == local);
         spelled(uids)
-            .or(uids.first())
+            .or_else(|| uids.first())
             .or_else(|| spelled(names))
             .map_or(local, String::as_str)
     }
