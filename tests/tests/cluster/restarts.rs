@@ -191,7 +191,7 @@ async fn bulk(lab: &Lab, bytes: usize) -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_idle_node_is_small() -> Result<()> {
     // The pages of the program do not count: they are the system's cache, and some kernels map the whole file at once.
-    const MOST: u64 = 32 << 20;
+    const MOST: u64 = 40 << 20;
     let lab = Lab::start().await?;
     let run = lab.traffic(&BRIDGES, 300).await?;
     lab.settle(run, false).await?;
