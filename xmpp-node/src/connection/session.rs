@@ -273,6 +273,9 @@ impl ServedSession {
                 }
                 let (stanzas, bytes) = session.queue_limits(&router.limits());
                 let has_long_queue = stanzas >= LONG_QUEUE.0 && bytes >= LONG_QUEUE.1;
+                if has_long_queue && session.is_client() {
+                    confirmation = confirmation.with_token_bucket();
+                }
                 let bound = Bound {
                     deriving: None,
                     session: asked.session,

@@ -9,6 +9,10 @@
 //! ([`Confirmation::with_patience`]). It receives little, may be about to enable XEP-0198, and some
 //! clients end their streams when they get a ping that they do not know.
 //!
+//! Each answer wakes the node and becomes a command. So the questions to a client with XEP-0198 pass
+//! a token bucket ([`Confirmation::with_token_bucket`]): after eight in quick succession, it is asked
+//! twice a second, together with a stanza if one comes. 64 stanzas or 64 KiB need no token.
+//!
 //! # Peers that do not answer
 //! | The peer | Its queue |
 //! |---|---|
@@ -33,6 +37,14 @@ const BYTES_PER_REMINDER: u64 = 256 << 10;
 const QUESTION_INTERVAL: Duration = Duration::from_millis(50);
 /// The same for clients without XEP-0198.
 const CLIENT_INTERVAL: Duration = Duration::from_secs(1);
+/// The bucket gets a token in this time.
+const TOKEN_INTERVAL: Duration = Duration::from_millis(500);
+/// The tokens of a full bucket.
+const TOKENS: u32 = 8;
+/// A question that had to wait for its token waits so much longer for a stanza, with which it can share a packet.
+const COMPANY: Duration = Duration::from_millis(250);
+/// After so many bytes a question needs no token, since large stanzas soon fill a queue.
+const BYTES_PER_QUESTION: u64 = 64 << 10;
 /// The default time after which a silent component counts as unconfirmed.
 const SILENCE: Duration = Duration::from_secs(10);
 /// The beginning of the `id` of every ping.
@@ -83,6 +95,12 @@ pub struct Confirmation {
     heard: Duration,
     silence: Duration,
     interval: Duration,
+    /// When the token bucket is full again, if there is one.
+    bucket: Option<Duration>,
+    /// The bytes of the stream at the last question, and now.
+    bytes: (u64, u64),
+    /// Stanzas were written since the last call of [`Self::ask`].
+    has_company: bool,
 }
 
 impl Confirmation {
@@ -103,6 +121,9 @@ impl Confirmation {
             heard: Duration::ZERO,
             silence: SILENCE,
             interval: QUESTION_INTERVAL,
+            bucket: None,
+            bytes: (0, 0),
+            has_company: false,
         }
     }
 
@@ -119,6 +140,15 @@ impl Confirmation {
         Self {
             interval: CLIENT_INTERVAL,
             asked: Some(now),
+            ..self
+        }
+    }
+
+    /// Makes questions rare while a peer with XEP-0198 keeps receiving. Its queue must have room for a second of stanzas.
+    #[must_use]
+    pub fn with_token_bucket(self) -> Self {
+        Self {
+            bucket: Some(Duration::ZERO),
             ..self
         }
     }
@@ -172,6 +202,7 @@ impl Confirmation {
     /// by that alone, if any.
     pub fn wrote(&mut self, position: u64) -> Option<u64> {
         self.written = position;
+        self.has_company = true;
         self.unconfirmed.then(|| self.confirm(position))?
     }
 
@@ -179,11 +210,27 @@ impl Confirmation {
     /// [`Self::wrote`] reported, and [`Self::sent`] must follow.
     pub fn ask(&mut self, now: Duration, server: &str, peer: &str, out: &mut impl Extend<u8>) {
         let waiting = self.written - self.confirmed;
-        let due = self.asked.is_none_or(|asked| now >= asked + self.interval);
+        let has_company = std::mem::take(&mut self.has_company);
+        let due = self.due(has_company).is_none_or(|due| now >= due);
         if self.outstanding.is_some() || (waiting < STANZAS_PER_QUESTION && !(due && waiting > 0)) {
             return;
         }
         self.question(now, server, peer, out);
+    }
+
+    /// When a question for few stanzas is due; `None` before the first question.
+    fn due(&self, has_company: bool) -> Option<Duration> {
+        let earliest = self.asked? + self.interval;
+        let is_little = self.bytes.1 < self.bytes.0 + BYTES_PER_QUESTION;
+        let token = self
+            .bucket
+            .filter(|_| self.mode == Mode::Managed && is_little)
+            .map(|full| full.saturating_sub(TOKEN_INTERVAL * (TOKENS - 1)));
+        Some(match token.filter(|token| *token > earliest) {
+            Some(token) if has_company => token,
+            Some(token) => token + COMPANY,
+            None => earliest,
+        })
     }
 
     /// Appends a question in any case, because another stream wants the name of the peer.
@@ -194,6 +241,10 @@ impl Confirmation {
     fn question(&mut self, now: Duration, server: &str, peer: &str, out: &mut impl Extend<u8>) {
         self.questions += 1;
         self.asked = Some(now);
+        self.bytes.0 = self.bytes.1;
+        if let Some(full) = &mut self.bucket {
+            *full = (now.max(*full) + TOKEN_INTERVAL).min(now + TOKEN_INTERVAL * TOKENS);
+        }
         // The silence of the peer began with the oldest question that it has not answered.
         let sent = self.outstanding.and_then(|question| question.sent);
         self.outstanding = Some(Question {
@@ -207,6 +258,7 @@ impl Confirmation {
     /// Appends a further request if many bytes have followed the last one, so that a slow reader gives signs of life while it
     /// works through them. `bytes` counts all that was written to the stream.
     pub fn remind(&mut self, bytes: u64, server: &str, peer: &str, out: &mut impl Extend<u8>) {
+        self.bytes.1 = bytes;
         if self.outstanding.is_none() || !self.answers() {
             self.reminded = bytes;
         } else if bytes >= self.reminded + BYTES_PER_REMINDER {
@@ -242,13 +294,12 @@ impl Confirmation {
     /// When to call [`Self::ask`] or [`Self::tick`] again.
     #[must_use]
     pub fn next_tick(&self) -> Option<Duration> {
-        match (self.outstanding, self.asked) {
-            (Some(question), _) => question
+        match self.outstanding {
+            Some(question) => question
                 .sent
                 .filter(|_| self.mode == Mode::Plain && !self.unconfirmed)
                 .map(|sent| sent + self.silence),
-            (None, Some(asked)) if self.written > self.confirmed => Some(asked + self.interval),
-            _ => None,
+            None => self.due(false).filter(|_| self.written > self.confirmed),
         }
     }
 

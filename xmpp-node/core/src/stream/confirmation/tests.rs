@@ -310,3 +310,47 @@ fn a_reader_finds_a_request_in_every_part_of_a_flood() {
         );
     }
 }
+
+/// The milliseconds at which a client is asked that gets so many stanzas of this size, one in each `apart` milliseconds.
+fn questions(mut client: Confirmation, stanzas: u32, apart: u32, size: u64) -> Vec<u32> {
+    let mut times = Vec::new();
+    for now in 0..stanzas * apart + 2000 {
+        let comes = now % apart == 0 && now / apart < stanzas;
+        if comes {
+            client.wrote(client.written() + 1);
+            client.remind(client.written() * size, "", "", &mut Vec::new());
+        }
+        let is_woken = comes || client.next_tick().is_some_and(|tick| tick <= MS * now);
+        if is_woken && !asked(&mut client, MS * now).is_empty() {
+            times.push(now);
+            assert!(client.acknowledged(client.written() as u32).is_ok());
+        }
+    }
+    assert_eq!(client.confirmed(), u64::from(stanzas));
+    times
+}
+
+#[test]
+fn a_client_that_keeps_receiving_little_is_asked_twice_a_second_and_with_a_stanza() {
+    let managed = || Confirmation::new(Mode::Managed, 0);
+    let times = questions(managed().with_token_bucket(), 250, 40, 300);
+    assert_eq!(times[..8], questions(managed(), 250, 40, 300)[..8]);
+    assert_eq!(times.len(), 8 + 20, "{times:?}");
+    assert!(times[8..27].iter().all(|at| at % 40 == 0), "{times:?}");
+    assert!(times.windows(2).all(|it| it[1] - it[0] <= 750), "{times:?}");
+}
+
+#[test]
+fn the_token_bucket_holds_up_neither_a_conversation_nor_large_stanzas_nor_pings() {
+    for (mode, apart, size) in [
+        (Mode::Managed, 500, 300),
+        (Mode::Managed, 40, 64 << 10),
+        (Mode::Plain, 40, 300),
+    ] {
+        let peer = || Confirmation::new(mode, 0);
+        assert_eq!(
+            questions(peer().with_token_bucket(), 100, apart, size),
+            questions(peer(), 100, apart, size)
+        );
+    }
+}
