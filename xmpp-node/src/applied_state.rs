@@ -227,14 +227,19 @@ impl AppliedState {
         &self,
         entries: impl IntoIterator<Item = (u64, Option<&'a Bytes>)>,
     ) -> Result<u64, Unreadable> {
-        let mut events = Vec::new();
+        let (mut events, mut of_entry) = (Vec::new(), Vec::new());
         let mut last = None;
         let seen = {
             let mut router = self.router_mut();
             for (index, batch) in entries {
                 if let Some(batch) = batch {
                     let before = router.ledger().accepted;
-                    router.apply(index, batch, &mut events)?;
+                    let senders = self.commit_interest.senders(batch, &router);
+                    // The router would leave out an event that equals the last one of the entry before.
+                    router.apply(index, batch, &mut of_entry)?;
+                    self.commit_interest
+                        .applied(index, senders.as_ref(), &of_entry, &router);
+                    events.append(&mut of_entry);
                     trace::passed(Step::Applied, [batch]);
                     let stanzas = router.ledger().accepted - before;
                     if stanzas > 0 {
@@ -245,9 +250,6 @@ impl AppliedState {
                     self.commit_interest.raise(None, index);
                 }
                 last = Some(index);
-            }
-            if let Some(last) = last {
-                self.commit_interest.applied(last, &events, &router);
             }
             // Under the same lock, so that a stream whose request is decided, and which has no session, finds the
             // refusal.

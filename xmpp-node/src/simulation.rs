@@ -116,6 +116,7 @@ struct Here {
     now: u64,
     /// Until then, its disk finishes nothing.
     disk_stalls: u64,
+    has_slow_syncs: bool,
     store: store::StoreFaults,
     node: Option<Arc<Node>>,
 }
@@ -142,7 +143,7 @@ pub(crate) fn newest_level() -> Option<Level> {
 /// How long the disk of the running node takes for the next sync.
 pub(crate) fn disk_delay() -> Duration {
     here(|here| {
-        let slow = here.random.u8(..) == 0;
+        let slow = here.random.u8(..) == 0 && here.has_slow_syncs;
         let usual = here.random.u64(if slow { 20..=200 } else { 1..=3 });
         Duration::from_millis(here.disk_stalls.saturating_sub(here.now) + usual)
     })

@@ -82,7 +82,7 @@ pub use domains::{Domain, MAX_DOMAINS};
 pub(crate) use effects::Effects;
 pub use entry::command::{AnonymousClaims, Command, Malformed, OnConflict, Unreadable};
 pub use entry::packing::StanzaPacker;
-pub use entry::{BatchBuilder, ChunkHeader, check_chunk, stamp_of};
+pub use entry::{BatchBuilder, ChunkHeader, check_chunk, sessions_of, stamp_of};
 pub use ledger::Ledger;
 pub use level::{Level, Newer};
 pub use quota::{Budget, LimitChange};

@@ -4,15 +4,27 @@
 //! such a node at once that the entry is committed, and the others a little later (`consensus::pacing`). Whatever is not
 //! known to be for particular streams concerns all nodes.
 //!
+//! The exception is a small entry with nothing but stanzas and acknowledgements of clients. A client that only sends waits for
+//! nothing but its `<a/>`, so the entry does not concern its node, unless [`UNTOLD`] commands of that node have gathered.
+//!
 //! Bounds: one entry for each member that this node sends entries to.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
 
 use tokio::sync::watch;
-use xmpp_core::router::{ApplyEvent, NodeRecord, Router};
+use xmpp_core::router::{ApplyEvent, NodeRecord, Router, SessionId, sessions_of};
 
 use super::lock;
+use crate::proposals::CHUNKS_AT_ONCE;
+
+/// A node that does not know of more commits would soon hold its further commands back.
+const UNTOLD: u64 = CHUNKS_AT_ONCE as u64 - 2;
+/// A larger entry may fill the window of a stream.
+const SMALL_BYTES: usize = 4096;
+
+/// The clients from which all commands of an entry come, each with the end of its queue before that entry.
+pub(super) type Senders = Vec<(SessionId, u64)>;
 
 /// See the module documentation.
 #[derive(Debug, Default)]
@@ -23,6 +35,8 @@ struct Watched {
     index: watch::Sender<u64>,
     /// The node's last request that was applied.
     record: Option<NodeRecord>,
+    /// Its requests that were applied since the last entry that concerned it.
+    untold: u64,
 }
 
 impl CommitInterest {
@@ -40,19 +54,49 @@ impl CommitInterest {
         }
     }
 
-    /// Records that the entries up to `index` are applied, with these events.
-    pub(super) fn applied(&self, index: u64, events: &[ApplyEvent], router: &Router) {
-        let only_for = |events: &ApplyEvent| match events {
-            ApplyEvent::Session(session) => Some(router.session(*session)?.attached?.node),
-            ApplyEvent::Served(_)
-            | ApplyEvent::Refused { .. }
-            | ApplyEvent::Probe(_)
-            | ApplyEvent::Configured { .. } => None,
+    /// Looks at an entry before it is applied. It has no senders unless it is small, and only of clients.
+    pub(super) fn senders(&self, batch: &[u8], router: &Router) -> Option<Senders> {
+        if batch.len() > SMALL_BYTES || lock(&self.0).is_empty() {
+            return None;
+        }
+        let sender = |id| {
+            let client = router.session(id).filter(|it| it.is_client())?;
+            Some((id, client.queue.end()))
+        };
+        sessions_of(batch)?.into_iter().map(sender).collect()
+    }
+
+    /// Records that the entry `index` is applied, with these events.
+    pub(super) fn applied(
+        &self,
+        index: u64,
+        senders: Option<&Senders>,
+        events: &[ApplyEvent],
+        router: &Router,
+    ) {
+        let concerns = |node: u64, event: &ApplyEvent| {
+            let ApplyEvent::Session(id) = event else {
+                return true;
+            };
+            let Some((at, end)) = router
+                .session(*id)
+                .and_then(|it| Some((it.attached?.node, it.queue.end())))
+            else {
+                return true;
+            };
+            at == node && !senders.is_some_and(|it| it.contains(&(*id, end)))
         };
         lock(&self.0).retain(|node, watched| {
             let before = std::mem::replace(&mut watched.record, router.node(*node));
-            let is_for_it = |events| only_for(events).is_none_or(|only| only == *node);
-            if before != watched.record || events.iter().any(is_for_it) {
+            let waits = match (senders, before, watched.record) {
+                (Some(_), Some(before), Some(now)) if before.run == now.run => {
+                    watched.untold += now.last_request.saturating_sub(before.last_request);
+                    watched.untold >= UNTOLD
+                }
+                _ => before != watched.record,
+            };
+            if waits || events.iter().any(|event| concerns(*node, event)) {
+                watched.untold = 0;
                 watched.raise(index);
             }
             !watched.index.is_closed()

@@ -30,11 +30,13 @@ use super::types::{LogId, TypeConfig};
 use crate::peer::MAX_BODY_BYTES;
 
 /// Nothing is held back for longer.
-const HOLD: Duration = Duration::from_millis(20);
+const HOLD: Duration = Duration::from_millis(40);
 /// A shorter burst is not worth the delay.
 const STEADY: Duration = Duration::from_millis(100);
 /// The quickest majority has at least so long for an entry before all members get it.
 const HEDGE: Duration = Duration::from_millis(1);
+/// And at most so long.
+const LONGEST_HEDGE: Duration = Duration::from_millis(20);
 /// It has so many times the usual time of a commit, or else each entry would be late on ordinary disks.
 const PATIENCE: u32 = 3;
 /// So many entries, or bytes of them, are worth a message.
@@ -109,7 +111,7 @@ impl Pacing {
 
     /// How long the quickest majority has for an entry.
     fn hedge(&self) -> Duration {
-        (PATIENCE * self.usual).clamp(HEDGE, HOLD)
+        (PATIENCE * self.usual).clamp(HEDGE, LONGEST_HEDGE)
     }
 
     /// What must be sent now.

@@ -70,6 +70,8 @@ pub(super) struct Host {
     pub(super) frozen: Option<(u64, u64)>,
     /// Until then, its disk finishes nothing.
     pub(super) disk_stalls: u64,
+    /// Now and then a sync takes up to 200 ms.
+    pub(super) has_slow_syncs: bool,
     pub(super) store: StoreFaults,
     /// Until then, it need not serve although it runs: it is being removed, or there is a copy of its directory in use.
     pub(super) excused: u64,
@@ -104,6 +106,7 @@ impl Host {
             running: None,
             frozen: None,
             disk_stalls: 0,
+            has_slow_syncs: true,
             store: StoreFaults::default(),
             excused: 0,
         }
@@ -178,6 +181,7 @@ impl Host {
             random: self.random.fork(),
             now: 0,
             disk_stalls: 0,
+            has_slow_syncs: true,
             store: self.store,
             node: None,
         };
@@ -326,6 +330,7 @@ impl Host {
         } = self.running.take()?;
         here.now = now;
         here.disk_stalls = self.disk_stalls;
+        here.has_slow_syncs = self.has_slow_syncs;
         here.store = self.store;
         HERE.set(Some(here));
         let done = work(&runtime);

@@ -14,6 +14,7 @@
 //! Acknowledgements (`<a/>`) depend on timing. So they are not in the files, and the test answers each `<r/>`.
 
 mod node_failure;
+mod steady;
 
 use std::fs;
 use std::net::Ipv4Addr;

@@ -23,7 +23,7 @@ use bytes::{BufMut, Bytes, BytesMut};
 
 use super::entry::command::next_command;
 use super::entry::packing::next_stanza;
-use super::{Command, Malformed, Newer, Unreadable};
+use super::{Command, Malformed, Newer, SessionId, Unreadable};
 
 /// The version of the encoding, the first byte of every batch.
 const VERSION: u8 = 1;
@@ -166,6 +166,25 @@ pub fn check_chunk(chunk: &Bytes) -> Result<ChunkHeader, Unreadable> {
 #[must_use]
 pub fn stamp_of(batch: &[u8]) -> Option<u64> {
     open_batch(batch).ok().map(|(stamp, _)| stamp)
+}
+
+/// The session of each command in a batch that holds only stanzas and acknowledgements; `None` for any other batch.
+#[must_use]
+pub fn sessions_of(batch: &[u8]) -> Option<Vec<SessionId>> {
+    let (mut chunks, mut sessions) = (open_batch(batch).ok()?.1, Vec::new());
+    while !chunks.is_empty() {
+        let (header, mut commands, rest) = ChunkHeader::split(chunks).ok()?;
+        chunks = rest;
+        for _ in 0..header.count {
+            match next_command(&mut commands).ok()?.0 {
+                Command::Stanzas { session, .. } | Command::Acknowledge { session, .. } => {
+                    sessions.push(session);
+                }
+                _ => return None,
+            }
+        }
+    }
+    Some(sessions)
 }
 
 /// Splits a batch into its time stamp and its chunks.
