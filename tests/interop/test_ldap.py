@@ -289,3 +289,19 @@ async def test_jitsi_takes_its_ldap_variables_over(harness: Harness, slapd: Slap
         assert await attempt(node, "eve") == "success", "the users keep their directory"
         env.write_text(env.read_text().replace("AUTH_TYPE=ldap", "AUTH_TYPE=internal"))
         assert "has a directory" in subprocess.run(command, capture_output=True, text=True, check=False, timeout=60).stderr
+
+        # A domain that has its directory before Jitsi comes.
+        env.write_text(env.read_text().replace("AUTH_TYPE=internal", "AUTH_TYPE=ldap"))
+        for arguments, given in [
+            (["domain", "set", "example.test", *options(slapd, authority, GROUPS), "--passwords"], ""),
+            (["user", "add", "bot"], "local password"),
+            (command[3:], ""),
+            (command[3:], ""),
+            (["jitsi", "remove", "--yes"], ""),
+        ]:
+            done = subprocess.run([*command[:3], *arguments], input=given, capture_output=True, text=True, check=False, timeout=60)
+            assert not done.stderr.startswith("Error"), done.stderr
+            assert [await attempt(node, "bob"), await attempt(node, "eve")] == ["success", "not-authorized"], arguments
+        assert await attempt(node, "bot", "local password") == "success"
+        env.write_text(env.read_text().replace("(uid=%u)", "(cn=%u)"))
+        assert "ldap.filter is not that" in subprocess.run(command, capture_output=True, text=True, check=False, timeout=60).stderr

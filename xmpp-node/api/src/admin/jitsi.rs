@@ -26,6 +26,9 @@ pub struct Jitsi {
     pub accounts: Vec<JitsiAccount>,
     /// How participants log in at the domain.
     pub login: JitsiLogin,
+    /// If the domain has LDAP already, it keeps what Jitsi has no variables for: its groups, the identifying attribute, the
+    /// period of comparisons, and whether other users have passwords.
+    pub keeps_ldap_settings: bool,
     /// Whether participants without password or token may log in at the domain of guests.
     pub guests: bool,
     /// The relays that participants are told of; by default those of the node.
@@ -47,6 +50,7 @@ impl Default for Jitsi {
             internal_muc_domain: None,
             accounts: Vec::new(),
             login: JitsiLogin::Anonymous,
+            keeps_ldap_settings: false,
             guests: false,
             relays: Vec::new(),
             features: JitsiFeatures::default(),

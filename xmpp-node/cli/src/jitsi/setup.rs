@@ -321,7 +321,7 @@ impl Outcome {
         };
         if has_users {
             text += &format!(
-                "\nAdd those who may log in, also if Prosody had them: xmpp user add NAME@{}\n",
+                "\nProsody's users come with their passwords by: xmpp data import --domain {0} FOLDER\nAdd others who may log in: xmpp user add NAME@{0}\n",
                 self.domain
             );
         }

@@ -40,6 +40,7 @@ pub(super) fn settings(variables: &Variables) -> Result<(Jitsi, Report), Vec<Str
             .map_or_else(|| String::from(default), dns_name::normal)
     };
     let jitsi = Jitsi {
+        keeps_ldap_settings: true,
         domain: domain("XMPP_DOMAIN", "meet.jitsi"),
         auth_domain: Some(domain("XMPP_AUTH_DOMAIN", "auth.meet.jitsi")),
         guest_domain: Some(domain("XMPP_GUEST_DOMAIN", "guest.meet.jitsi")),

@@ -15,6 +15,7 @@ macro_rules! convert {
     }};
 }
 
+mod directory;
 mod overview;
 
 use xmpp_core::jid::Jid;
@@ -68,8 +69,15 @@ impl Names {
 impl Node {
     pub(super) async fn set_jitsi(&self, wanted: &Jitsi) -> Result<(), AdminError> {
         let mut site = site(wanted)?;
-        let old = self.check_jitsi(wanted, &site)?;
-        let domains = domains(wanted, &site)
+        let mut domains = domains(wanted, &site);
+        if let Some(present) = self.served(&site.domain)
+            && let Some(own) = domains.iter_mut().find(|it| it.name == site.domain)
+            && wanted.keeps_ldap_settings
+        {
+            directory::keep_settings(own, &present.settings);
+        }
+        let old = self.check_jitsi(&domains, &site)?;
+        let domains = domains
             .into_iter()
             .map(|it| self.changed_domain(it, &[DomainPart::Certificate]));
         let domains = domains.collect::<Result<Vec<_>, _>>()?;
@@ -111,7 +119,7 @@ impl Node {
     }
 
     /// Returns the present installation, if the wanted one fits into the cluster.
-    fn check_jitsi(&self, wanted: &Jitsi, site: &Site) -> Result<Option<Site>, AdminError> {
+    fn check_jitsi(&self, wanted: &[Domain], site: &Site) -> Result<Option<Site>, AdminError> {
         let conflict =
             |text: String, fix: &str| Err(AdminError::new(ErrorCode::Conflict, text).with_fix(fix));
         if self.streams.applied.router().level().is_legacy() {
@@ -149,43 +157,30 @@ impl Node {
         }) {
             return Err(taken("domain", &name));
         }
-        let present = self.streams.domains.get(&router, &site.domain);
-        let has_passwords = present.as_ref().is_none_or(|it| it.settings.passwords);
-        let wants_directory = matches!(wanted.login, JitsiLogin::Directory(_));
-        // Its users may be there for chat.
-        let loses_passwords = |name: &String| {
-            Some(name) == site.guests.as_ref()
-                || *name == site.domain
-                    && match wanted.login {
-                        JitsiLogin::Passwords => false,
-                        _ => has_passwords || !wants_directory,
-                    }
-        };
-        let is_new = |name: &String| old.is_none_or(|it| !Names::of(it).users.contains(name));
-        if let Some(name) = names
-            .users
-            .iter()
-            .find(|it| loses_passwords(it) && is_new(it) && has_users(&router, it))
-        {
-            return conflict(
-                format!("domain: {name} has users with passwords, who could not log in any more"),
-                "give Jitsi a domain of its own, such as meet.jitsi, or remove these users",
-            );
-        }
-        let loses_directory = |name: &String| {
-            let present = self.streams.domains.get(&router, name);
-            present.is_some_and(|it| it.settings.directory.is_some())
-                && !(*name == site.domain && wants_directory)
-        };
-        if let Some(name) = names
-            .users
-            .iter()
-            .find(|it| is_new(it) && loses_directory(it))
-        {
-            return conflict(
-                format!("domain: {name} has a directory, whose users could not log in any more"),
-                "give Jitsi that directory too, or a domain of its own, such as meet.jitsi",
-            );
+        // The users of a domain that Jitsi takes over may be there for chat.
+        let is_new = |it: &&Domain| old.is_none_or(|old| !Names::of(old).users.contains(&it.name));
+        for new in wanted.iter().filter(is_new) {
+            let (name, present) = (&new.name, self.streams.domains.get(&router, &new.name));
+            let present = present.as_ref().map(|it| &it.settings);
+            let directory = present.and_then(|it| it.directory.as_ref());
+            let has_passwords = present.is_none_or(|it| it.passwords)
+                || directory.or(new.directory.as_ref()).is_none();
+            if has_passwords && !new.passwords && has_users(&router, name) {
+                return conflict(
+                    format!(
+                        "domain: {name} has users with passwords, who could not log in any more"
+                    ),
+                    "give Jitsi a domain of its own, such as meet.jitsi, or remove these users",
+                );
+            }
+            if let Some(what) =
+                directory.and_then(|it| directory::change(it, new.directory.as_ref()))
+            {
+                return conflict(
+                    format!("domain: {name} has a directory, {what}"),
+                    "give Jitsi the same directory, or a domain of its own, such as meet.jitsi",
+                );
+            }
         }
         Ok(old.cloned())
     }
@@ -222,15 +217,17 @@ impl Node {
             .iter()
             .filter(|it| !is_kept(it) && self.served(it).is_some_and(|it| it.is_replicated))
         {
-            let has_directory = self
+            let present = self
                 .served(name)
-                .is_some_and(|it| it.settings.directory.is_some());
+                .map(|it| it.settings.clone())
+                .unwrap_or_default();
+            let has_directory = present.directory.is_some();
             if (has_directory || *name != self.settings.domain)
                 && has_users(&self.streams.applied.router(), name)
             {
                 let domain = Domain {
                     name: name.clone(),
-                    passwords: !has_directory,
+                    passwords: present.passwords || !has_directory,
                     ..Domain::default()
                 };
                 self.put_domain(

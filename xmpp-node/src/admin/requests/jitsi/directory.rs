@@ -1,0 +1,42 @@
+//! Keeps an installation from changing who may log in at a domain that has a directory already.
+
+use xmpp_node_api::admin::{Directory, Domain, Ldap};
+
+/// See [`Jitsi::keeps_ldap_settings`](xmpp_node_api::admin::Jitsi::keeps_ldap_settings).
+pub(super) fn keep_settings(new: &mut Domain, present: &Domain) {
+    if let (Some(Directory::Ldap(ldap)), Some(Directory::Ldap(old))) =
+        (&mut new.directory, &present.directory)
+    {
+        ldap.id_attribute.clone_from(&old.id_attribute);
+        ldap.group_base.clone_from(&old.group_base);
+        ldap.login_groups.clone_from(&old.login_groups);
+        ldap.shared_groups.clone_from(&old.shared_groups);
+        ldap.sync_seconds = old.sync_seconds;
+        new.passwords = present.passwords;
+    }
+}
+
+/// How the new directory would change the users of the present one. The way to the servers of LDAP may differ.
+pub(super) fn change(present: &Directory, new: Option<&Directory>) -> Option<String> {
+    let fields = |it: &Ldap| {
+        [
+            ("base", Some(it.base.clone())),
+            ("filter", Some(it.filter.clone())),
+            ("id_attribute", it.id_attribute.clone()),
+            ("group_base", it.group_base.clone()),
+            ("login_groups", it.login_groups.clone()),
+            ("shared_groups", it.shared_groups.clone()),
+        ]
+    };
+    match (present, new) {
+        (Directory::Ldap(old), Some(Directory::Ldap(new))) => {
+            let mut pairs = fields(old).into_iter().zip(fields(new));
+            let ((field, _), _) = pairs.find(|(old, new)| old != new)?;
+            Some(format!("whose ldap.{field} is not that of Jitsi"))
+        }
+        (_, Some(new)) => {
+            (new != present).then(|| "whose settings are not those of Jitsi".to_owned())
+        }
+        (_, None) => Some("whose users could not log in any more".to_owned()),
+    }
+}
