@@ -176,14 +176,18 @@ impl Bounds {
             }
             RecordData::User(user) => {
                 let domain = record.owner.rsplit('@').next().unwrap_or_default();
-                let keys = || user.groups.iter().map(|it| (domain.to_owned(), it.clone()));
-                if keys().any(|it| self.groups.get(&it) >= Some(&MEMBERS)) {
-                    left_out.add(
-                        &format!("shared groups of users: a group may have {MEMBERS} members"),
-                        &record.owner,
-                    );
-                } else {
-                    keys().for_each(|it| *self.groups.entry(it).or_default() += 1);
+                for group in &user.groups {
+                    let members = self
+                        .groups
+                        .entry((domain.to_owned(), group.clone()))
+                        .or_default();
+                    *members += 1;
+                    if *members > MEMBERS {
+                        left_out.add(
+                            &format!("shared groups of users: a group may have {MEMBERS} members"),
+                            &record.owner,
+                        );
+                    }
                 }
             }
             _ => {}

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::transfer;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Event, Module, Stored};
 use crate::router::{
@@ -157,7 +158,11 @@ impl Module for Accounts {
             } => {
                 let user = user.entity().ok_or(ConfigureError::Unknown)?;
                 match cx.user_state(THIS, user) {
-                    None => cx.put_user(user, &[], most)?,
+                    None => {
+                        cx.put_user(user, &[], most)?;
+                        // A comparison adds users long before they log in.
+                        transfer::set_untouched(cx, user);
+                    }
                     Some(_) if cx.is_anonymous(user) => return Err(ConfigureError::Exists),
                     // Two devices may log in for the first time at once.
                     Some(it) if it.subject != expected && it.subject.as_ref() != Some(&subject) => {

@@ -170,7 +170,7 @@ pub(super) fn has(router: &Router, user: BareJid<'_>, element: &Child<'_>) -> bo
     })
 }
 
-/// Stores an element of another server, and `replaces` that of the same name.
+/// Stores an element of another server, and `replaces` that of the same name. Bookmarks may come in several lists, which are merged.
 pub(super) fn import(
     cx: &mut Effects<'_>,
     user: BareJid<'_>,
@@ -178,11 +178,11 @@ pub(super) fn import(
     replaces: bool,
 ) -> Result<(), StanzaCondition> {
     let key = key(&element).ok_or(StanzaCondition::BadRequest)?;
-    if replaces {
-        put(cx, user, [element])
-    } else if key == bookmarks::KEY && bookmarks::as_storage(cx, user).is_some() {
-        bookmarks::add_missing(cx, user, &element)
-    } else if get(cx, user, &key).is_none() {
+    if key == bookmarks::KEY
+        && let Some(all) = bookmarks::merged(cx, user, &element, replaces)
+    {
+        put(cx, user, bookmarks::parsed(&all))
+    } else if replaces || !has(cx, user, &element) {
         put(cx, user, [element])
     } else {
         Ok(())

@@ -181,11 +181,20 @@ impl Module for SharedRoster {
     }
 }
 
-pub(super) fn set(
+/// Sets the groups that have room, and fails if there are others.
+pub(super) fn import(
     cx: &mut Effects<'_>,
     user: BareJid<'_>,
-    new: Membership,
+    mut new: Membership,
 ) -> Result<(), ConfigureError> {
+    let wanted = new.groups.len();
+    new.groups.retain(|it| has_room(cx, user.as_str(), it));
+    let is_whole = new.groups.len() == wanted;
+    set(cx, user, new)?;
+    is_whole.then_some(()).ok_or(ConfigureError::Full)
+}
+
+fn set(cx: &mut Effects<'_>, user: BareJid<'_>, new: Membership) -> Result<(), ConfigureError> {
     let old = membership(cx, user.as_str()).cloned().unwrap_or_default();
     if new == old {
         return Ok(());

@@ -85,7 +85,7 @@ pub(crate) struct Rooms(Shared<ChecksummedMap<String, Progress>>);
 /// What a user has of imports.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Imports {
-    /// Whether an import has added it, and it has neither bound a resource nor got a password since.
+    /// Whether an import or a directory has added it, and it has neither bound a resource nor got a password since.
     is_untouched: bool,
     archive: Progress,
     /// The checksums of the waiting messages, also of those that were delivered since.
@@ -261,6 +261,14 @@ fn had_waiting(router: &Router, user: BareJid<'_>, message: &Message) -> bool {
         .is_some_and(|it| it.waiting.contains_key(&sum))
 }
 
+pub(super) fn set_untouched(cx: &mut Effects<'_>, user: BareJid<'_>) {
+    cx.change_user(THIS, user, |it| it.is_untouched = true);
+}
+
+fn is_of_directory(router: &Router, user: BareJid<'_>) -> bool {
+    accounts::account(router, user.as_str()).is_some_and(|it| it.subject.is_some())
+}
+
 fn touch(cx: &mut Effects<'_>, user: BareJid<'_>) {
     if is_untouched(cx, user) {
         cx.change_user(THIS, user, |it| it.is_untouched = false);
@@ -268,9 +276,7 @@ fn touch(cx: &mut Effects<'_>, user: BareJid<'_>) {
 }
 
 fn add_user(cx: &mut Effects<'_>, user: BareJid<'_>, new: &NewUser) -> Result<(), ConfigureError> {
-    let is_of_directory =
-        accounts::account(cx, user.as_str()).is_some_and(|it| it.subject.is_some());
-    if cx.account(user).is_some() && (is_of_directory || !is_untouched(cx, user)) {
+    if cx.account(user).is_some() && (is_of_directory(cx, user) || !is_untouched(cx, user)) {
         return Err(ConfigureError::Exists);
     }
     // A source without accounts, such as the database of an archive, must not take the passwords of an earlier one away.
@@ -281,7 +287,7 @@ fn add_user(cx: &mut Effects<'_>, user: BareJid<'_>, new: &NewUser) -> Result<()
     if new.is_disabled {
         accounts::disable(cx, user, accounts::DisabledBy::Administrator);
     }
-    cx.change_user(THIS, user, |it| it.is_untouched = true);
+    set_untouched(cx, user);
     Ok(())
 }
 
@@ -290,11 +296,11 @@ fn add_to_user(cx: &mut Effects<'_>, user: BareJid<'_>, part: Part) -> Result<()
     let element = |text| parsed(text).ok_or(ConfigureError::Unknown);
     match part {
         Part::Groups(new)
-            if replaces
+            if replaces && !is_of_directory(cx, user)
                 || shared_roster::membership(cx, user.as_str())
                     .is_none_or(|it| *it == Membership::default()) =>
         {
-            shared_roster::set(cx, user, new)
+            shared_roster::import(cx, user, new)
         }
         Part::Groups(_) => Ok(()),
         Part::Contacts(contacts) => roster::import(cx, user, contacts, replaces),

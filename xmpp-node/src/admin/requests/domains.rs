@@ -185,7 +185,8 @@ impl Node {
             }
             Err(ConsensusError::Refused(ConfigureError::Unknown)) => Err(self.unknown_domain(name)),
             Err(ConsensusError::Refused(ConfigureError::InUse)) => {
-                Err(has_users("got new users meanwhile"))
+                Err(has_users("got new users meanwhile")
+                    .with_fix("ask again; if a directory adds them, take it from the domain first"))
             }
             other => other.map_err(|error| self.level_failure(error, Level::V0_3)),
         }

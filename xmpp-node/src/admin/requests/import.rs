@@ -308,7 +308,7 @@ const fn bounds(part: &Part) -> &'static str {
             "there are 10000 rooms, or the budget of muc is used up (`xmpp cluster limits`)"
         }
         Part::Groups(_) => {
-            "a shared group has 1000 members, or the budget of shared_roster is used up (`xmpp cluster limits`)"
+            "only shared groups are left out: one has 1000 members, or the budget of shared_roster is used up (`xmpp cluster limits`)"
         }
         Part::Contacts(_) => {
             "not all fit: the roster has 1000 contacts, or the budget of roster is used up (`xmpp cluster limits`)"

@@ -234,25 +234,29 @@ pub(super) fn adopt(cx: &mut Effects<'_>, user: BareJid<'_>) {
     }
 }
 
-/// Adds the rooms of a list in the older form that the node lacks.
-pub(in crate::modules) fn add_missing(
-    cx: &mut Effects<'_>,
+/// The user's list in the older form together with a further one, whose entry `replaces` one for the same room or page. `None` if
+/// the user has no list.
+pub(in crate::modules) fn merged(
+    router: &Router,
     user: BareJid<'_>,
-    storage: &Child<'_>,
-) -> Result<(), StanzaCondition> {
-    let (mut list, own) = (List::read(cx, user, storage), items(cx, user));
-    list.items
-        .retain(|new| own.iter().all(|it| it.id != new.id));
-    check_growth(cx, user, NODE, list.items.iter().map(Item::size).sum())
-        .map_err(|it| it.condition)?;
-    if own.len() + list.items.len() > ITEMS.into() {
-        return Err(TOO_MANY.condition);
-    }
-    if !list.items.is_empty() {
-        list.items = [own, &list.items].concat();
-        list.store(cx, user);
-    }
-    Ok(())
+    new: &Child<'_>,
+    replaces: bool,
+) -> Option<Xml> {
+    let old =
+        as_storage(router, user).or_else(|| Some(Xml::checked(stored(router, user)?.whole)))?;
+    let old = parsed(&old).filter(|_| !new.declares_prefix())?;
+    let (first, second) = if replaces { (new, &old) } else { (&old, new) };
+    let subject = |it: &Child<'_>| {
+        let address = it.value("jid").or_else(|| it.value("url"));
+        address.map_or_else(|| it.whole.to_owned(), String::from)
+    };
+    let taken: BTreeSet<String> = first.children().map(|it| subject(&it)).collect();
+    let more = second.children().filter(|it| !taken.contains(&subject(it)));
+    let all = first
+        .children()
+        .chain(more)
+        .map(|it| Xml::checked(it.whole));
+    Some(element("storage").ns(LEGACY).children(all))
 }
 
 /// The list in the older form; `None` if private storage has all of it.
