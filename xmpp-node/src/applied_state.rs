@@ -18,6 +18,7 @@ use xmpp_core::modules::store;
 use xmpp_core::router::{
     ApplyEvent, ConfigureError, NodeRun, Refusal, Router, SessionId, Unreadable,
 };
+use xmpp_node_api::config::Limits;
 
 use crate::metrics::Metrics;
 use crate::refusals::Refusals;
@@ -105,6 +106,13 @@ impl AppliedState {
             last_request: AtomicU64::new(0),
             commit_interest: CommitInterest::default(),
         }
+    }
+
+    /// Takes the windows of streams into account, which other members are assumed to have too.
+    pub(crate) fn with_windows(mut self, limits: &Limits) -> Self {
+        self.commit_interest.has_small_windows =
+            limits.session_window_stanzas < Limits::default().session_window_stanzas;
+        self
     }
 
     /// This run of this node.
@@ -368,7 +376,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 #[cfg(test)]
 mod tests {
     use xmpp_core::router::{BatchBuilder, ChunkHeader, Command};
-    use xmpp_node_api::config::{Clients, Limits};
+    use xmpp_node_api::config::Clients;
 
     use super::*;
 

@@ -184,7 +184,7 @@ impl Node {
         let refusals = Arc::new(Refusals::default());
         let applied = AppliedState::new(at, Arc::clone(&metrics), Arc::clone(&refusals));
         let (applied, proposals, contact) = (
-            Arc::new(applied),
+            Arc::new(applied.with_windows(&settings.limits)),
             Arc::new(Proposals::new(at)),
             Arc::new(LeaderContact::new(settings.timing.silence)),
         );

@@ -28,7 +28,11 @@ pub(super) type Senders = Vec<(SessionId, u64)>;
 
 /// See the module documentation.
 #[derive(Debug, Default)]
-pub(crate) struct CommitInterest(Mutex<BTreeMap<u64, Watched>>);
+pub(crate) struct CommitInterest {
+    watched: Mutex<BTreeMap<u64, Watched>>,
+    /// A few stanzas may fill the window of a client, which then waits for their commit.
+    pub(super) has_small_windows: bool,
+}
 
 #[derive(Debug, Default)]
 struct Watched {
@@ -42,12 +46,16 @@ struct Watched {
 impl CommitInterest {
     /// The index of the last entry that concerns a node, and changes of it.
     pub(crate) fn of(&self, node: u64) -> watch::Receiver<u64> {
-        lock(&self.0).entry(node).or_default().index.subscribe()
+        lock(&self.watched)
+            .entry(node)
+            .or_default()
+            .index
+            .subscribe()
     }
 
     /// Records that a node, or every node, waits for the entries up to `index`.
     pub(crate) fn raise(&self, node: Option<u64>, index: u64) {
-        for (id, watched) in lock(&self.0).iter() {
+        for (id, watched) in lock(&self.watched).iter() {
             if node.is_none_or(|node| node == *id) {
                 watched.raise(index);
             }
@@ -56,7 +64,7 @@ impl CommitInterest {
 
     /// Looks at an entry before it is applied. It has no senders unless it is small, and only of clients.
     pub(super) fn senders(&self, batch: &[u8], router: &Router) -> Option<Senders> {
-        if batch.len() > SMALL_BYTES || lock(&self.0).is_empty() {
+        if self.has_small_windows || batch.len() > SMALL_BYTES || lock(&self.watched).is_empty() {
             return None;
         }
         let sender = |id| {
@@ -86,7 +94,7 @@ impl CommitInterest {
             };
             at == node && !senders.is_some_and(|it| it.contains(&(*id, end)))
         };
-        lock(&self.0).retain(|node, watched| {
+        lock(&self.watched).retain(|node, watched| {
             let before = std::mem::replace(&mut watched.record, router.node(*node));
             let waits = match (senders, before, watched.record) {
                 (Some(_), Some(before), Some(now)) if before.run == now.run => {

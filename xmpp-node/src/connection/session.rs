@@ -151,6 +151,9 @@ impl ServedSession {
             return;
         };
         bound.resumable = resumable;
+        if !resumable {
+            bound.confirmation.remove_token_bucket();
+        }
         if resumable && context.applied.router().level() >= Level::DEVICES {
             let times = &context.detach_times;
             let seconds = times.attached(times.granted(max));

@@ -8,7 +8,7 @@
 //!
 //! Entries that are committed when they arrive are on the disks of a majority already. They are *deferred*: the writer
 //! takes them with the next other operation, or 60 ms after its last work. They too are answered only once they are synced.
-//! That is longer than the period of heartbeats, each of which makes it write, so a member has no syncs but those.
+//! That is longer than the default period of heartbeats, each of which makes it write, so a member has no syncs but those.
 //!
 //! A leader can commit nothing until another voter has an entry too. So the answer for its own sync waits for that, or for
 //! the same 60 ms, which saves waking the async side once for each entry.

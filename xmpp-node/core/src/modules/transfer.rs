@@ -36,7 +36,7 @@ const THIS: Transfer = Transfer(());
 /// The commands of this module. Each names a user or a room by its bare JID.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
-    /// Adds a user. It is refused with [`ConfigureError::Exists`] if the user keeps its credentials.
+    /// Adds a user. It is refused with [`ConfigureError::Exists`] if the user is in use here. One of a directory gets no password.
     User(Jid, Box<NewUser>),
     /// Adds to what a user has, or a room that was imported.
     Add(Jid, Part),
@@ -276,11 +276,11 @@ fn touch(cx: &mut Effects<'_>, user: BareJid<'_>) {
 }
 
 fn add_user(cx: &mut Effects<'_>, user: BareJid<'_>, new: &NewUser) -> Result<(), ConfigureError> {
-    if cx.account(user).is_some() && (is_of_directory(cx, user) || !is_untouched(cx, user)) {
+    if cx.account(user).is_some() && !is_untouched(cx, user) {
         return Err(ConfigureError::Exists);
     }
     // A source without accounts, such as the database of an archive, must not take the passwords of an earlier one away.
-    if !new.sealed.is_empty() || cx.account(user).is_none() {
+    if cx.account(user).is_none() || !new.sealed.is_empty() && !is_of_directory(cx, user) {
         cx.put_user(user, &new.sealed, new.most)?;
         accounts::set_lacking(cx, user, new.lacks);
     }

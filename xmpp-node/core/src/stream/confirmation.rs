@@ -153,6 +153,11 @@ impl Confirmation {
         }
     }
 
+    /// Undoes [`Self::with_token_bucket`], for a peer that cannot resume its session and say then what it has.
+    pub fn remove_token_bucket(&mut self) {
+        self.bucket = None;
+    }
+
     /// Sets the position at which the counter of the peer began at 0.
     #[must_use]
     pub fn with_base(self, base: u64) -> Self {

@@ -178,7 +178,7 @@ impl Node {
             {
                 return conflict(
                     format!("domain: {name} has a directory, {what}"),
-                    "give Jitsi the same directory, or a domain of its own, such as meet.jitsi",
+                    "give Jitsi a domain of its own, such as meet.jitsi, or make the two equal: `xmpp domain set` changes that of the domain",
                 );
             }
         }

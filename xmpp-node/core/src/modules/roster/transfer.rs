@@ -54,6 +54,13 @@ pub(in crate::modules) fn import(
                 request: new.request,
                 ..old.clone()
             },
+            // The request may have been made here.
+            Some(old) if old.pending_in && !new.from && !new.pending_in => Contact {
+                changed: old.changed,
+                pending_in: true,
+                request: old.request.clone(),
+                ..new
+            },
             Some(old) => Contact {
                 changed: old.changed,
                 ..new
