@@ -152,7 +152,7 @@ impl ServedSession {
         };
         bound.resumable = resumable;
         if !resumable {
-            bound.confirmation.remove_token_bucket();
+            bound.confirmation.end_debounce();
         }
         if resumable && context.applied.router().level() >= Level::DEVICES {
             let times = &context.detach_times;
@@ -277,7 +277,7 @@ impl ServedSession {
                 let (stanzas, bytes) = session.queue_limits(&router.limits());
                 let has_long_queue = stanzas >= LONG_QUEUE.0 && bytes >= LONG_QUEUE.1;
                 if has_long_queue && session.is_client() {
-                    confirmation = confirmation.with_token_bucket();
+                    confirmation = confirmation.with_debounce();
                 }
                 let bound = Bound {
                     deriving: None,

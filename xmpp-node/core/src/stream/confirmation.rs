@@ -9,9 +9,10 @@
 //! ([`Confirmation::with_patience`]). It receives little, may be about to enable XEP-0198, and some
 //! clients end their streams when they get a ping that they do not know.
 //!
-//! Each answer wakes the node and becomes a command. So the questions to a client with XEP-0198 pass
-//! a token bucket ([`Confirmation::with_token_bucket`]): after eight in quick succession, it is asked
-//! twice a second, together with a stanza if one comes. 64 stanzas or 64 KiB need no token.
+//! Each answer wakes the node and becomes a command. So the questions to a client with XEP-0198 are
+//! debounced ([`Confirmation::with_debounce`]): while its stanzas come less than 100 ms apart, only
+//! one in 250 ms has a question, and the last one gets it 100 ms later. That must stay brief: many
+//! clients close their streams without an `<a/>`, and get again what they have not confirmed.
 //!
 //! # Peers that do not answer
 //! | The peer | Its queue |
@@ -37,13 +38,11 @@ const BYTES_PER_REMINDER: u64 = 256 << 10;
 const QUESTION_INTERVAL: Duration = Duration::from_millis(50);
 /// The same for clients without XEP-0198.
 const CLIENT_INTERVAL: Duration = Duration::from_secs(1);
-/// The bucket gets a token in this time.
-const TOKEN_INTERVAL: Duration = Duration::from_millis(500);
-/// The tokens of a full bucket.
-const TOKENS: u32 = 8;
-/// A question that had to wait for its token waits so much longer for a stanza, with which it can share a packet.
-const COMPANY: Duration = Duration::from_millis(250);
-/// After so many bytes a question needs no token, since large stanzas soon fill a queue.
+/// Stanzas that follow each other more closely share a debounced question.
+const DEBOUNCE: Duration = Duration::from_millis(100);
+/// So long after the last question, the next stanza has one all the same.
+const DEBOUNCED_INTERVAL: Duration = Duration::from_millis(250);
+/// After so many bytes a question is not debounced, since large stanzas soon fill a queue.
 const BYTES_PER_QUESTION: u64 = 64 << 10;
 /// The default time after which a silent component counts as unconfirmed.
 const SILENCE: Duration = Duration::from_secs(10);
@@ -95,12 +94,13 @@ pub struct Confirmation {
     heard: Duration,
     silence: Duration,
     interval: Duration,
-    /// When the token bucket is full again, if there is one.
-    bucket: Option<Duration>,
+    debounces: bool,
+    /// When stanzas were last written.
+    wrote: Option<Duration>,
     /// The bytes of the stream at the last question, and now.
     bytes: (u64, u64),
     /// Stanzas were written since the last call of [`Self::ask`].
-    has_company: bool,
+    has_stanzas: bool,
 }
 
 impl Confirmation {
@@ -121,9 +121,10 @@ impl Confirmation {
             heard: Duration::ZERO,
             silence: SILENCE,
             interval: QUESTION_INTERVAL,
-            bucket: None,
+            debounces: false,
+            wrote: None,
             bytes: (0, 0),
-            has_company: false,
+            has_stanzas: false,
         }
     }
 
@@ -144,18 +145,18 @@ impl Confirmation {
         }
     }
 
-    /// Makes questions rare while a peer with XEP-0198 keeps receiving. Its queue must have room for a second of stanzas.
+    /// Makes questions rarer while a peer with XEP-0198 gets stanzas in quick succession.
     #[must_use]
-    pub fn with_token_bucket(self) -> Self {
+    pub fn with_debounce(self) -> Self {
         Self {
-            bucket: Some(Duration::ZERO),
+            debounces: true,
             ..self
         }
     }
 
-    /// Undoes [`Self::with_token_bucket`], for a peer that cannot resume its session and say then what it has.
-    pub fn remove_token_bucket(&mut self) {
-        self.bucket = None;
+    /// Undoes [`Self::with_debounce`], for a peer that cannot resume its session and say then what it has.
+    pub fn end_debounce(&mut self) {
+        self.debounces = false;
     }
 
     /// Sets the position at which the counter of the peer began at 0.
@@ -207,7 +208,7 @@ impl Confirmation {
     /// by that alone, if any.
     pub fn wrote(&mut self, position: u64) -> Option<u64> {
         self.written = position;
-        self.has_company = true;
+        self.has_stanzas = true;
         self.unconfirmed.then(|| self.confirm(position))?
     }
 
@@ -215,27 +216,41 @@ impl Confirmation {
     /// [`Self::wrote`] reported, and [`Self::sent`] must follow.
     pub fn ask(&mut self, now: Duration, server: &str, peer: &str, out: &mut impl Extend<u8>) {
         let waiting = self.written - self.confirmed;
-        let has_company = std::mem::take(&mut self.has_company);
-        let due = self.due(has_company).is_none_or(|due| now >= due);
+        let has_stanzas = std::mem::take(&mut self.has_stanzas);
+        let due = match has_stanzas {
+            true => self.due_with_stanza(now),
+            false => self.due_alone(),
+        };
+        self.wrote = has_stanzas.then_some(now).or(self.wrote);
+        let due = due.is_none_or(|due| now >= due);
         if self.outstanding.is_some() || (waiting < STANZAS_PER_QUESTION && !(due && waiting > 0)) {
             return;
         }
         self.question(now, server, peer, out);
     }
 
-    /// When a question for few stanzas is due; `None` before the first question.
-    fn due(&self, has_company: bool) -> Option<Duration> {
-        let earliest = self.asked? + self.interval;
+    /// When stanzas were last written, if the next question is debounced.
+    fn debounced(&self) -> Option<Duration> {
         let is_little = self.bytes.1 < self.bytes.0 + BYTES_PER_QUESTION;
-        let token = self
-            .bucket
-            .filter(|_| self.mode == Mode::Managed && is_little)
-            .map(|full| full.saturating_sub(TOKEN_INTERVAL * (TOKENS - 1)));
-        Some(match token.filter(|token| *token > earliest) {
-            Some(token) if has_company => token,
-            Some(token) => token + COMPANY,
-            None => earliest,
-        })
+        self.wrote
+            .filter(|_| self.debounces && self.mode == Mode::Managed && is_little)
+    }
+
+    /// From when on a stanza that is written now has a question; `None` before the first question.
+    fn due_with_stanza(&self, now: Duration) -> Option<Duration> {
+        match self.debounced() {
+            Some(wrote) if now < wrote + DEBOUNCE => Some(self.asked? + DEBOUNCED_INTERVAL),
+            _ => Some(self.asked? + self.interval),
+        }
+    }
+
+    /// The same for a question that no stanza comes with.
+    fn due_alone(&self) -> Option<Duration> {
+        let earliest = self.asked? + self.interval;
+        Some(
+            self.debounced()
+                .map_or(earliest, |wrote| earliest.max(wrote + DEBOUNCE)),
+        )
     }
 
     /// Appends a question in any case, because another stream wants the name of the peer.
@@ -247,9 +262,7 @@ impl Confirmation {
         self.questions += 1;
         self.asked = Some(now);
         self.bytes.0 = self.bytes.1;
-        if let Some(full) = &mut self.bucket {
-            *full = (now.max(*full) + TOKEN_INTERVAL).min(now + TOKEN_INTERVAL * TOKENS);
-        }
+
         // The silence of the peer began with the oldest question that it has not answered.
         let sent = self.outstanding.and_then(|question| question.sent);
         self.outstanding = Some(Question {
@@ -304,7 +317,7 @@ impl Confirmation {
                 .sent
                 .filter(|_| self.mode == Mode::Plain && !self.unconfirmed)
                 .map(|sent| sent + self.silence),
-            None => self.due(false).filter(|_| self.written > self.confirmed),
+            None => self.due_alone().filter(|_| self.written > self.confirmed),
         }
     }
 

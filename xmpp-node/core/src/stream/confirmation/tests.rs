@@ -331,25 +331,21 @@ fn questions(mut client: Confirmation, stanzas: u32, apart: u32, size: u64) -> V
 }
 
 #[test]
-fn a_client_that_keeps_receiving_little_is_asked_twice_a_second_and_with_a_stanza() {
-    let managed = || Confirmation::new(Mode::Managed, 0);
-    let times = questions(managed().with_token_bucket(), 250, 40, 300);
-    assert_eq!(times[..8], questions(managed(), 250, 40, 300)[..8]);
-    assert_eq!(times.len(), 8 + 20, "{times:?}");
-    assert!(times[8..27].iter().all(|at| at % 40 == 0), "{times:?}");
-    assert!(times.windows(2).all(|it| it[1] - it[0] <= 750), "{times:?}");
+fn stanzas_in_quick_succession_share_questions_and_the_last_one_gets_its_own_soon() {
+    let client = Confirmation::new(Mode::Managed, 0).with_debounce();
+    assert_eq!(questions(client, 25, 40, 300), [0, 280, 560, 840, 1060]);
 }
 
 #[test]
-fn the_token_bucket_holds_up_neither_a_conversation_nor_large_stanzas_nor_pings() {
+fn neither_a_conversation_nor_large_stanzas_nor_pings_are_debounced() {
     for (mode, apart, size) in [
-        (Mode::Managed, 500, 300),
+        (Mode::Managed, 100, 300),
         (Mode::Managed, 40, 64 << 10),
         (Mode::Plain, 40, 300),
     ] {
         let peer = || Confirmation::new(mode, 0);
         assert_eq!(
-            questions(peer().with_token_bucket(), 100, apart, size),
+            questions(peer().with_debounce(), 100, apart, size),
             questions(peer(), 100, apart, size)
         );
     }
