@@ -9,10 +9,8 @@
 //! ([`Confirmation::with_patience`]). It receives little, may be about to enable XEP-0198, and some
 //! clients end their streams when they get a ping that they do not know.
 //!
-//! Each answer wakes the node and becomes a command. So the questions to a client with XEP-0198 are
-//! debounced ([`Confirmation::with_debounce`]): while its stanzas come less than 100 ms apart, only
-//! one in 250 ms has a question, and the last one gets it 100 ms later. That must stay brief: many
-//! clients close their streams without an `<a/>`, and get again what they have not confirmed.
+//! Each answer wakes the node and becomes a command, so the questions to a client with XEP-0198 are [debounced](Confirmation::with_debounce).
+//! That must stay brief: many clients close their streams without an `<a/>`, and get again what they have not confirmed.
 //!
 //! # Peers that do not answer
 //! | The peer | Its queue |
@@ -145,7 +143,7 @@ impl Confirmation {
         }
     }
 
-    /// Makes questions rarer while a peer with XEP-0198 gets stanzas in quick succession.
+    /// While a peer with XEP-0198 gets stanzas less than 100 ms apart, it is asked every 250 ms, and 100 ms after the last one.
     #[must_use]
     pub fn with_debounce(self) -> Self {
         Self {
