@@ -1,7 +1,7 @@
 //! Sends the leader's heartbeats, notes their answers as its contact, and lets the [times](super::times) follow the round
 //! trips.
 //!
-//! A follower *rests* while it hears its leader, and a leader while its log does not grow. It then leaves out every second heartbeat, and with it
+//! A node *rests* while it has a leader and its log does not grow. It then leaves out every second heartbeat, and with it
 //! its other frequent work. No timeout changes, so it does so only if [`BEATS_IN_TIMEOUT`] still fit into each. A leader ceases
 //! to rest as soon as a heartbeat has found no quorum. The price: a leader that pauses while it rests is
 //! replaced up to one `timing.heartbeat` sooner.
@@ -36,7 +36,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
             && consensus.leader().is_some()
             && contact.age() < overdue + contact.round_trip();
         let before = std::mem::replace(&mut last, consensus.log.last_log_id());
-        let rests = is_led && (!leads || answered && before == last);
+        let rests = is_led && before == last && (answered || !leads);
         consensus.rests.store(rests, Ordering::Relaxed);
         if leads && raft.trigger().heartbeat().await.is_err() {
             return;

@@ -5,11 +5,11 @@
 mod search;
 
 use std::future::Future;
+use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use futures::future::OptionFuture;
 use futures::{FutureExt as _, Stream, StreamExt, stream};
 use openraft::OptionalSend;
 use openraft::base::{BoxFuture, BoxStream};
@@ -108,10 +108,12 @@ impl Client {
     ) -> Option<()> {
         let mut concerned = self.network.applied.commit_interest().of(self.target);
         let mut pacing = Pacing::default();
+        let mut alarm = pin!(sleep_until(Instant::now()));
         loop {
             let deadline = pacing.deadline();
-            // A timer that is reset to a later time, or no longer awaited, would still wake the thread at its old one.
-            let alarm = OptionFuture::from(deadline.map(sleep_until));
+            if let Some(deadline) = deadline.filter(|at| *at != alarm.deadline()) {
+                alarm.as_mut().reset(deadline);
+            }
             tokio::select! {
                 biased;
                 next = input.next() => match next {
@@ -119,7 +121,7 @@ impl Client {
                     None => return self.send(&mut sender, &sent, pacing.finish()?).await,
                 },
                 Ok(()) = concerned.changed(), if deadline.is_some() => {}
-                Some(()) = alarm => {}
+                () = &mut alarm, if deadline.is_some() => {}
             }
             let urgency = Urgency {
                 quick: self.network.matched.is_quick(self.target),
