@@ -41,7 +41,7 @@ fn a_slow_member_neither_keeps_the_log_nor_the_others_waiting() {
         );
     }
     println!("{written} stanzas, the log had at most {longest} bytes");
-    // The leader looks once a second, in which the log grows by 200 kB. Without a bound it would reach over 4 MB.
+    // The leader looks once a second, in which the log grows by 200 kB.
     assert!(longest < 2_000_000, "the log had {longest} bytes");
     world.network.heal();
     world.until("the slow member catches up", 20_000, World::rests);

@@ -260,7 +260,6 @@ impl Confirmation {
         self.questions += 1;
         self.asked = Some(now);
         self.bytes.0 = self.bytes.1;
-
         // The silence of the peer began with the oldest question that it has not answered.
         let sent = self.outstanding.and_then(|question| question.sent);
         self.outstanding = Some(Question {

@@ -101,7 +101,6 @@ pub(in crate::modules) fn import_node(
     let name = new.name.as_str();
     if name == bookmarks::LEGACY {
         let list = new.items.last().and_then(|(_, text)| parsed(text));
-
         return list.map_or(Ok(()), |it| {
             private_xml::import(cx, user, it, replaces).map_err(|_| ConfigureError::Full)
         });
