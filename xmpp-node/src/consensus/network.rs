@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use futures::future::OptionFuture;
 use futures::{FutureExt as _, Stream, StreamExt, stream};
 use openraft::OptionalSend;
 use openraft::base::{BoxFuture, BoxStream};
@@ -108,11 +109,12 @@ impl Client {
     ) -> Option<()> {
         let mut concerned = self.network.applied.commit_interest().of(self.target);
         let mut pacing = Pacing::default();
-        let mut alarm = pin!(sleep_until(Instant::now()));
+        let (mut alarm, mut armed) = (pin!(OptionFuture::default()), None);
         loop {
             let deadline = pacing.deadline();
-            if let Some(deadline) = deadline.filter(|at| *at != alarm.deadline()) {
-                alarm.as_mut().reset(deadline);
+            // A timer that is reset to a later time, or no longer awaited, would still wake the thread at its old one.
+            if std::mem::replace(&mut armed, deadline) != deadline {
+                alarm.set(deadline.map(sleep_until).into());
             }
             tokio::select! {
                 biased;
@@ -121,7 +123,7 @@ impl Client {
                     None => return self.send(&mut sender, &sent, pacing.finish()?).await,
                 },
                 Ok(()) = concerned.changed(), if deadline.is_some() => {}
-                () = &mut alarm, if deadline.is_some() => {}
+                Some(()) = &mut alarm => {}
             }
             let urgency = Urgency {
                 quick: self.network.matched.is_quick(self.target),

@@ -10,7 +10,7 @@
 //! |---|---|
 //! | anything, until appends have come for [`STEADY`] without a pause of [`HOLD`] | at once: light traffic never waits |
 //! | new entries, to a member that was in the quickest majority last time | at once |
-//! | new entries, to the other members | if they are not committed after [`PATIENCE`] times the usual time |
+//! | new entries, to the other members | if they are not committed after [`PATIENCE`] times the usual time, and at once every [`RACE`] |
 //! | committed entries and the commit index | as soon as an entry concerns the member |
 //! | the rest | after [`HOLD`], or once [`MUCH_ENTRIES`] or [`MUCH_BYTES`] are held back |
 //!
@@ -31,6 +31,8 @@ use crate::peer::MAX_BODY_BYTES;
 
 /// Nothing is held back for longer.
 const HOLD: Duration = Duration::from_millis(40);
+/// So often all members get a new entry at once. Each time costs the slower ones a sync.
+const RACE: Duration = Duration::from_millis(500);
 /// A shorter burst is not worth the delay.
 const STEADY: Duration = Duration::from_millis(100);
 /// The quickest majority has at least so long for an entry before all members get it.
@@ -55,8 +57,10 @@ pub(super) struct Pacing {
     busy: Option<(Instant, Instant)>,
     /// Since when new entries are held back without anything being committed.
     stalled: Option<Instant>,
-    /// When nothing was held back for the last time.
-    emptied: Option<Instant>,
+    /// Since when something is held back.
+    since: Option<Instant>,
+    /// When the member last got an entry that was not committed.
+    raced: Option<Instant>,
     /// The last entry that the member can apply with what was sent.
     told: u64,
     /// The entry whose commit is being timed, and when it came.
@@ -81,7 +85,10 @@ impl Pacing {
         self.busy = Some((unbroken.map_or(now, |(first, _)| first), now));
         self.time(&next, now);
         let held = match &mut self.held {
-            None => self.held.insert(next),
+            None => {
+                self.since = Some(now);
+                self.held.insert(next)
+            }
             Some(held) => {
                 if held.leader_commit < next.leader_commit {
                     self.stalled = None;
@@ -119,9 +126,11 @@ impl Pacing {
         let late = self.deadline().is_none_or(|deadline| deadline <= now);
         let held = self.held.as_mut()?;
         let light = self.busy.is_none_or(|(first, _)| now < first + STEADY);
-        if light || late || is_much(held) || (urgency.quick && !held.entries.is_empty()) {
+        let is_quick = urgency.quick && !held.entries.is_empty();
+        let races = self.stalled.is_some() && self.raced.is_none_or(|at| at + RACE <= now);
+        if light || late || is_much(held) || is_quick || races {
             self.told = applicable(held);
-            (self.stalled, self.emptied) = (None, Some(now));
+            self.raced = self.stalled.take().map(|_| now).or(self.raced);
             return self.held.take();
         }
         if urgency.concerned.min(applicable(held)) <= self.told {
@@ -140,7 +149,7 @@ impl Pacing {
 
     /// When something will be due, if nothing else happens.
     pub(super) fn deadline(&self) -> Option<Instant> {
-        let held = self.held.as_ref().and(self.emptied)? + HOLD;
+        let held = self.held.as_ref().and(self.since)? + HOLD;
         Some(
             self.stalled
                 .map_or(held, |since| held.min(since + self.hedge())),

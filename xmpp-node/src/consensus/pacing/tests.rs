@@ -157,6 +157,22 @@ fn a_member_that_is_concerned_gets_what_is_committed_and_no_more() {
 }
 
 #[test]
+fn a_member_that_is_often_concerned_races_the_others_only_now_and_then() {
+    let mut stream = Stream::busy(false);
+    stream.commit(1);
+    let mut races = 0;
+    for index in 2..=201 {
+        stream.after(RACE / 50);
+        races += usize::from(stream.append(10).0 == index);
+        stream.commit(index);
+        if index % 3 == 0 {
+            assert_eq!(stream.concern(index), (index, index));
+        }
+    }
+    assert_eq!(races, 4);
+}
+
+#[test]
 fn much_is_not_held_back() {
     let mut stream = Stream::busy(false);
     assert_eq!(stream.append(MUCH_BYTES - 1), (1, 0));
