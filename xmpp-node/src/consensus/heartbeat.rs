@@ -5,6 +5,9 @@
 //! its other frequent work. No timeout changes, so it does so only if [`BEATS_IN_TIMEOUT`] still fit into each. A leader ceases
 //! to rest as soon as a heartbeat has found no quorum. The price: a leader that pauses while it rests is
 //! replaced up to one `timing.heartbeat` sooner.
+//!
+//! A leader whose log grows leaves out the same heartbeats, but nothing else. Under steady traffic they go only to the members outside
+//! the quickest majority, and each makes such a member sync the entries that it has put off ([`super::log`]).
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -12,6 +15,7 @@ use std::time::Duration;
 
 use openraft::Instant as _;
 use openraft::async_runtime::WatchReceiver as _;
+use tokio::time::Instant;
 
 use super::{Consensus, Timing};
 use crate::ticks;
@@ -24,7 +28,8 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
     let Consensus { raft, contact, .. } = &*consensus;
     let period = consensus.timing.heartbeat;
     let overdue = at_rest(&consensus.timing, period) + period;
-    let mut last = None;
+    let beats = at_rest(&consensus.timing, period);
+    let (mut last, mut beaten) = (None, None);
     loop {
         consensus.follow_round_trips();
         let leads = consensus.leads_in(consensus.term());
@@ -38,7 +43,9 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
         let before = std::mem::replace(&mut last, consensus.log.last_log_id());
         let rests = is_led && before == last && (answered || !leads);
         consensus.rests.store(rests, Ordering::Relaxed);
-        if leads && raft.trigger().heartbeat().await.is_err() {
+        let beat = Some(ticks::last_before(Instant::now(), beats));
+        let is_due = std::mem::replace(&mut beaten, beat) != beat || !answered;
+        if leads && is_due && raft.trigger().heartbeat().await.is_err() {
             return;
         }
         consensus.next_tick(period).await;

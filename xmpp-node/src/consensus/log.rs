@@ -7,11 +7,11 @@
 //! write or a sync fails, the process ends, since nobody knows what is on the disk then.
 //!
 //! Entries that are committed when they arrive are on the disks of a majority already. They are *deferred*: the writer
-//! takes them with the next other operation, or 60 ms after its last work. They too are answered only once they are synced.
+//! takes them with the next other operation, or 120 ms after its last work. They too are answered only once they are synced.
 //! That is longer than the default period of heartbeats, each of which makes it write, so a member has no syncs but those.
 //!
 //! A leader can commit nothing until another voter has an entry too. So the answer for its own sync waits for that, or for
-//! the same 60 ms, which saves waking the async side once for each entry.
+//! the same 120 ms, which saves waking the async side once for each entry.
 //!
 //! The writer's present work is measured while it runs, so that a disk that hangs is noticed ([`LogReader::syncing_for`]).
 //!
@@ -32,7 +32,7 @@
 //! kinds   Entry (see `encoding`), Vote, Committed, TruncateAfter, Purge; State: all marks at once
 //! ```
 //! `durable` is the durable mark: everything before that offset had been synced when the group was written. A group
-//! without records is only a mark. It is written behind a vote before the vote is acknowledged, 60 ms after the last
+//! without records is only a mark. It is written behind a vote before the vote is acknowledged, 120 ms after the last
 //! operation, and when the log is closed.
 //!
 //! A new segment is created under another name, synced and renamed. Only then the segment before it gets a last group,
@@ -51,11 +51,11 @@
 //! | a record that checks, but is unknown, cannot be decoded or does not follow | refused, also at the end |
 //! | a segment missing in the middle, at the end, or in front with entries that are not purged | refused: file |
 //!
-//! Only the last group is in doubt, and only until something follows it: the next group, or the mark after 60 ms. If
+//! Only the last group is in doubt, and only until something follows it: the next group, or the mark after 120 ms. If
 //! the *storage* damages that group after it reported it as durable, the group looks like an unfinished write. It is
 //! dropped then, although it may have been acknowledged. The mark behind a vote is in the file when the vote is
 //! acknowledged, but is synced only with the next write. An acknowledged vote is therefore lost unnoticed only by a
-//! power cut within those 60 ms together with a disk that reported a sync falsely.
+//! power cut within those 120 ms together with a disk that reported a sync falsely.
 //!
 //! Recovery does not notice if the last segment was cut off or zeroed exactly from the start of a
 //! group, or replaced by an older copy.
@@ -110,7 +110,7 @@ pub struct LogOptions {
     /// The most zeros written ahead of the log at a time, bytes; 256 KiB by default. The last segment is longer than its
     /// content by up to this size.
     pub ahead_bytes: u64,
-    /// The last group gets its durable mark so long after the last operation; 60 ms by default.
+    /// The last group gets its durable mark so long after the last operation; 120 ms by default.
     pub idle: Duration,
     /// Refuse an empty directory. A node that may have voted before must have a log.
     pub must_exist: bool,
@@ -125,7 +125,7 @@ impl Default for LogOptions {
         Self {
             segment_bytes: 16 << 20,
             ahead_bytes: 256 << 10,
-            idle: Duration::from_millis(60),
+            idle: Duration::from_millis(120),
             must_exist: false,
             fatal: Arc::new(|error| {
                 tracing::error!(%error, "the log failed, ending the process");

@@ -106,3 +106,25 @@ fn with_ordinary_disks_not_every_follower_gets_a_packet_for_each_entry() {
     let entries = node.consensus.committed() - before.1;
     assert!(packets < 2 * entries, "{packets} for {entries} entries");
 }
+
+#[test]
+fn under_steady_traffic_the_slower_follower_gets_heartbeats_as_at_rest() {
+    let _announce = Announce(1);
+    let (mut world, leader) = settled(Timing::default());
+    let node = Arc::clone(world.hosts[leader].node().expect("it leads"));
+    let mut longest = 0;
+    for now in 0..MILLISECONDS {
+        if now % 10 == 0 {
+            node.streams.proposals.propose(&Command::NodeUp);
+        }
+        world.step(false);
+        // The cluster rested when the traffic began.
+        for host in world.hosts.iter().filter(|_| now > 1000) {
+            let clock = host.handle().expect("it runs");
+            let _its_time = clock.enter();
+            let contact = &host.node().expect("it runs").streams.contact;
+            longest = longest.max(contact.age().as_millis());
+        }
+    }
+    assert!((90..150).contains(&longest), "{longest} ms");
+}

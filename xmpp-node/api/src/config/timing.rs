@@ -22,7 +22,7 @@ pub struct Timing {
     #[serde(with = "duration_text")]
     pub quorum_grace: Duration,
     /// Interval of the leader's heartbeats. Default 50ms; 10ms to 5s. Writing to disk must stay well below it.
-    /// While nothing is written, it doubles if `silence` and `election_max` are at least six times as long.
+    /// While a quorum answers, it doubles if `silence` and `election_max` are at least six times as long.
     #[serde(with = "duration_text")]
     pub heartbeat: Duration,
     /// Shortest time without a heartbeat after which a follower stands for election. Default 150ms; 50ms to 30s,
