@@ -199,6 +199,13 @@ pub async fn run(plan: &Plan, say: &dyn Fn(&str)) -> Result<Records> {
         if matches!(part, Part::Archive | Part::Uploads) {
             servers.push(Server::chatting(&binary, 0).await?);
         }
+        if part == Part::Archive && plan.peers.is_empty() {
+            for (build, number) in builds.iter().zip(1..) {
+                let mut server = Server::chatting(build, 0).await?;
+                server.name = build_name(build, number);
+                servers.push(server);
+            }
+        }
         if part == Part::Archive {
             let archiving = plan.peers.iter().flat_map(|peer| match peer {
                 Peer::Ejabberd => &[Peer::Ejabberd][..],

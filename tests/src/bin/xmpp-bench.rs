@@ -61,7 +61,7 @@ struct Arguments {
     #[arg(long, value_name = "SERVER", value_delimiter = ',', num_args = 0.., group = "comparison")]
     beside: Option<Vec<Peer>>,
     /// Compare with this other build of `xmpp-node`, or the one in this folder; can be given several times. Unless a part from
-    /// `chatter` to `idle` is given, this adds the part `builds`.
+    /// `chatter` to `idle` is given, or `archive` without `--beside`, this adds the part `builds`.
     #[arg(
         long,
         value_name = "PATH",
@@ -194,7 +194,9 @@ async fn main() -> ExitCode {
         ),
         None => (arguments.part, Vec::new()),
     };
-    if !parts.iter().any(|part| Part::CROWDS.contains(part)) {
+    let has_builds =
+        |part| Part::CROWDS.contains(part) || (*part == Part::Archive && peers.is_empty());
+    if !parts.iter().any(has_builds) {
         parts.extend(arguments.build.first().map(|_| Part::Builds));
     }
     parts.extend(arguments.scale.first().map(|_| Part::Scale));
