@@ -149,7 +149,7 @@ async fn answer(consensus: &Arc<Consensus>, from: &Hello, kind: u8, body: Bytes)
             Some(rpc::encode_raft(&response))
         }
         rpc::APPEND => {
-            consensus.log.hurry();
+            let _awaited = consensus.log.awaited();
             let append = rpc::decode_append(body).ok();
             let append = append.filter(|it| consensus.admits(it))?;
             consensus.renew_lease(&append.vote);

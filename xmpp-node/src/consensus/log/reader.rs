@@ -95,6 +95,14 @@ impl LogReader {
         self.shared.hurry();
     }
 
+    /// As [`Self::hurry`], and appends that follow cannot undo it until the result is dropped.
+    #[must_use]
+    pub(crate) fn awaited(&self) -> Arc<()> {
+        let awaited = Arc::clone(&self.shared.awaited);
+        self.hurry();
+        awaited
+    }
+
     /// Whether the entry is on disk.
     #[cfg(test)]
     pub(crate) fn would_keep(&self, index: u64) -> bool {

@@ -3,7 +3,7 @@
 
 use std::collections::VecDeque;
 use std::io;
-use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use openraft::storage::IOFlushed;
@@ -61,6 +61,8 @@ pub(super) struct Shared {
     work: Condvar,
     /// The work that the writer has taken.
     pub(super) writing: Underway,
+    /// No entry is deferred while somebody has a clone of this.
+    pub(super) awaited: Arc<()>,
 }
 
 #[derive(Default)]
@@ -132,7 +134,8 @@ impl Shared {
 
     pub(super) fn defer_upto(&self, index: u64) {
         let mut inner = self.lock();
-        (inner.deferred, inner.copied) = (Some(index), None);
+        let is_awaited = Arc::strong_count(&self.awaited) > 1;
+        (inner.deferred, inner.copied) = ((!is_awaited).then_some(index), None);
         answer(inner);
     }
 

@@ -93,6 +93,13 @@ fn only_a_few_committed_entries_wait_and_only_while_nobody_waits_for_them() {
         reason(&shared);
         assert!(!shared.is_quiet(), "reason {number}");
     }
+    let shared = deferred();
+    let heartbeat = std::sync::Arc::clone(&shared.awaited);
+    shared.defer_upto(101);
+    assert!(!shared.is_quiet(), "an append overtakes no heartbeat");
+    drop(heartbeat);
+    shared.defer_upto(102);
+    assert!(shared.is_quiet());
     let when_idle = deferred().next_work(true, Duration::ZERO);
     assert!(matches!(when_idle, Work::Write { .. }));
 }
