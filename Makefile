@@ -4,8 +4,10 @@
 export CARGO_BUILD_BUILD_DIR ?= $(HOME)/.cache/xmpp-cluster/build
 export XMPP_CACHE ?= $(HOME)/.cache/xmpp-cluster
 TARGET := $(or $(CARGO_TARGET_DIR),target)
+# Benchmarks measure the node of packages and images, unless XMPP_NODE_BIN names another.
+SHIPPED := XMPP_NODE_BIN=$${XMPP_NODE_BIN:-$$(XMPP_PROGRAMS=xmpp-node scripts/static)/xmpp-node} && export XMPP_NODE_BIN
 
-.PHONY: help demo test test-quick verify fix bench bench-failover profile interop interop-slow conformance fuzz e2e e2e-all memory monitoring images packages man
+.PHONY: help demo test test-quick verify fix bench bench-failover profile pgo interop interop-slow conformance fuzz e2e e2e-all memory monitoring images packages man
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "make %-15s %s\n", $$1, $$2 }' Makefile
 
@@ -65,19 +67,25 @@ verify: ## check format, lints, documentation, dependencies and files; changes n
 fix: ## correct what `make verify` can correct, and write the generated documents
 	@scripts/require python && scripts/claim && scripts/fix
 
-bench: dist ## measure throughput, latency, CPU time and memory of one node and of three; ARGS=--beside compares with other servers
-	$(TARGET)/dist/xmpp-bench $(ARGS)
+bench: benchmarks ## measure throughput, latency, CPU time and memory of one node and of three; ARGS=--beside compares with other servers
+	$(SHIPPED) && $(TARGET)/release/xmpp-bench $(ARGS)
 
-bench-failover: dist ## measure the gaps of 100 kills and 50 freezes under 1000 messages/s; ARGS='--kind leader'
-	$(TARGET)/dist/xmpp-bench-failover $(ARGS)
+bench-failover: benchmarks ## measure the gaps of 100 kills and 50 freezes under 1000 messages/s; ARGS='--kind leader'
+	$(SHIPPED) && $(TARGET)/release/xmpp-bench-failover $(ARGS)
 
 profile: dist ## draw a flame graph of three nodes under 1000 messages/s; ARGS=window:64 for another load
 	scripts/profile $(TARGET)/dist $(ARGS)
 
-.PHONY: release dist
+pgo: benchmarks ## record the profile that guides the compiler for packages and images; needs rustup's llvm-tools
+	built=$$(XMPP_PGO=record XMPP_PROGRAMS=xmpp-node scripts/static) && scripts/pgo record $(TARGET)/release/xmpp-bench "$$built/xmpp-node"
+
+.PHONY: release benchmarks dist
 release:
 	@scripts/require && scripts/claim
 	cargo build --release --locked --workspace --bins
+benchmarks:
+	@scripts/require && scripts/claim
+	cargo build --release --locked --workspace --bin xmpp-bench --bin xmpp-bench-failover
 dist:
 	@scripts/require && scripts/claim
-	cargo build --profile dist --locked --workspace --bin xmpp-node --bin xmpp-bench --bin xmpp-bench-failover
+	cargo build --profile dist --locked --workspace --bin xmpp-node --bin xmpp-bench
