@@ -112,6 +112,9 @@ fn under_steady_traffic_the_slower_follower_gets_heartbeats_as_at_rest() {
     let _announce = Announce(1);
     let (mut world, leader) = settled(Timing::default());
     let node = Arc::clone(world.hosts[leader].node().expect("it leads"));
+    for host in &mut world.hosts {
+        host.has_slow_syncs = false;
+    }
     let mut longest = 0;
     for now in 0..MILLISECONDS {
         if now % 10 == 0 {
