@@ -32,8 +32,8 @@ impl Matched {
         self.lock().voters = voters;
     }
 
-    /// A member confirms the entries up to `index` to the leader of `term`.
-    pub(super) fn note(&self, target: u64, term: u64, index: u64) {
+    /// A member confirms the entries up to `index` to the leader of `term`, which may not have synced them itself yet.
+    pub(super) fn note(&self, target: u64, term: u64, index: u64, leader_has: bool) {
         let Known { voters, members } = &mut *self.lock();
         if members.len() > MAX_MEMBERS {
             // Ids are never used again, so those of former members stay behind.
@@ -42,9 +42,8 @@ impl Matched {
         let last = (term, index);
         let has = |id: &u64| members.get(id).is_some_and(|member| member.last >= last);
         if !has(&target) {
-            // Half of the voters are a majority together with the leader.
-            let earlier = voters.iter().filter(|id| has(id)).count();
-            let quick = voters.contains(&target) && earlier < voters.len() / 2;
+            let earlier = voters.iter().filter(|id| has(id)).count() + usize::from(leader_has);
+            let quick = voters.contains(&target) && earlier <= voters.len() / 2;
             members.insert(target, Confirmed { last, quick });
         }
     }
@@ -87,7 +86,9 @@ mod tests {
         let matched = Matched::default();
         matched.set_voters((1..=5).collect());
         let race = |index, order: [u64; 5]| {
-            order.iter().for_each(|id| matched.note(*id, 1, index));
+            order
+                .iter()
+                .for_each(|id| matched.note(*id, 1, index, index < 3));
             (2..=6)
                 .filter(|id| matched.is_quick(*id))
                 .collect::<Vec<_>>()
@@ -95,5 +96,6 @@ mod tests {
         assert_eq!(race(1, [6, 4, 2, 3, 5]), [2, 4], "6 is a learner");
         assert_eq!(race(1, [5, 3, 2, 4, 6]), [2, 4], "heartbeats say nothing");
         assert_eq!(race(2, [5, 2, 3, 4, 6]), [2, 5]);
+        assert_eq!(race(3, [5, 2, 3, 4, 6]), [2, 3, 5], "the leader is slow");
     }
 }

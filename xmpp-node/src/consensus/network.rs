@@ -176,7 +176,12 @@ impl Client {
         let (matched, target) = (&self.network.matched, self.target);
         match &answer {
             Ok(Some(done)) => {
-                matched.note(target, term, done.index);
+                matched.note(
+                    target,
+                    term,
+                    done.index,
+                    self.network.log.has_synced(done.index),
+                );
                 if matched.votes(target) {
                     self.network.log.copied_upto(done.index);
                 }
@@ -349,7 +354,7 @@ impl RaftNetworkV2<TypeConfig> for Client {
                 let answer = sent.map_err(|error| StreamingError::Unreachable(Unreachable::new(&error)))?;
                 if let Some(last) = last.filter(|_| answer.vote == vote) {
                     let term = vote.leader_id().term;
-                    self.network.matched.note(self.target, term, last.index);
+                    self.network.matched.note(self.target, term, last.index, true);
                 }
                 Ok(answer)
             }

@@ -4,6 +4,7 @@ use std::fmt;
 use std::io;
 use std::ops::RangeBounds;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use openraft::{OptionalSend, RaftLogReader};
@@ -78,6 +79,11 @@ impl LogReader {
     #[must_use]
     pub fn syncing_for(&self) -> Option<Duration> {
         self.shared.writing.age()
+    }
+
+    /// Whether the writer has synced this entry since the log was opened, or a later one.
+    pub(crate) fn has_synced(&self, index: u64) -> bool {
+        index < self.shared.durable_end.load(Ordering::Relaxed)
     }
 
     /// The entries up to this index are committed, so those that are appended from now on may wait for others.

@@ -3,6 +3,7 @@
 
 use std::collections::VecDeque;
 use std::io;
+use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -63,6 +64,8 @@ pub(super) struct Shared {
     pub(super) writing: Underway,
     /// No entry is deferred while somebody has a clone of this.
     pub(super) awaited: Arc<()>,
+    /// The index behind the last entry that the writer has synced.
+    pub(super) durable_end: AtomicU64,
 }
 
 #[derive(Default)]

@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 use std::fs::File;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -158,6 +159,8 @@ impl Serving {
         };
         match result {
             Ok(()) => {
+                let end = self.files.state.last.next_index();
+                self.shared.durable_end.store(end, Ordering::Relaxed);
                 self.shared.synced(operations);
                 self.files.trash.shrink(self.files.group.len());
                 true
