@@ -38,8 +38,8 @@ use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Entity, Envelope, Event, Iq, Module, Outcome, Stored, Target};
 use crate::router::{
-    ChecksummedMap, ConfigureError, Digest, Effects, Level, ModuleCommand, Router, Shared,
-    checksum_numbers,
+    ChecksumHasher, ChecksumInput, ChecksummedMap, ConfigureError, Digest, Effects, Level,
+    ModuleCommand, Router, Shared, checksum_numbers,
 };
 use crate::stanza::{Kind, RoutedStanza};
 
@@ -92,8 +92,21 @@ pub(crate) struct Archives {
     settings: Settings,
     /// When old messages are erased next.
     expiry: u64,
-    /// The numbers of the collections of rooms.
-    rooms: Shared<ChecksummedMap<String, u64>>,
+    rooms: Shared<ChecksummedMap<String, RoomArchive>>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+struct RoomArchive {
+    /// The number of its collection.
+    collection: u64,
+    /// The time in the id of its last message.
+    time: u64,
+}
+
+impl ChecksumInput for RoomArchive {
+    fn feed(&self, hasher: &mut ChecksumHasher) {
+        (&self.collection, &self.time).feed(hasher);
+    }
 }
 
 impl Stored for Archives {
@@ -293,7 +306,7 @@ fn of_user(router: &Router, user: BareJid<'_>) -> Option<Collection> {
 }
 
 fn of_room(router: &Router, room: BareJid<'_>) -> Option<Collection> {
-    numbered(*router.state(THIS).rooms.get(room.as_str())?)
+    numbered(router.state(THIS).rooms.get(room.as_str())?.collection)
 }
 
 fn numbered(number: u64) -> Option<Collection> {

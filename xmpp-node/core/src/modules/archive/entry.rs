@@ -2,8 +2,8 @@
 
 use super::transfer::stanza_id;
 use super::{
-    DAILY_BYTES, HOUR, THIS, has_archive, of_room, of_user, preferences, room_has_archive, rules,
-    settings,
+    DAILY_BYTES, HOUR, RoomArchive, THIS, has_archive, of_room, of_user, preferences,
+    room_has_archive, rules, settings,
 };
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
@@ -16,6 +16,8 @@ use crate::xml::Xml;
 
 /// The bytes that a row takes besides its message.
 const ROW_BYTES: u64 = 128;
+/// The milliseconds by which the times in a room's archive may run ahead of the clock.
+const MOST_LEAD: u64 = 1000;
 
 /// The place that the stanza which is being applied gets in an archive.
 #[derive(Clone, Copy)]
@@ -56,7 +58,8 @@ impl Entry {
         Self::new(cx, collection, message).map(Some)
     }
 
-    /// The same for a message to all occupants of a room.
+    /// The same for a message to all occupants of a room. Each gets a time of its own: the tombstone of a moderator is a later record,
+    /// and would lose its place among rows of the same time.
     pub(in crate::modules) fn of_room(
         cx: &mut Effects<'_>,
         room: BareJid<'_>,
@@ -66,7 +69,12 @@ impl Entry {
             return Ok(None);
         }
         let collection = open_for_room(cx, room);
-        Self::new(cx, collection, message).map(Some)
+        let mut entry = Self::new(cx, collection, message)?;
+        let (now, rooms) = (entry.id.time, &cx.state(THIS).rooms);
+        let last = rooms.get(room.as_str()).map_or(0, |it| it.time);
+        entry.id.time = (last + 1).clamp(now, now + MOST_LEAD).max(last);
+        note_room(cx, room, collection, entry.id.time);
+        Ok(Some(entry))
     }
 
     /// The element that tells the id.
@@ -110,11 +118,17 @@ pub(super) fn open_for_user(cx: &mut Effects<'_>, user: BareJid<'_>) -> Collecti
 pub(super) fn open_for_room(cx: &mut Effects<'_>, room: BareJid<'_>) -> Collection {
     of_room(cx, room).unwrap_or_else(|| {
         let new = store::new_collection(cx, Content::Messages);
-        cx.change_state(THIS, |it| {
-            it.rooms.to_mut().insert(room.to_string(), new.number)
-        });
+        note_room(cx, room, new, 0);
         new
     })
+}
+
+fn note_room(cx: &mut Effects<'_>, room: BareJid<'_>, collection: Collection, time: u64) {
+    let collection = collection.number;
+    cx.change_state(THIS, |it| {
+        let archive = RoomArchive { collection, time };
+        it.rooms.to_mut().insert(room.to_string(), archive)
+    });
 }
 
 /// Lets `deliver` queue a message for a user, with its id, and archives it if that succeeds.

@@ -81,6 +81,7 @@ pub(in crate::modules) fn has_space(router: &Router, content: Content, bytes: us
 
 /// Appends a record. Rows need [`has_space`]; erasures are always taken.
 pub(in crate::modules) fn append(cx: &mut Effects<'_>, change: Change) {
+    let now = cx.now();
     cx.change_state(THIS, |it| {
         it.last += 1;
         let record = Record {
@@ -88,7 +89,8 @@ pub(in crate::modules) fn append(cx: &mut Effects<'_>, change: Change) {
             change,
         };
         if let Change::Put(_, row) = &record.change {
-            it.time = it.time.max(row.id.time);
+            // The times of a busy room run ahead, and must not take those of others with them.
+            it.time = it.time.max(row.id.time.min(now));
         }
         it.bytes += record.size();
         it.checksum = checksum_numbers([it.checksum, record.checksum()]);

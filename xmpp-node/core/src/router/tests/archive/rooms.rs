@@ -70,6 +70,40 @@ fn the_archive_ends_with_its_room() {
 }
 
 #[test]
+fn xep_0425_a_tombstone_keeps_its_place_in_a_burst() {
+    let mut chat = Chat::new();
+    for body in ["one", "spam", "three", "four"] {
+        chat.chat("bob", body);
+    }
+    let ids = ids_by(ROOM, &chat.take("ann"));
+    let request = format!(
+        "<moderate xmlns='urn:xmpp:message-moderate:1' id='{}'><retract xmlns='urn:xmpp:message-retract:1'/></moderate>",
+        ids[1]
+    );
+    chat.request("ann", "set", ROOM, &request);
+    assert!(!chat.is_stored("spam"));
+    assert_eq!(chat.query("cat", ROOM, &[], "").ids[..4], ids);
+    let after = format!("<after>{}</after>", ids[1]);
+    assert_eq!(chat.query("cat", ROOM, &[], &after).ids[..2], ids[2..]);
+}
+
+#[test]
+fn a_flood_takes_the_times_of_its_room_ahead_by_a_second_at_most_and_no_others() {
+    let mut chat = Chat::new();
+    let mut ids = Vec::new();
+    for _ in 0..1100 {
+        chat.chat("bob", "flood");
+        ids.extend(ids_by(ROOM, &chat.take("ann")));
+        chat.take("bob");
+    }
+    chat.write("bob", "ann@example.test", "calm");
+    let time = |id: &str| u64::from_str_radix(&id[..12], 16).expect("an id");
+    let first = time(&ids[0]);
+    assert_eq!(time(&ids[1099]), first + 1000);
+    assert_eq!(time(&chat.all("ann").ids[0]), first);
+}
+
+#[test]
 fn xep_0425_a_moderator_retracts_a_message_in_either_form() {
     let new = "<moderate xmlns='urn:xmpp:message-moderate:1' id='ID'><retract xmlns='urn:xmpp:message-retract:1'/><reason>a &lt; b</reason></moderate>";
     let old = "<apply-to xmlns='urn:xmpp:fasten:0' id='ID'><moderate xmlns='urn:xmpp:message-moderate:0'><retract xmlns='urn:xmpp:message-retract:0'/><reason>a &lt; b</reason></moderate></apply-to>";
