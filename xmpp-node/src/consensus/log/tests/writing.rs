@@ -94,7 +94,7 @@ fn only_a_few_committed_entries_wait_and_only_while_nobody_waits_for_them() {
         assert!(!shared.is_quiet(), "reason {number}");
     }
     let shared = deferred();
-    let heartbeat = std::sync::Arc::clone(&shared.awaited);
+    let heartbeat = Arc::clone(&shared.awaited);
     shared.defer_upto(101);
     assert!(!shared.is_quiet(), "an append overtakes no heartbeat");
     drop(heartbeat);
