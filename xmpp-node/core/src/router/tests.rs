@@ -141,6 +141,8 @@ pub(super) struct Harness {
     runs: BTreeMap<u64, u64>,
     requests: BTreeMap<NodeRun, u64>,
     twins: Option<second_domain::Twins>,
+    /// The time stamp of all further entries, which otherwise are a second apart.
+    stopped: Option<u64>,
 }
 
 impl Harness {
@@ -157,6 +159,7 @@ impl Harness {
             runs: BTreeMap::new(),
             requests: BTreeMap::new(),
             twins: Some(second_domain::Twins::new()),
+            stopped: None,
         };
         harness.propose(
             1,
@@ -236,7 +239,7 @@ impl Harness {
 
     /// Applies one entry of one chunk.
     pub(super) fn chunk(&mut self, header: ChunkHeader, pieces: &[Bytes]) {
-        let mut batch = BatchBuilder::new(self.index * 1000, 64);
+        let mut batch = BatchBuilder::new(self.stopped.unwrap_or(self.index * 1000), 64);
         batch.chunk(header, pieces);
         self.entry(&batch.finish());
     }

@@ -69,9 +69,17 @@ fn the_archive_ends_with_its_room() {
     assert!(chat.query("cat", ROOM, &[], "").ids.is_empty() && !chat.is_stored("former"));
 }
 
+fn within_a_millisecond() -> Chat {
+    let mut chat = Chat::new();
+    chat.harness.stopped = Some(chat.harness.index * 1000);
+    // The twins have a clock of their own.
+    chat.harness.twins = None;
+    chat
+}
+
 #[test]
 fn xep_0425_a_tombstone_keeps_its_place_in_a_burst() {
-    let mut chat = Chat::new();
+    let mut chat = within_a_millisecond();
     for body in ["one", "spam", "three", "four"] {
         chat.chat("bob", body);
     }
@@ -89,7 +97,7 @@ fn xep_0425_a_tombstone_keeps_its_place_in_a_burst() {
 
 #[test]
 fn a_flood_takes_the_times_of_its_room_ahead_by_a_second_at_most_and_no_others() {
-    let mut chat = Chat::new();
+    let mut chat = within_a_millisecond();
     let mut ids = Vec::new();
     for _ in 0..1100 {
         chat.chat("bob", "flood");
