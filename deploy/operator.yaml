@@ -16,11 +16,11 @@ metadata:
   labels:
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: xmpp-cluster
     app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.3.0"
+    helm.sh/chart: "xmpp-operator-0.4.0"
 ---
 # Source: xmpp-operator/templates/crd.yaml
 apiVersion: apiextensions.k8s.io/v1
@@ -3184,11 +3184,11 @@ metadata:
   labels:
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: xmpp-cluster
     app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.3.0"
+    helm.sh/chart: "xmpp-operator-0.4.0"
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: ["xmppcluster.dev"]
@@ -3203,11 +3203,11 @@ metadata:
   labels:
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: xmpp-cluster
     app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.3.0"
+    helm.sh/chart: "xmpp-operator-0.4.0"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
@@ -3225,11 +3225,11 @@ metadata:
   labels:
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: xmpp-cluster
     app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.3.0"
+    helm.sh/chart: "xmpp-operator-0.4.0"
 rules:
   - apiGroups: ["xmppcluster.dev"]
     resources: ["xmppclusters"]
@@ -3294,11 +3294,11 @@ metadata:
   labels:
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: xmpp-cluster
     app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.3.0"
+    helm.sh/chart: "xmpp-operator-0.4.0"
 rules:
   - apiGroups: ["coordination.k8s.io"]
     resources: ["leases"]
@@ -3317,11 +3317,11 @@ metadata:
   labels:
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: xmpp-cluster
     app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.3.0"
+    helm.sh/chart: "xmpp-operator-0.4.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -3340,11 +3340,11 @@ metadata:
   labels:
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: xmpp-cluster
     app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.3.0"
+    helm.sh/chart: "xmpp-operator-0.4.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -3363,11 +3363,11 @@ metadata:
   labels:
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: xmpp-cluster
     app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.3.0"
+    helm.sh/chart: "xmpp-operator-0.4.0"
 spec:
   replicas: 2
   selector:
@@ -3379,11 +3379,11 @@ spec:
       labels:
         app.kubernetes.io/name: xmpp-operator
         app.kubernetes.io/instance: "xmpp-operator"
-        app.kubernetes.io/version: "0.3.0"
+        app.kubernetes.io/version: "0.4.0"
         app.kubernetes.io/component: operator
         app.kubernetes.io/part-of: xmpp-cluster
         app.kubernetes.io/managed-by: "Helm"
-        helm.sh/chart: "xmpp-operator-0.3.0"
+        helm.sh/chart: "xmpp-operator-0.4.0"
     spec:
       serviceAccountName: xmpp-operator
       enableServiceLinks: false
@@ -3395,7 +3395,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: xmpp-operator
-          image: "localhost/xmpp-operator:0.3.0"
+          image: "localhost/xmpp-operator:0.4.0"
           imagePullPolicy: IfNotPresent
           env:
             - name: POD_NAME
@@ -3411,7 +3411,7 @@ spec:
             - name: XMPP_OPERATOR_LEASE
               value: "xmpp-operator"
             - name: XMPP_NODE_IMAGE
-              value: "localhost/xmpp-node:0.3.0"
+              value: "localhost/xmpp-node:0.4.0"
             - name: XMPP_CLUSTER_DOMAIN
               value: "cluster.local"
             - name: XMPP_LOG

@@ -54,6 +54,7 @@ impl Release {
             (0, 1) => Some(0),
             (0, 2) => Some(4),
             (0, 3) => Some(5),
+            (0, 4) => Some(6),
             _ => None,
         }
     }

@@ -23,7 +23,7 @@ impl Level {
     /// The lowest level that this build supports.
     pub const OLDEST: Self = Self(0);
     /// The highest level that this build supports.
-    pub const NEWEST: Self = Self(5);
+    pub const NEWEST: Self = Self(6);
     /// From this level on, the rules for several devices of a user are in force.
     pub const DEVICES: Self = Self(2);
     /// The first level with chat rooms.
@@ -40,6 +40,8 @@ impl Level {
     pub const CONFORMANCE: Self = Self(4);
     /// The level of release 0.3. From here on, a release has one level.
     pub const V0_3: Self = Self(5);
+    /// The level of release 0.4.
+    pub const V0_4: Self = Self(6);
 
     /// Whether this is a level of release 0.1 or 0.2. Code behind this condition is no rule of today.
     #[must_use]

@@ -11,7 +11,7 @@ use crate::modules::muc::shared_nicks::Client;
 use crate::stanza::{Kind, RoutedStanza};
 
 /// The newest version, if it is not released yet.
-const UNRELEASED: Option<u8> = Some(9);
+const UNRELEASED: Option<u8> = None;
 
 /// Every build must read and write these bytes. If this test fails, a type that the snapshot contains has changed. If
 /// its version is released, the state needs a new version, see ARCHITECTURE.md.
