@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use arc_swap::ArcSwapOption;
 use secrecy::ExposeSecret as _;
 use xmpp_core::jid::Jid;
-use xmpp_core::modules::accounts;
+use xmpp_core::modules::{accounts, erasure};
 use xmpp_core::router::{self, Router};
 use xmpp_core::scram::Hash;
 use xmpp_core::stream::{self, Anonymous};
@@ -83,6 +83,9 @@ impl Domains {
 
     /// The domain of this name, if users can be there.
     pub(crate) fn get(&self, router: &Router, name: &str) -> Option<Arc<Served>> {
+        if erasure::is_suspended(router, name) {
+            return None;
+        }
         let Some(sealed) = router.domains().get(name) else {
             return (name == self.first.settings.name).then(|| self.first());
         };

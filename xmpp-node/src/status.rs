@@ -258,6 +258,7 @@ impl Node {
                 .collect(),
             jitsi: self.jitsi_status(),
             store: health.store,
+            erasures: self.erasure_status(),
         }
     }
 

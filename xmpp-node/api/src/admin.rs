@@ -12,6 +12,7 @@ mod check;
 mod cluster;
 mod directory;
 mod domains;
+mod erasure;
 mod error;
 mod invitation;
 mod jitsi;
@@ -33,6 +34,9 @@ pub use self::check::{MAX_SECRET_BYTES, MAX_USER_BYTES, MAX_VOTERS};
 pub use self::cluster::{Budget, ClusterLimits, Contacts, LimitChange};
 pub use self::directory::*;
 pub use self::domains::*;
+pub use self::erasure::{
+    ErasureStatus, ErasureTarget, MAX_ERASURE_TARGETS, MAX_GRACE_SECONDS, PendingErasure,
+};
 pub use self::error::{AdminError, ErrorCode};
 pub use self::invitation::*;
 pub use self::jitsi::{
@@ -344,6 +348,26 @@ pub enum Request {
     },
     /// Lets a store that has a gap go on without the records that no reachable member has. Answers [`Response::Done`].
     AcceptStoreGap {},
+    /// Takes the targets out of service at once, and erases their data after a grace period. Answers [`Response::Done`], also for a target
+    /// that does not exist. Repeating it can only lengthen a grace period, unless that is 0.
+    ScheduleErasure {
+        /// At most 1000.
+        targets: Vec<ErasureTarget>,
+        /// The grace period, at most ten years. With 0, the data is erased at once.
+        grace_seconds: u64,
+    },
+    /// Puts targets back into service with all their data. Answers [`Response::Done`], also for one whose erasure is not pending.
+    CancelErasure {
+        /// At most 1000.
+        targets: Vec<ErasureTarget>,
+    },
+    /// Erases pending targets now, a domain with its users. Answers [`Response::Done`]. It leaves a target alone whose erasure is not pending.
+    EraseNow {
+        /// At most 1000.
+        targets: Vec<ErasureTarget>,
+    },
+    /// Lists the pending erasures. Answers [`Response::Erasures`].
+    ListErasures {},
     /// Takes over users and rooms from another server. Answers [`Response::Imported`].
     Import(Box<Import>),
     /// Reads a page of all that a user or a room has, with the keys of its password. Answers [`Response::Exported`].
@@ -434,6 +458,10 @@ names! {
     ShowStorage = "show_storage",
     MoveStore = "move_store",
     AcceptStoreGap = "accept_store_gap",
+    ScheduleErasure = "schedule_erasure",
+    CancelErasure = "cancel_erasure",
+    EraseNow = "erase_now",
+    ListErasures = "list_erasures",
     Import = "import",
     Export = "export",
     TryDirectory = "try_directory",
@@ -463,6 +491,7 @@ impl Request {
                 | Self::ListDomains {}
                 | Self::ShowJitsi {}
                 | Self::ShowChat {}
+                | Self::ListErasures {}
         )
     }
 
@@ -500,6 +529,7 @@ impl Request {
             Self::ListDomains {} => Vec::deserialize(answer).map(Response::Domains),
             Self::ShowJitsi {} => Box::deserialize(answer).map(Response::Jitsi),
             Self::ShowChat {} => Box::deserialize(answer).map(Response::Chat),
+            Self::ListErasures {} => Vec::deserialize(answer).map(Response::Erasures),
             Self::Import(_) => Box::deserialize(answer).map(Response::Imported),
             Self::Export { .. } => Box::deserialize(answer).map(Response::Exported),
             Self::TryDirectory(_) => Box::deserialize(answer).map(Response::DirectoryReport),
@@ -538,6 +568,9 @@ impl Request {
             | Self::SetChat(_)
             | Self::MoveStore { .. }
             | Self::AcceptStoreGap {}
+            | Self::ScheduleErasure { .. }
+            | Self::CancelErasure { .. }
+            | Self::EraseNow { .. }
             | Self::DestroyRoom { .. } => {
                 Empty::deserialize(answer).map(|Empty {}| Response::Done {})
             }
@@ -595,6 +628,8 @@ pub enum Response {
     Jitsi(Box<JitsiDetails>),
     /// The services for chat.
     Chat(Box<Chat>),
+    /// The pending erasures, by their deadlines.
+    Erasures(Vec<PendingErasure>),
     /// What has become of an import.
     Imported(Box<Imported>),
     /// A page of an export.

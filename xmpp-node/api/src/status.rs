@@ -179,6 +179,9 @@ pub struct NodeStatus {
     /// The store, if the cluster has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub store: Option<StoreStatus>,
+    /// The erasures that wait for the end of their grace period, if there are any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub erasures: Option<crate::admin::ErasureStatus>,
 }
 
 /// The domain that a node serves, and the addresses that it listens on; an absent address is switched off.

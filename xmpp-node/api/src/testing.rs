@@ -92,5 +92,6 @@ pub fn sample(number: u64) -> NodeStatus {
         domains: Vec::new(),
         jitsi: None,
         store: None,
+        erasures: None,
     }
 }

@@ -28,6 +28,7 @@ mod demo;
 mod doctor;
 mod domain;
 mod enable;
+mod erasure;
 mod fixes;
 mod home;
 mod host;
@@ -72,6 +73,7 @@ use self::cluster::ClusterCommand;
 use self::data::DataCommand;
 use self::doctor::DoctorCommand;
 use self::domain::DomainCommand;
+use self::erasure::ErasureCommand;
 pub(crate) use self::home::give;
 use self::host::init::InitCommand;
 use self::host::invite::InviteCommand;
@@ -155,6 +157,9 @@ enum Command {
     /// Show the store of messages and files, or move it to another database.
     #[command(subcommand)]
     Store(StoreCommand),
+    /// List, cancel or complete erasures that wait for the end of a grace period.
+    #[command(subcommand)]
+    Erasure(ErasureCommand),
     /// Import users and rooms from Prosody or ejabberd with all that they have, or export them.
     #[command(subcommand)]
     Data(DataCommand),
@@ -305,6 +310,7 @@ impl Cli {
             Command::User(command) => command.execute(&self.target.client()?, output).await,
             Command::Room(command) => command.execute(&self.target.client()?, output).await,
             Command::Chat(command) => command.execute(target, output).await,
+            Command::Erasure(command) => command.execute(&target.client()?, output).await,
             Command::Store(command) => command.execute(&target.client()?, output).await,
             Command::Data(command) => command.execute(&target.client()?, output).await,
             Command::Jitsi(command) => command.execute(target, output).await,

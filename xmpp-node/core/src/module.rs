@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use crate::data_form::{DataForm, Field};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
+use crate::modules::erasure;
 use crate::modules::muc::RoomEvent;
 use crate::modules::store::{Answer, Lookup};
 use crate::modules::{SessionSlots, States, UserSlots};
@@ -294,6 +295,10 @@ pub(crate) enum Event<'a> {
     Room(BareJid<'a>, RoomEvent<'a>),
     /// A store has answered a lookup. The content of its collection says which module has begun it.
     Answered(&'a Lookup, &'a Answer),
+    /// A domain of users has got new settings, or was removed.
+    DomainChanged(&'a str),
+    /// The erasure of a target takes a step. The module that has its data acts on it.
+    Erasure(&'a erasure::Target, erasure::Step),
     /// The [`Module::deadline`] of a module has come.
     Tick,
 }

@@ -2,13 +2,14 @@
 //! users all follow from the list in this file.
 //!
 //! Hooks run in the order of the list, so the order is a rule that all nodes must share. A module that only answers IQs can go anywhere.
-//! Among the others, `blocking` must come before all that deliver, `archive` before `carbons`, `pep` before `caps` and `jitsi`, `jitsi` before `muc`, and all that ask whether a leaving client was available must
+//! Among the others, `erasure` must come first, `blocking` must come before all that deliver, `archive` before `carbons`, `pep` before `caps` and `jitsi`, `jitsi` before `muc`, and all that ask whether a leaving client was available must
 //! come before `presence`.
 
 use crate::module::{Entry, Listed, Module, modules};
 use crate::router::Level;
 
 modules! {
+    erasure::Erasure,
     blocking::Blocking,
     archive::Archive,
     carbons::Carbons,

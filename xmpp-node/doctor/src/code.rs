@@ -100,6 +100,7 @@ codes! {
     JicofoMissing = "jicofo_missing", "Jitsi Meet is set up, and jicofo is not connected.";
     VideobridgeMissing = "videobridge_missing", "Jitsi Meet is set up, and no videobridge is connected.";
     VideobridgeUnseen = "videobridge_unseen", "A videobridge announces itself in a room in which jicofo is not.";
+    ErasurePending = "erasure_pending", "Users, rooms, history or files are out of service, and will be erased when their grace period ends.";
     TwoClusters = "two_clusters", "Nodes of different clusters serve one domain.";
     VersionSkew = "version_skew", "Nodes run different versions.";
     ClockSkew = "clock_skew", "Clocks differ by more than two seconds.";

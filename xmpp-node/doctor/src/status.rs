@@ -8,6 +8,7 @@ mod disk;
 mod distance;
 pub(crate) mod divergence;
 mod domains;
+mod erasures;
 mod jitsi;
 mod readiness;
 mod store;
@@ -32,6 +33,7 @@ pub fn findings(status: &NodeStatus, now: Timestamp) -> Vec<Finding> {
     found.extend(domains::keys(status));
     found.extend(domains::certificates(status));
     found.extend(directory::findings(status));
+    found.extend(erasures::finding(status));
     found.extend(jitsi::findings(status));
     found.extend(disk::findings(status));
     found.extend(store::findings(status));

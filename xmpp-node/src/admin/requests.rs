@@ -11,6 +11,7 @@ mod cluster;
 mod database;
 mod directory;
 mod domains;
+mod erasure;
 mod export;
 pub(crate) mod forwarding;
 mod import;
@@ -93,6 +94,10 @@ const fn reads_state(request: &Request) -> bool {
             | Request::SetChat(_)
             | Request::ShowChat {}
             | Request::MoveStore { .. }
+            | Request::ScheduleErasure { .. }
+            | Request::CancelErasure { .. }
+            | Request::EraseNow { .. }
+            | Request::ListErasures {}
             | Request::Import(_)
             | Request::Export { .. }
             | Request::TryDirectory(_)
@@ -195,6 +200,13 @@ impl Node {
             Request::SetChat(wanted) => self.set_chat(&wanted).await?,
             Request::MoveStore { postgresql, ca } => self.move_store(postgresql, ca).await?,
             Request::AcceptStoreGap {} => self.accept_store_gap()?,
+            Request::ScheduleErasure {
+                targets,
+                grace_seconds,
+            } => self.schedule_erasure(&targets, grace_seconds).await?,
+            Request::CancelErasure { targets } => self.cancel_erasure(&targets).await?,
+            Request::EraseNow { targets } => self.erase_now(&targets).await?,
+            Request::ListErasures {} => return Ok(Response::Erasures(self.list_erasures())),
             Request::ShowChat {} => return Ok(Response::Chat(Box::new(self.chat()))),
             Request::Import(import) => {
                 return self

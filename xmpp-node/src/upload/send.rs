@@ -14,7 +14,8 @@ use hyper::header::{self, HeaderValue};
 use hyper::http::request::Parts;
 use hyper::{Method, Response, StatusCode};
 use tokio::sync::mpsc;
-use xmpp_core::modules::upload::{FileId, Head, Keys, PART_BYTES};
+use xmpp_core::modules::upload::{FileId, Head, Keys, PART_BYTES, is_hidden};
+use xmpp_node_api::time::Timestamp;
 
 use super::headers::{self, Wanted};
 use super::{Client, Files, NOT_FOUND, Refusal, STALL, UNAVAILABLE, empty};
@@ -53,6 +54,13 @@ impl Files {
             }
             found => found?,
         };
+        if is_hidden(
+            &self.context.applied.router(),
+            file,
+            Timestamp::now().unix_ms(),
+        ) {
+            return Err(NOT_FOUND);
+        }
         let is_get = request.method == Method::GET;
         if head.in_bucket && is_get {
             return self.redirect(keys, file, &head);

@@ -6,7 +6,8 @@ mod store;
 mod upload;
 
 use super::{
-    BridgeLimits, DomainPart, KnownBridge, MAX_PAGE, Request, RoomSettings, Search, Secret,
+    BridgeLimits, DomainPart, ErasureTarget, KnownBridge, MAX_ERASURE_TARGETS, MAX_GRACE_SECONDS,
+    MAX_PAGE, Request, RoomSettings, Search, Secret,
 };
 use crate::config::{Fault, cluster_id_fault, domain_fault, international_fault, name_fault};
 
@@ -134,7 +135,20 @@ impl Request {
             Self::SetContacts { addresses } => addresses.iter().find_map(|(purpose, uris)| {
                 fault(&format!("addresses.{purpose}"), uris_fault(uris))
             }),
+            Self::ScheduleErasure {
+                targets,
+                grace_seconds,
+            } => {
+                let long = *grace_seconds > MAX_GRACE_SECONDS;
+                fault(
+                    "grace_seconds",
+                    long.then_some("must be at most 315360000, ten years"),
+                )
+                .or_else(|| targets_fault(targets))
+            }
+            Self::CancelErasure { targets } | Self::EraseNow { targets } => targets_fault(targets),
             Self::Status {}
+            | Self::ListErasures {}
             | Self::ShowLimits {}
             | Self::ShowContacts {}
             | Self::Survivors {}
@@ -160,6 +174,25 @@ impl Request {
             | Self::Reload {} => None,
         }
     }
+}
+
+fn targets_fault(targets: &[ErasureTarget]) -> Option<Fault> {
+    if targets.len() > MAX_ERASURE_TARGETS {
+        return Some(Fault::new("targets", "must not be more than 1000"));
+    }
+    targets.iter().enumerate().find_map(|(index, target)| {
+        let field = format!("targets[{index}]");
+        let rule = match target {
+            ErasureTarget::User { name } => address_fault(name),
+            ErasureTarget::RoomService { domain: name } | ErasureTarget::Domain { name } => {
+                return domains::name(&field, name).err();
+            }
+            ErasureTarget::Archive { days } | ErasureTarget::Files { days } => {
+                chat::days_fault(*days)
+            }
+        };
+        rule.map(|rule| Fault::new(&field, rule))
+    })
 }
 
 /// The name of a bridge is one label of a DNS name, so it is never the XMPP domain or below another bridge.

@@ -142,6 +142,17 @@ fn the_tag_of_every_request_is_its_name() {
             ca: None,
         },
         Request::AcceptStoreGap {},
+        Request::ScheduleErasure {
+            targets: vec![ErasureTarget::User { name: name() }],
+            grace_seconds: 1,
+        },
+        Request::CancelErasure {
+            targets: vec![ErasureTarget::Archive { days: 3 }],
+        },
+        Request::EraseNow {
+            targets: Vec::new(),
+        },
+        Request::ListErasures {},
         Request::Import(Box::default()),
         Request::Export {
             owner: name(),

@@ -22,6 +22,9 @@ pub struct UserDetails {
     /// Who has disabled it; absent if it may log in.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disabled: Option<DisabledBy>,
+    /// When it will be erased, if its erasure is pending. Until then it is disabled.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub erasure_due: Option<Timestamp>,
     /// Whether it belongs to the directory of its domain.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub directory: bool,

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::erasure::{self, Step, Target};
 use super::transfer;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Event, Module, Stored};
@@ -38,6 +39,8 @@ pub enum DisabledBy {
     Directory,
     /// Only an administrator can enable it.
     Administrator,
+    /// Its erasure is pending. It is enabled when that is cancelled.
+    Erasure,
 }
 
 /// The commands of this module. Each names a user by its bare JID.
@@ -56,7 +59,7 @@ pub enum Command {
     },
     /// Disables a user and ends its sessions.
     Disable(Jid, DisabledBy),
-    /// Enables a user.
+    /// Enables a user, and cancels its pending erasure.
     Enable(Jid),
     /// Ends the session with this full JID.
     EndSession(Jid),
@@ -139,12 +142,24 @@ impl Module for Accounts {
     type Command = Command;
 
     fn on(cx: &mut Effects<'_>, event: Event<'_>) {
-        if let Event::PasswordChanged(user) = event {
-            set_lacking(cx, user, None);
-            cx.change_user(THIS, user, |it| {
-                it.subject = None;
-                it.disabled.take_if(|by| *by == DisabledBy::Directory);
-            });
+        match event {
+            Event::PasswordChanged(user) => {
+                set_lacking(cx, user, None);
+                cx.change_user(THIS, user, |it| {
+                    it.subject = None;
+                    it.disabled.take_if(|by| *by == DisabledBy::Directory);
+                });
+            }
+            Event::Erasure(Target::User(user), step) => match (user.entity(), step) {
+                (Some(user), Step::Suspend) => disable(cx, user, DisabledBy::Erasure),
+                (Some(user), Step::Resume) => {
+                    cx.change_user(THIS, user, |it| {
+                        it.disabled.take_if(|by| *by == DisabledBy::Erasure)
+                    });
+                }
+                (None, _) | (_, Step::Erase) => {}
+            },
+            _ => {}
         }
     }
 
@@ -181,6 +196,7 @@ impl Module for Accounts {
             }
             Command::Enable(user) => {
                 let user = lasting(cx, &user)?;
+                erasure::cancel(cx, &Target::User(user.to_jid()));
                 cx.change_user(THIS, user, |it| it.disabled = None);
             }
             Command::EndSession(client) => {
@@ -213,7 +229,15 @@ pub(super) fn lasting<'a>(router: &Router, jid: &'a Jid) -> Result<BareJid<'a>, 
 }
 
 pub(super) fn disable(cx: &mut Effects<'_>, user: BareJid<'_>, by: DisabledBy) {
-    cx.change_user(THIS, user, |it| it.disabled = it.disabled.max(Some(by)));
+    // The cause that is hardest to lift stays.
+    let rank = |by: &DisabledBy| match by {
+        DisabledBy::Directory => 0,
+        DisabledBy::Erasure => 1,
+        DisabledBy::Administrator => 2,
+    };
+    cx.change_user(THIS, user, |it| {
+        it.disabled = it.disabled.into_iter().chain([by]).max_by_key(rank);
+    });
     cx.revoke(user);
 }
 

@@ -31,6 +31,7 @@ pub(super) use self::entry::{Entry, id_of_sent, receive};
 pub(super) use self::moderation::claims_moderation;
 use self::preferences::Preferences;
 pub use self::transfer::id_of;
+use super::erasure::{self, Step};
 use super::jitsi;
 use super::muc::{self, RoomEvent};
 use super::store::{self, Change, Collection, Content};
@@ -81,7 +82,7 @@ impl From<Command> for crate::router::Command<'static> {
     }
 }
 
-/// The settings in force.
+/// The settings in force. A shorter retention may be [pending](erasure::pending_retention).
 #[must_use]
 pub fn settings(router: &Router) -> Settings {
     router.state(THIS).settings
@@ -215,6 +216,18 @@ impl Module for Archive {
                     store::append(cx, Change::EraseAll(collection));
                 }
             }
+            Event::Erasure(target @ &erasure::Target::Retention(Content::Messages, days), step) => {
+                match step {
+                    Step::Suspend if !store::is_on(cx) || days >= kept_days(cx) => {
+                        erasure::forget(cx, target);
+                    }
+                    Step::Suspend | Step::Resume => {}
+                    Step::Erase => {
+                        cx.change_state(THIS, |it| (it.settings.days, it.expiry) = (Some(days), 0));
+                        expire(cx);
+                    }
+                }
+            }
             Event::Tick => expire(cx),
             _ => {}
         }
@@ -222,10 +235,14 @@ impl Module for Archive {
 
     fn command(
         cx: &mut Effects<'_>,
-        Command::Set(settings): Command,
+        Command::Set(mut settings): Command,
     ) -> Result<(), ConfigureError> {
         if settings != Settings::default() && !store::is_on(cx) {
             return Err(ConfigureError::Unknown);
+        }
+        let (kept, wanted) = (kept_days(cx), settings.days.unwrap_or(u32::MAX));
+        if !erasure::set_retention(cx, Content::Messages, kept, wanted) {
+            settings.days = cx.state(THIS).settings.days;
         }
         cx.change_state(THIS, |it| (it.settings, it.expiry) = (settings, 0));
         expire(cx);
@@ -279,6 +296,10 @@ fn serve_room(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> 
         (Ok(()), Some(retraction)) => retraction.begin(cx, envelope.sender),
         (Ok(()), None) => results::begin(cx, envelope.sender, stanza, of_room(cx, room)),
     })
+}
+
+fn kept_days(router: &Router) -> u32 {
+    settings(router).days.unwrap_or(u32::MAX)
 }
 
 fn expire(cx: &mut Effects<'_>) {

@@ -55,7 +55,10 @@ impl Module for Discovery {
                 // A request to a bridge without a session could only be answered by an error.
                 let bridges = cx.bridges().filter(|(_, it)| it.session.is_some());
                 let upload = super::upload::listed(cx, iq.domain);
-                let services = cx.services().chain(upload.as_deref());
+                let services = cx
+                    .services()
+                    .filter(|it| !super::erasure::is_suspended(cx, it));
+                let services = services.chain(upload.as_deref());
                 let components = services.chain(bridges.map(|(domain, _)| domain));
                 query.children(
                     components

@@ -120,6 +120,8 @@ impl Module for Jitsi {
             Event::Authorized(..)
             | Event::Unavailable(..)
             | Event::Bound(_)
+            | Event::DomainChanged(_)
+            | Event::Erasure(..)
             | Event::Answered(..)
             | Event::Deliverable(_)
             | Event::PasswordChanged(_)

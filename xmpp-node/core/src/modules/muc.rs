@@ -28,6 +28,7 @@
 //! | `registration` | users become members, and reserve their nicks |
 //! | `owner` | rooms are configured and destroyed |
 //! | `commands` | an administrator creates and changes rooms |
+//! | `suspension` | a service whose erasure is pending |
 //! | `transfer` | imports and exports |
 //! | `discovery` | what a room, and the domain of the rooms, say of themselves |
 //! | `guards` | what is refused to protect occupants and owners |
@@ -76,6 +77,7 @@ mod settings;
 pub(crate) mod shared_nicks;
 pub(crate) mod snapshot;
 pub(crate) mod state;
+mod suspension;
 pub(super) mod transfer;
 
 use std::borrow::Cow;
@@ -101,6 +103,7 @@ pub use self::room::{Counted, Counts, Occupant, Room};
 pub use self::services::{MAX_SERVICES, RoomService, ServicePolicy};
 pub use self::settings::RoomSettings;
 use self::state::Rooms;
+use super::erasure::Target;
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Envelope, Event, Module, Outcome};
@@ -164,7 +167,12 @@ impl Module for Muc {
                 }
             }
             Event::BridgeGone(domain) => departures::leave_rooms_as_bridge(cx, domain),
+            Event::Erasure(Target::RoomService(domain), step) => {
+                suspension::take_step(cx, domain, step);
+            }
             Event::Bound(_)
+            | Event::DomainChanged(_)
+            | Event::Erasure(..)
             | Event::Deliverable(_)
             | Event::PasswordChanged(_)
             | Event::Authorized(..)

@@ -20,6 +20,7 @@ pub(super) use self::service::listed;
 pub use self::slots::{ATTEMPTS, SLOT_SECONDS, Slot};
 pub use self::usage::Deletion;
 use self::usage::{DAY, Day, Usage};
+use super::erasure::{self, Step, Target};
 use super::store::{self, Content, Data};
 use crate::jid::BareJid;
 use crate::module::{Envelope, Event, Module, Outcome, Stored};
@@ -103,6 +104,13 @@ pub fn uploads(router: &Router) -> &Uploads {
     router.state(THIS)
 }
 
+/// Whether a file is beyond a pending retention at the time `now`, and so out of service.
+#[must_use]
+pub fn is_hidden(router: &Router, file: FileId, now: u64) -> bool {
+    erasure::pending_retention(router, Content::Files)
+        .is_some_and(|days| usage::day_of(file.time) < usage::day_of(now).saturating_sub(days))
+}
+
 /// Whether the journal has space for a part now.
 #[must_use]
 pub fn takes_part(router: &Router) -> bool {
@@ -153,6 +161,12 @@ impl Uploads {
         days.map(|it| it.bytes[usize::from(in_bucket)]).sum()
     }
 
+    /// The days for which files are kept; 0 if upload was never switched on. A shorter retention may be [pending](erasure::pending_retention).
+    #[must_use]
+    pub fn kept_days(&self) -> u32 {
+        self.settings.as_ref().map_or(0, |it| it.days)
+    }
+
     fn forget_unused_bucket(&mut self) {
         let is_used = self.settings().is_some_and(|it| it.has_bucket)
             || !self.deletions.is_empty()
@@ -197,13 +211,32 @@ impl Module for Upload {
     }
 
     fn on(cx: &mut Effects<'_>, event: Event<'_>) {
-        if matches!(event, Event::Tick) {
-            slots::expire(cx);
-            usage::expire(cx);
+        match event {
+            Event::Tick => {
+                slots::expire(cx);
+                usage::expire(cx);
+            }
+            Event::Erasure(target @ &Target::Retention(Content::Files, days), step) => match step {
+                Step::Suspend if days >= uploads(cx).kept_days() => erasure::forget(cx, target),
+                Step::Suspend | Step::Resume => {}
+                Step::Erase => {
+                    cx.change_state(THIS, |it| {
+                        it.settings.iter_mut().for_each(|it| it.days = days)
+                    });
+                    usage::expire(cx);
+                }
+            },
+            _ => {}
         }
     }
 
-    fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
+    fn command(cx: &mut Effects<'_>, mut command: Command) -> Result<(), ConfigureError> {
+        let kept = uploads(cx).kept_days();
+        if let Command::Set(settings, _) = &mut command
+            && !erasure::set_retention(cx, Content::Files, kept, settings.days)
+        {
+            settings.days = kept;
+        }
         match command {
             Command::Set(..) if !store::is_on(cx) => return Err(ConfigureError::Unknown),
             Command::Set(settings, keys) => cx.change_state(THIS, |it| {

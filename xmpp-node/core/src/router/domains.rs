@@ -5,8 +5,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{ConfigureError, Context, Router};
+use super::{ConfigureError, Context, Effects, Router};
 use crate::jid::{BareJid, Jid};
+use crate::module::Event;
 
 /// The most domains.
 pub const MAX_DOMAINS: usize = 256;
@@ -88,17 +89,12 @@ impl Router {
             None => self.check_removal(name)?,
         }
         if ends_anonymous || settings.is_none() && name != self.domain {
-            let anonymous = self.users.at(name).filter(|(_, user)| user.is_temporary());
-            for session in anonymous
-                .flat_map(|(_, user)| user.sessions.values().copied())
-                .collect::<Vec<_>>()
-            {
-                self.end_client(session, context);
-            }
+            self.effects(context).end_anonymous(name);
         }
         if settings.is_none() {
             self.domains.remove(name);
         }
+        self.emit(Event::DomainChanged(name), context);
         Ok(())
     }
 
@@ -125,5 +121,21 @@ impl Router {
         } else {
             Ok(())
         }
+    }
+}
+
+impl Effects<'_> {
+    /// Ends the sessions of the anonymous users at a domain.
+    pub(crate) fn end_anonymous(&mut self, domain: &str) {
+        let anonymous = self.users.at(domain).filter(|(_, it)| it.is_temporary());
+        let sessions = anonymous.flat_map(|(_, user)| user.sessions.values().copied());
+        for session in sessions.collect::<Vec<_>>() {
+            self.end_client(session);
+        }
+    }
+
+    /// Removes a domain that has no users but anonymous ones.
+    pub(crate) fn remove_domain(&mut self, name: &str) -> Result<(), ConfigureError> {
+        self.router.put_domain(name, None, true, self.context)
     }
 }

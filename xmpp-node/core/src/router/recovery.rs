@@ -11,7 +11,7 @@
 
 use super::{Context, Level, NodeRun, Queue, Router, SessionId};
 use crate::module::Module as _;
-use crate::modules::store;
+use crate::modules::{erasure, store};
 
 /// Stands for the last run of a node that was left behind. No node counts so many starts.
 const LEFT_BEHIND: u64 = u64::MAX;
@@ -30,7 +30,9 @@ impl Router {
         stamp: u64,
     ) {
         self.end_streams(led, index, stamp);
-        store::leap(&mut self.effects(&mut Context::new(index, stamp, Vec::new())));
+        let mut context = Context::new(index, stamp, Vec::new());
+        store::leap(&mut self.effects(&mut context));
+        erasure::restart(&mut self.effects(&mut context));
         let known = std::mem::take(&mut self.nodes).into_keys();
         for node in known.chain(members).filter(|node| *node != keeper) {
             self.remember_removed(NodeRun {
@@ -57,6 +59,7 @@ impl Router {
     pub fn restore(&mut self, cluster: &str, index: u64, stamp: u64) {
         let former = std::mem::replace(&mut self.cluster, cluster.to_owned());
         self.end_streams(false, index, stamp);
+        erasure::restart(&mut self.effects(&mut Context::new(index, stamp, Vec::new())));
         self.former.push((former, index));
         self.forget_unused_ids();
         if !self.former.is_empty() {

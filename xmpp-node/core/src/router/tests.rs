@@ -143,6 +143,8 @@ pub(super) struct Harness {
     twins: Option<second_domain::Twins>,
     /// The time stamp of all further entries, which otherwise are a second apart.
     stopped: Option<u64>,
+    /// Whether temporary rooms may be empty, as they are after their service was out of service.
+    has_empty_rooms: bool,
 }
 
 impl Harness {
@@ -160,6 +162,7 @@ impl Harness {
             requests: BTreeMap::new(),
             twins: Some(second_domain::Twins::new()),
             stopped: None,
+            has_empty_rooms: false,
         };
         harness.propose(
             1,
@@ -249,7 +252,16 @@ impl Harness {
         self.router
             .apply(self.index, batch, &mut self.events)
             .expect("readable");
-        check(&self.router);
+        match self.has_empty_rooms {
+            true => check_consistency(&self.router),
+            false => check(&self.router),
+        }
+    }
+
+    /// Goes on with a state that was restored or recovered at this index.
+    fn continue_with(&mut self, router: Router, index: u64) {
+        (self.router, self.index, self.twins) = (router, index, None);
+        self.restart(1);
     }
 
     /// Binds a name with the secret of generation 1, and returns the stream.
@@ -386,7 +398,6 @@ fn check_rooms(router: &Router) {
         let Room {
             occupants,
             affiliations,
-            settings,
             ..
         } = room;
         let again = occupants
@@ -397,13 +408,6 @@ fn check_rooms(router: &Router) {
             .iter()
             .map(|(address, one)| (address.clone(), *one));
         assert_eq!(*affiliations, again.collect(), "{name}");
-        assert!(
-            settings.persistent
-                || room.traits.pinned
-                || !occupants.is_empty()
-                || router.level < Level::GUARDS,
-            "{name} is empty"
-        );
         for occupant in occupants.values().flat_map(Occupant::recipients) {
             let session = match occupant.session {
                 Some(session) => router.session(session),
@@ -421,6 +425,14 @@ fn check_rooms(router: &Router) {
 /// Checks the invariants of the state (see the documentation of [`super`]), and everything that is
 /// derived from other parts of the state.
 pub(super) fn check(router: &Router) {
+    check_consistency(router);
+    for (name, room) in router.rooms().filter(|_| router.level >= Level::GUARDS) {
+        let stays = room.settings.persistent || room.traits.pinned;
+        assert!(stays || !room.occupants.is_empty(), "{name} is empty");
+    }
+}
+
+fn check_consistency(router: &Router) {
     assert_eq!(router.unaccounted(), 0, "every stanza has one outcome");
     let ledger = router.ledger();
     assert!(ledger.replies_dropped <= ledger.replies, "{ledger:?}");

@@ -368,6 +368,13 @@ impl Effects<'_> {
             .put_user(user.as_str(), expected, sealed, most, self.context)
     }
 
+    /// Removes a user with all that it has, if it exists.
+    pub(crate) fn remove_user(&mut self, user: &Jid) {
+        if let Some(user) = user.entity() {
+            self.router.remove_user(user, self.context);
+        }
+    }
+
     /// Ends all sessions of a user, and voids the proofs of clients that have no session yet.
     pub(crate) fn revoke(&mut self, user: BareJid<'_>) {
         self.router.users.change(user, |user| {

@@ -1,6 +1,6 @@
 //! Requests about the services for chat. Any member fulfils them, by one command for each service; one that was interrupted can be repeated.
 
-use xmpp_core::modules::{archive, password, pep, push, store};
+use xmpp_core::modules::{archive, erasure, password, pep, push, store};
 use xmpp_node_api::admin::{AdminError, Chat, ErrorCode};
 
 use crate::node::Node;
@@ -11,7 +11,8 @@ impl Node {
         let router = self.streams.applied.router();
         Chat {
             archive: archive::settings(&router).is_on,
-            archive_days: archive::settings(&router).days,
+            archive_days: erasure::pending_retention(&router, store::Content::Messages)
+                .or_else(|| archive::settings(&router).days),
             archive_daily_bytes: archive::settings(&router).daily_bytes,
             pep: pep::is_on(&router),
             upload: self.upload(&router),

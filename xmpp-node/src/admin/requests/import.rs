@@ -96,6 +96,9 @@ impl Node {
             .collect();
         let router = self.streams.applied.router();
         let services = domains.into_iter().filter_map(|domain| {
+            if xmpp_core::modules::erasure::is_suspended(&router, &domain) {
+                return None;
+            }
             let rooms = router
                 .room_service_at(&domain)
                 .map(|it| Service::Rooms(it.policy.defaults.clone()));

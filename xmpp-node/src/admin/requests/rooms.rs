@@ -4,7 +4,7 @@ pub(super) mod changes;
 mod services;
 
 use xmpp_core::jid::{BareJid, Jid};
-use xmpp_core::modules::muc;
+use xmpp_core::modules::{erasure, muc};
 use xmpp_core::router::{self, Command, ConfigureError, Level};
 use xmpp_node_api::admin::{
     AdminError, Affiliation, ErrorCode, Occupant, Only, Room, RoomDetails, RoomPage, Rooms, Search,
@@ -29,6 +29,7 @@ impl Node {
     ) -> Result<(), AdminError> {
         let domain = domain.unwrap_or_else(|| format!("conference.{}", self.settings.domain));
         self.require_default_service_unused()?;
+        self.require_unused("domain", &domain)?;
         let all = |field, addresses: &[String]| -> Result<Vec<Jid>, AdminError> {
             addresses.iter().map(|it| normalised(field, it)).collect()
         };
@@ -103,22 +104,29 @@ impl Node {
                 Some(default) if default.domain == jid.domain() => jid.local(),
                 _ => jid.as_str(),
             };
-            (has_state && filter.fits(jid, [&room.settings.name]))
+            let is_served = !erasure::is_suspended(router, jid.domain());
+            (is_served && has_state && filter.fits(jid, [&room.settings.name]))
                 .then(|| shown(router, name, room))
         };
         let (rooms, next) = self.page(filter, rooms_after, take).await;
         let router = self.streams.applied.router();
         let service = router.room_service();
+        let served = router
+            .room_services()
+            .filter(|it| !erasure::is_suspended(&router, &it.domain));
+        let all = router
+            .rooms_after("")
+            .filter(|(jid, _)| !erasure::is_suspended(&router, jid.domain()));
         RoomPage {
             rooms: Rooms {
                 domain: service.map(|it| it.domain.clone()),
                 creators: service.map(|it| it.creators.clone()).unwrap_or_default(),
                 owners: service.map(|it| it.owners.clone()).unwrap_or_default(),
-                services: router.room_services().map(services::shown).collect(),
+                services: served.map(services::shown).collect(),
                 rooms,
             },
             next,
-            total: router.rooms().count() as u64,
+            total: all.count() as u64,
         }
     }
 
@@ -202,6 +210,8 @@ impl Node {
         }) {
             None => Ok(local.into_owned()),
             Some(domain) if router.room_service_at(&domain).is_some() => {
+                drop(router);
+                self.require_in_service("name", &domain)?;
                 Ok(format!("{local}@{domain}"))
             }
             Some(domain) => {

@@ -3,6 +3,8 @@
 use std::time::Duration;
 
 use tokio::time::timeout;
+use xmpp_core::modules::erasure;
+use xmpp_core::modules::store::Content;
 use xmpp_core::modules::upload::{Command, Keys, Settings, uploads};
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Secret, Upload, UploadBucket};
@@ -26,7 +28,12 @@ impl Node {
     }
 
     fn upload_with_secret(&self, router: &Router) -> Option<Upload> {
-        unseal(&self.streams, &uploads(router).settings()?.sealed)
+        let settings = uploads(router).settings()?;
+        Some(Upload {
+            // An erasure changes the retention without the sealed settings.
+            days: erasure::pending_retention(router, Content::Files).unwrap_or(settings.days),
+            ..unseal(&self.streams, &settings.sealed)?
+        })
     }
 
     /// The command that makes these the settings, unless they are that already. A new bucket is tried first. An empty key stands for the one in force.

@@ -36,6 +36,7 @@ impl Node {
         let domain = name
             .split_once('@')
             .map_or(&*self.settings.domain, |(_, domain)| domain);
+        self.require_in_service("name", domain)?;
         // A new password also ends the tie of a user to the directory.
         let ends_tie = replace
             && accounts::account(&self.streams.applied.router(), &address(&name, domain))
@@ -50,7 +51,18 @@ impl Node {
             router.user(&name).map_or(0, router::User::generation)
         };
         if expected != 0 && !replace {
-            return Err(exists(&name));
+            let due = self
+                .show_user(&name)
+                .await
+                .ok()
+                .and_then(|it| it.erasure_due);
+            return Err(match due {
+                Some(due) => exists(&name).with_fix(format!(
+                    "it will be erased at {}; `xmpp erasure now user/{name}` frees the name, `xmpp erasure cancel user/{name}` restores the user",
+                    due.shown()
+                )),
+                None => exists(&name),
+            });
         }
         let salts = [
             sealing::random().map_err(internal)?,

@@ -5,6 +5,7 @@ use jiff::Timestamp;
 use super::{MAM, id_of, query};
 use crate::error::StanzaCondition;
 use crate::module::Outcome;
+use crate::modules::erasure;
 use crate::modules::store::{self, Answer, Collection, Lookup, Page, Query, Row, RowId};
 use crate::ns;
 use crate::router::{Effects, SessionId};
@@ -33,7 +34,9 @@ pub(super) fn begin(
         }),
         _ => Err(StanzaCondition::FeatureNotImplemented),
     };
-    query.map_or_else(Outcome::Error, |query| {
+    query.map_or_else(Outcome::Error, |mut query| {
+        let first = erasure::hidden_before(cx, cx.now()).max(*query.times.start());
+        query.times = first..=*query.times.end();
         store::look_up(cx, sender, request, query)
     })
 }

@@ -10,6 +10,7 @@ use super::{
     RoomSettings, ServicePolicy, THIS, Traits, find_room,
 };
 use crate::jid::Jid;
+use crate::modules::erasure::{self, Target};
 use crate::router::{ConfigureError, Effects, Level, ModuleCommand};
 use crate::xml::element;
 
@@ -54,6 +55,9 @@ pub(crate) fn serve(
     if cx.level() < Level::ROOMS {
         return Err(ConfigureError::LevelTooLow);
     }
+    if let Some(new) = service.as_ref().filter(|_| cx.level() >= Level::V0_4) {
+        make_default(cx, &new.domain);
+    }
     let domain = service.as_ref().map(|service| service.domain.as_str());
     let old = cx.state(THIS).service.as_ref();
     if let Some(domain) = domain.filter(|it| cx.state(THIS).domain() != Some(it))
@@ -71,6 +75,20 @@ pub(crate) fn serve(
     }
     cx.change_state(THIS, |rooms| rooms.service = service);
     Ok(())
+}
+
+/// Makes another service the default one, with its rooms, if there is no default or that service is out of service.
+fn make_default(cx: &mut Effects<'_>, domain: &str) {
+    let rooms = cx.state(THIS);
+    let is_free = rooms.service.is_none() || erasure::is_suspended(cx, domain);
+    if !is_free || !rooms.further.contains_key(domain) {
+        return;
+    }
+    if let Some(old) = rooms.service.clone() {
+        end_rooms(cx, &old, None);
+    }
+    erasure::cancel(cx, &Target::RoomService(domain.to_owned()));
+    cx.change_state(THIS, |rooms| rooms.make_default(domain));
 }
 
 pub(super) fn put_service(
@@ -107,6 +125,7 @@ pub(super) fn put_service(
         None if rooms.further.len() >= MAX_SERVICES => return Err(ConfigureError::Full),
         None => {}
     }
+    erasure::cancel(cx, &Target::RoomService(new.domain.clone()));
     cx.change_state(THIS, |rooms| match rooms.domain() == Some(&new.domain) {
         true => rooms.service = Some(new),
         false => drop(rooms.further.insert(new.domain.clone(), new)),
@@ -121,6 +140,7 @@ pub(super) fn remove_service(cx: &mut Effects<'_>, domain: &str) -> Result<(), C
     let old = cx.state(THIS).further.get(domain).cloned();
     end_rooms(cx, &old.ok_or(ConfigureError::Unknown)?, None);
     cx.change_state(THIS, |rooms| rooms.further.remove(domain));
+    erasure::forget(cx, &Target::RoomService(domain.to_owned()));
     Ok(())
 }
 

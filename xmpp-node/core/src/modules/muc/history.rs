@@ -5,8 +5,9 @@ use std::collections::VecDeque;
 use jiff::Timestamp;
 
 use crate::jid::BareJid;
+use crate::modules::erasure;
 use crate::ns;
-use crate::router::checksum_numbers;
+use crate::router::{Effects, checksum_numbers};
 use crate::stanza::RoutedStanza;
 use crate::tag::Child;
 use crate::xml::element;
@@ -121,8 +122,9 @@ pub(super) struct Wanted {
 
 impl Wanted {
     /// Reads `<x xmlns='http://jabber.org/protocol/muc'/>`. Without a request, or where one cannot be read, the newcomer
-    /// gets all that there is. `now` is in milliseconds since 1970.
-    pub(super) fn read(x: &Child<'_>, now: u64) -> Self {
+    /// gets all that is in service.
+    pub(super) fn read(x: &Child<'_>, cx: &Effects<'_>) -> Self {
+        let now = cx.now();
         let asked = x.child("history");
         let attribute = |name: &str| asked.as_ref()?.value(name);
         let number = |name: &str| attribute(name)?.parse::<usize>().ok();
@@ -133,7 +135,7 @@ impl Wanted {
         Self {
             messages: number("maxstanzas").unwrap_or(usize::MAX),
             characters: number("maxchars").unwrap_or(usize::MAX),
-            since: seconds.max(since),
+            since: seconds.max(since).max(erasure::hidden_before(cx, now)),
         }
     }
 }

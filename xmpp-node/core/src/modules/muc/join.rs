@@ -72,7 +72,7 @@ pub(super) fn join(
         )?;
         put_client(cx, request, wanted);
         let codes = join_codes(cx, request, wanted, false);
-        let history = Wanted::read(&x, cx.now());
+        let history = Wanted::read(&x, cx);
         introduce(cx, request.room, wanted, &codes, &history);
         return Ok(());
     }
@@ -125,7 +125,7 @@ pub(super) fn join(
     };
     put_occupant(cx, request.room, &nick, occupant);
     let codes = join_codes(cx, request, &nick, created);
-    let wanted = Wanted::read(&x, cx.now());
+    let wanted = Wanted::read(&x, cx);
     introduce(cx, request.room, &nick, &codes, &wanted);
     Ok(())
 }

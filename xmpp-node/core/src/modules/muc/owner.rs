@@ -144,6 +144,18 @@ pub(super) fn end_rooms(
     service: &RoomService,
     successor: Option<&RoomService>,
 ) {
+    let rooms = rooms_of(cx, service, successor);
+    for name in rooms.iter().filter_map(Jid::entity) {
+        end_room(cx, name, None, &[332]);
+    }
+}
+
+/// The rooms of a service that its `successor` does not have.
+pub(super) fn rooms_of(
+    cx: &Effects<'_>,
+    service: &RoomService,
+    successor: Option<&RoomService>,
+) -> Vec<Jid> {
     let has = |service: &RoomService, room: BareJid<'_>| {
         service.domain == room.domain() || service.tenant(room.domain()).is_some()
     };
@@ -152,13 +164,16 @@ pub(super) fn end_rooms(
         .iter()
         .map(|(jid, _)| jid)
         .filter(|jid| has(service, *jid) && !successor.is_some_and(|it| has(it, *jid)));
-    let rooms: Vec<Jid> = rooms.map(BareJid::to_jid).collect();
-    for name in rooms.iter().filter_map(Jid::entity) {
-        end_room(cx, name, None, &[332]);
-    }
+    rooms.map(BareJid::to_jid).collect()
 }
 
-fn end_room(cx: &mut Effects<'_>, name: BareJid<'_>, destroy: Option<&Xml>, codes: &[u16]) {
+/// Sends all occupants out of a room. Each is told only of itself.
+pub(super) fn empty_room(
+    cx: &mut Effects<'_>,
+    name: BareJid<'_>,
+    destroy: Option<&Xml>,
+    codes: &[u16],
+) {
     let Some(room) = find_room(cx, name) else {
         return;
     };
@@ -180,6 +195,18 @@ fn end_room(cx: &mut Effects<'_>, name: BareJid<'_>, destroy: Option<&Xml>, code
         };
         send_final_to_all(cx, &occupant, &notice.seen(false, true));
     }
+}
+
+pub(super) fn end_room(
+    cx: &mut Effects<'_>,
+    name: BareJid<'_>,
+    destroy: Option<&Xml>,
+    codes: &[u16],
+) {
+    if find_room(cx, name).is_none() {
+        return;
+    }
+    empty_room(cx, name, destroy, codes);
     let children = cx.state(THIS).children(name);
     cx.change_state(THIS, |rooms| rooms.remove(name));
     emit(cx, name, RoomEvent::Ended);

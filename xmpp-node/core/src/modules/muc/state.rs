@@ -142,6 +142,11 @@ impl Rooms {
                 self.children.remove(parent);
             }
         }
+        self.forget_departures(jid);
+    }
+
+    /// Forgets the departures of which a room was not told yet.
+    pub(super) fn forget_departures(&mut self, jid: BareJid<'_>) {
         let prefix = super::deferred_leaves::key(self, jid, "");
         let keys = self
             .departed
@@ -152,6 +157,22 @@ impl Rooms {
             .collect::<Vec<_>>()
         {
             self.departed.remove(&key);
+        }
+    }
+
+    /// Makes a further service the default one. The keys of its departures follow the new names of its rooms.
+    pub(super) fn make_default(&mut self, domain: &str) {
+        self.service = self.further.remove(domain);
+        let renamed = |key: &String| {
+            let (room, nick) = key.split_once('/')?;
+            let room = BareJid::of(room).filter(|it| it.domain() == domain)?;
+            Some((key.clone(), super::deferred_leaves::key(self, room, nick)))
+        };
+        let keys: Vec<_> = self.departed.keys().filter_map(renamed).collect();
+        for (old, new) in keys {
+            if let Some(leave) = self.departed.remove(&old) {
+                self.departed.insert(&new, leave);
+            }
         }
     }
 

@@ -1,6 +1,7 @@
 //! The harness for the tests of archives.
 
 mod bounds;
+mod erasure;
 mod imports;
 mod moves;
 mod rooms;

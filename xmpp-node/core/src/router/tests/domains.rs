@@ -251,3 +251,58 @@ fn a_sender_cannot_forge_the_stanza_id_of_another_domain() {
             .ends_with(&format!("><body/>{}</message>", id("far.test")))
     );
 }
+
+#[test]
+fn a_domain_goes_out_of_service_after_its_users_and_is_erased_with_them() {
+    use crate::modules::erasure::{self, Command as Erasure, Target};
+
+    let mut clients = Clients::new(&["other.test"]);
+    clients.connect("bob@other.test", false);
+    clients.connect("guest@other.test", true);
+    let domain = || Target::Domain("other.test".to_owned());
+    let bob = || Target::User(Jid::parse("bob@other.test").expect("a JID"));
+    let first = Target::Domain(DOMAIN.to_owned());
+    for (command, result, is_suspended) in [
+        (
+            Erasure::Schedule(first, 0),
+            Err(ConfigureError::Unknown),
+            false,
+        ),
+        (
+            Erasure::Schedule(domain(), 0),
+            Err(ConfigureError::InUse),
+            false,
+        ),
+        (Erasure::Schedule(bob(), 100_000), Ok(()), false),
+        (Erasure::Schedule(domain(), 0), Ok(()), true),
+        (Erasure::Erase(domain()), Err(ConfigureError::InUse), true),
+        (Erasure::Cancel(bob()), Ok(()), false),
+        (Erasure::Schedule(bob(), 100_000), Ok(()), false),
+        (Erasure::Schedule(domain(), 0), Ok(()), true),
+    ] {
+        assert_eq!(
+            clients.configure(&command.clone().into()),
+            result,
+            "{command:?}"
+        );
+        let router = &clients.harness.router;
+        assert_eq!(
+            erasure::is_suspended(router, "other.test"),
+            is_suspended,
+            "{command:?}"
+        );
+    }
+    assert_eq!(clients.harness.router.temporary_users(), 0);
+    for (seconds, exists) in [(0, true), (100, false)] {
+        clients.harness.index += seconds;
+        clients.harness.propose(1, &Command::Tick);
+        assert_eq!(clients.harness.router.is_local("other.test"), exists);
+    }
+    assert_eq!(
+        (
+            clients.harness.router.user_count(),
+            clients.harness.router.deadline()
+        ),
+        (0, None)
+    );
+}

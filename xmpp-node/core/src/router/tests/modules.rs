@@ -4,7 +4,7 @@ use super::rooms::{Place, full, session};
 use super::*;
 use crate::module::Module;
 use crate::modules::contact_addresses::{self, Addresses};
-use crate::modules::{archive, password, push, transfer};
+use crate::modules::{archive, erasure, password, push, transfer};
 use crate::stanza::{Kind, RoutedStanza};
 
 const ANN: &str = "ann@example.test";
@@ -63,6 +63,9 @@ fn used() -> Place {
     place.enter("ann");
     upload::use_upload(&mut place);
     use_moving_in(&mut place);
+    let dan = erasure::Target::User(accounts::jid("dan"));
+    let schedule = erasure::Command::Schedule(dan, 1 << 40);
+    place.harness.propose(1, &schedule.into());
     place.forget();
     place
 }

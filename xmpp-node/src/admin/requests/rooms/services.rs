@@ -1,5 +1,6 @@
 //! Requests about room services.
 
+use xmpp_core::modules::erasure;
 use xmpp_core::modules::muc::{self, MAX_SERVICES, ServicePolicy};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode, RoomService};
@@ -41,7 +42,11 @@ impl Node {
             (&it.domain, &it.creators, &it.owners, &it.policy)
                 == (&service.domain, &service.creators, &service.owners, &policy)
         };
-        if self.streams.applied.router().room_services().any(is_same) {
+        let is_in_force = {
+            let router = self.streams.applied.router();
+            router.room_services().any(is_same) && !erasure::is_suspended(&router, &wanted.domain)
+        };
+        if is_in_force {
             return Ok(());
         }
         let done = self

@@ -1,7 +1,7 @@
 //! Requests that list, search and show users.
 
 use xmpp_core::jid::BareJid;
-use xmpp_core::modules::{accounts, shared_roster};
+use xmpp_core::modules::{accounts, erasure, shared_roster};
 use xmpp_core::router::{self, Router};
 use xmpp_core::scram::Hash;
 use xmpp_node_api::admin::{
@@ -131,8 +131,13 @@ fn details(
         groups: membership.groups,
         disabled: account.disabled.map(|by| match by {
             accounts::DisabledBy::Directory => DisabledBy::Directory,
-            accounts::DisabledBy::Administrator => DisabledBy::Administrator,
+            accounts::DisabledBy::Administrator | accounts::DisabledBy::Erasure => {
+                DisabledBy::Administrator
+            }
         }),
+        erasure_due: erasure::schedule(router)
+            .get(&erasure::Target::User(jid.to_jid()))
+            .map(|it| Timestamp::from_unix_ms(it.due)),
         directory: account.subject.is_some(),
         keys: keys.map(|(_, name)| name.to_owned()).collect(),
         devices: devices.collect(),

@@ -221,3 +221,34 @@ fn objects_are_deleted_with_their_user_and_their_day_and_then_the_bucket_is_forg
     assert_eq!(deleted(&mut files), [true; 3]);
     assert_eq!(files.state().bucket(), None);
 }
+
+#[test]
+fn files_beyond_a_pending_retention_are_hidden_and_kept_until_the_deadline() {
+    use crate::modules::erasure::{self, Target};
+    use crate::modules::store::Content;
+
+    let kept = |days| Settings { days, ..settings() };
+    for (days, is_reverted) in [(100, true), (2, false)] {
+        let mut files = Files::new(kept(100));
+        let file = files.upload("ann", 1);
+        files.wait(5 * DAY);
+        let target = Target::Retention(Content::Files, 2);
+        let schedule = erasure::Command::Schedule(target, 7 * DAY * 1000);
+        files.place.harness.propose(1, &schedule.into());
+        files
+            .run(upload::Command::Set(kept(days), Keys(5)))
+            .expect("has a store");
+        files.wait(6 * DAY);
+        let harness = &files.place.harness;
+        assert_eq!(
+            upload::is_hidden(&harness.router, file, harness.index * 1000),
+            !is_reverted
+        );
+        assert!(files.head(file).is_some());
+        files.wait(DAY);
+        assert_eq!(
+            (files.head(file).is_some(), files.state().kept_days()),
+            (is_reverted, days)
+        );
+    }
+}

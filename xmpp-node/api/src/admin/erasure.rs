@@ -1,0 +1,139 @@
+//! Erasures with a grace period: the target goes out of service at once, and its data is kept until a deadline.
+
+use std::fmt;
+use std::str::FromStr;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::time::Timestamp;
+
+/// The longest grace period, ten years, in seconds.
+pub const MAX_GRACE_SECONDS: u64 = 3650 * 86_400;
+/// The maximum number of targets in one request.
+pub const MAX_ERASURE_TARGETS: usize = 1000;
+
+/// What an erasure removes. As text it is `user/ann`, `room-service/DOMAIN`, `domain/DOMAIN`, `archive/DAYS` or `files/DAYS`.
+#[derive(
+    Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema,
+)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+pub enum ErasureTarget {
+    /// A user with its contacts, archive, keys, files and room memberships.
+    User {
+        /// Name of the user: the whole address, or in the first domain the part before `@`.
+        name: String,
+    },
+    /// A room service with its rooms and their archives.
+    RoomService {
+        /// The domain of the rooms.
+        domain: String,
+    },
+    /// A domain other than the first. Its users must be scheduled for erasure before it.
+    Domain {
+        /// The domain.
+        name: String,
+    },
+    /// Archived messages beyond a shorter retention.
+    Archive {
+        /// The new retention, 1 to 36500 days.
+        days: u32,
+    },
+    /// Uploaded files beyond a shorter retention.
+    Files {
+        /// The new retention, 1 to 36500 days.
+        days: u32,
+    },
+}
+
+impl ErasureTarget {
+    /// What is erased, for a sentence: `the user ann`.
+    #[must_use]
+    pub fn described(&self) -> String {
+        match self {
+            Self::User { name } => format!("the user {name}"),
+            Self::RoomService { domain } => format!("the rooms at {domain}"),
+            Self::Domain { name } => format!("the domain {name}"),
+            Self::Archive { days: 1 } => "archived messages older than 1 day".to_owned(),
+            Self::Archive { days } => format!("archived messages older than {days} days"),
+            Self::Files { days: 1 } => "files older than 1 day".to_owned(),
+            Self::Files { days } => format!("files older than {days} days"),
+        }
+    }
+}
+
+impl fmt::Display for ErasureTarget {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::User { name } => write!(f, "user/{name}"),
+            Self::RoomService { domain } => write!(f, "room-service/{domain}"),
+            Self::Domain { name } => write!(f, "domain/{name}"),
+            Self::Archive { days } => write!(f, "archive/{days}"),
+            Self::Files { days } => write!(f, "files/{days}"),
+        }
+    }
+}
+
+impl FromStr for ErasureTarget {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        const FORMS: &str =
+            "must be user/NAME, room-service/DOMAIN, domain/DOMAIN, archive/DAYS or files/DAYS";
+        let parts = text.split_once('/').filter(|(_, name)| !name.is_empty());
+        let (kind, name) = parts.ok_or(FORMS)?;
+        let days = name.parse().map_err(|_| FORMS);
+        let name = name.to_owned();
+        match kind {
+            "user" => Ok(Self::User { name }),
+            "room-service" => Ok(Self::RoomService { domain: name }),
+            "domain" => Ok(Self::Domain { name }),
+            "archive" => Ok(Self::Archive { days: days? }),
+            "files" => Ok(Self::Files { days: days? }),
+            _ => Err(FORMS),
+        }
+    }
+}
+
+/// An erasure that waits for the end of its grace period.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct PendingErasure {
+    /// What will be erased.
+    pub target: ErasureTarget,
+    /// When it went out of service.
+    pub since: Timestamp,
+    /// When its data will be erased.
+    pub due: Timestamp,
+}
+
+/// The pending erasures of a cluster.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct ErasureStatus {
+    /// Their number.
+    pub count: u64,
+    /// The first 20, by their deadlines.
+    pub next: Vec<PendingErasure>,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_target_is_read_as_it_is_written() {
+        for text in [
+            "user/ann",
+            "user/ann@other.example.test",
+            "room-service/conference.example.test",
+            "domain/other.example.test",
+            "archive/3",
+            "files/30",
+        ] {
+            let target: ErasureTarget = text.parse().expect("a target");
+            assert_eq!(target.to_string(), text);
+        }
+        for text in ["", "ann", "user/", "room/a", "archive/x", "files/-1"] {
+            assert!(text.parse::<ErasureTarget>().is_err(), "{text}");
+        }
+    }
+}

@@ -1,0 +1,293 @@
+//! Erasure with a grace period. A target goes out of service at once and keeps all its data. Until the deadline, cancelling puts it back.
+//!
+//! This module holds the schedule, and names no other one. It announces each [`Step`] as [`Event::Erasure`], and the module that has the
+//! data acts on it. That module also calls [`forget`] when an explicit command removes the target or puts it back into service, so that a
+//! pending erasure never meets a later user or service of the same name.
+//!
+//! | Target | Out of service means |
+//! |---|---|
+//! | user | It is disabled. Messages to it wait. |
+//! | room service | Occupants are sent out, and stanzas are refused. Its domain stays taken. |
+//! | domain | Nodes admit no client there. All its users are pending too. |
+//! | retention | Older messages or files cannot be read. The module keeps its longer retention until the deadline. |
+//!
+//! Bounds: a tick erases [`AT_ONCE`] targets, and [`SERVICES`] room services can be pending.
+
+mod schedule;
+
+use serde::{Deserialize, Serialize};
+
+pub use self::schedule::Schedule;
+use super::store::Content;
+use crate::error::StanzaCondition;
+use crate::jid::{BareJid, Jid};
+use crate::module::{Envelope, Event, Module, Outcome, Stored};
+use crate::router::{ConfigureError, Digest, Effects, Level, ModuleCommand, Router};
+
+/// The maximum number of targets that one tick erases.
+const AT_ONCE: usize = 16;
+/// The maximum number of pending room services.
+const SERVICES: usize = 512;
+const DAY: u64 = 86_400_000;
+/// How long a domain that still has users waits for the next attempt, in milliseconds.
+const RETRY: u64 = 60_000;
+
+#[derive(Clone, Copy)]
+pub(crate) struct Erasure(());
+
+const THIS: Erasure = Erasure(());
+
+/// What is erased. Of targets with one deadline, users come before their domain.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Target {
+    /// The user with this bare JID.
+    User(Jid),
+    /// The room service with this domain.
+    RoomService(String),
+    /// A domain of users, other than the first.
+    Domain(String),
+    /// The rows of this content that are older than so many days.
+    Retention(Content, u32),
+}
+
+/// A grace period, in milliseconds since 1970.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Period {
+    /// When the target went out of service.
+    pub since: u64,
+    /// When it is erased.
+    pub due: u64,
+}
+
+/// What happens to a target.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Step {
+    /// It goes out of service.
+    Suspend,
+    /// It is in service again.
+    Resume,
+    /// Its data is erased.
+    Erase,
+}
+
+/// The commands of this module.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Command {
+    /// Takes a target out of service, and erases it after so many milliseconds. A pending erasure is never brought forward.
+    Schedule(Target, u64),
+    /// Puts a pending target back into service.
+    Cancel(Target),
+    /// Erases a pending target now.
+    Erase(Target),
+}
+
+impl From<Command> for crate::router::Command<'static> {
+    fn from(command: Command) -> Self {
+        ModuleCommand::wrap::<Erasure>(&command)
+    }
+}
+
+/// The pending erasures.
+#[must_use]
+pub fn schedule(router: &Router) -> &Schedule {
+    router.state(THIS)
+}
+
+/// Whether the domain of users or the room service with this name is out of service. A tenant's domain counts as its service's.
+#[must_use]
+pub fn is_suspended(router: &Router, domain: &str) -> bool {
+    let schedule = schedule(router);
+    if schedule.count() == 0 {
+        return false;
+    }
+    match router.room_service_at(domain) {
+        Some(service) => schedule.room_services().any(|it| it == service.domain),
+        None => schedule.get(&Target::Domain(domain.to_owned())).is_some(),
+    }
+}
+
+/// The retention in days that users see while a longer one still keeps the data.
+#[must_use]
+pub fn pending_retention(router: &Router, content: Content) -> Option<u32> {
+    let shortest = schedule(router).retentions(content).next();
+    shortest.map(|(days, _)| days)
+}
+
+/// The time before which messages are out of service at the time `now`; 0 if none are.
+pub(super) fn hidden_before(router: &Router, now: u64) -> u64 {
+    let days = pending_retention(router, Content::Messages);
+    days.map_or(0, |days| now.saturating_sub(u64::from(days) * DAY))
+}
+
+/// Drops the pending erasure of a target, if it has one.
+pub(super) fn forget(cx: &mut Effects<'_>, target: &Target) {
+    cx.change_state(THIS, |it| it.remove(target));
+}
+
+/// An administrator sets a retention of `wanted` days, and the module keeps its data for `kept` days. Returns whether the module takes the
+/// new value now. If not, it lies between the pending retention and `kept`, and the rest of the data waits for its deadline.
+pub(super) fn set_retention(
+    cx: &mut Effects<'_>,
+    content: Content,
+    kept: u32,
+    wanted: u32,
+) -> bool {
+    let waits = pending_retention(cx, content).is_some_and(|it| (it..kept).contains(&wanted));
+    cx.change_state(THIS, |it| {
+        let ended = it.remove_retentions(content, |days| !waits || days < wanted);
+        for period in ended.into_iter().filter(|_| waits) {
+            it.extend(Target::Retention(content, wanted), period);
+        }
+    });
+    !waits
+}
+
+/// Gives all pending targets their whole grace period again. Somebody who restores a backup to get them back needs that time.
+pub(crate) fn restart(cx: &mut Effects<'_>) {
+    cx.change_state(THIS, |it| it.restarts = it.count() > 0);
+}
+
+impl Module for Erasure {
+    const SINCE: Level = Level::V0_4;
+
+    type State = Schedule;
+    type User = ();
+    type Session = ();
+    type Command = Command;
+
+    fn outbound(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
+        (envelope.to_service && is_suspended(cx, envelope.domain))
+            .then_some(Outcome::Error(StanzaCondition::ServiceUnavailable))
+    }
+
+    fn on(cx: &mut Effects<'_>, event: Event<'_>) {
+        match event {
+            Event::Tick => tick(cx),
+            Event::DomainChanged(name) => forget(cx, &Target::Domain(name.to_owned())),
+            _ => {}
+        }
+    }
+
+    fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
+        match command {
+            Command::Schedule(target, grace) => begin(cx, &target, grace),
+            Command::Cancel(target) | Command::Erase(target)
+                if schedule(cx).get(&target).is_none() =>
+            {
+                Err(ConfigureError::Unknown)
+            }
+            Command::Cancel(target) => {
+                cancel(cx, &target);
+                Ok(())
+            }
+            Command::Erase(target) => erase(cx, &target),
+        }
+    }
+
+    fn user_removed(cx: &mut Effects<'_>, user: BareJid<'_>, (): ()) {
+        if schedule(cx).count() > 0 {
+            forget(cx, &Target::User(user.to_jid()));
+        }
+    }
+
+    fn deadline(schedule: &Schedule) -> Option<u64> {
+        let first = schedule.iter().next().map(|(_, period)| period.due);
+        schedule.restarts.then_some(0).or(first)
+    }
+
+    fn digest_configuration(schedule: &Schedule, digest: &mut Digest) {
+        if schedule.checksum() != 0 {
+            digest.add(&schedule.checksum());
+        }
+    }
+}
+
+fn begin(cx: &mut Effects<'_>, target: &Target, grace: u64) -> Result<(), ConfigureError> {
+    let pending = schedule(cx).get(target);
+    let since = pending.map_or_else(|| cx.now(), |it| it.since);
+    let due = since.saturating_add(grace).max(earliest(cx, target)?);
+    cx.change_state(THIS, |it| {
+        it.extend(target.clone(), Period { since, due });
+        if let Target::Retention(content, _) = target {
+            it.order_retentions(*content);
+        }
+    });
+    if pending.is_none() {
+        if let Target::Domain(name) = target {
+            cx.end_anonymous(name);
+        }
+        cx.emit(Event::Erasure(target, Step::Suspend));
+    }
+    Ok(())
+}
+
+/// Checks that a target can be scheduled, and returns its earliest deadline: a domain outlives its users.
+fn earliest(router: &Router, target: &Target) -> Result<u64, ConfigureError> {
+    let exists = match target {
+        Target::User(user) => {
+            let account = user.entity().and_then(|it| router.account(it));
+            user.is_bare() && account.is_some_and(|it| !it.is_temporary())
+        }
+        Target::RoomService(_) if schedule(router).room_services().count() >= SERVICES => {
+            return Err(ConfigureError::Full);
+        }
+        Target::RoomService(domain) => router.room_services().any(|it| it.domain == *domain),
+        Target::Domain(name) if name != router.domain() && router.is_local(name) => {
+            let mut users = router.users_at(name).filter(|(_, it)| !it.is_temporary());
+            return users.try_fold(0, |latest: u64, (local, _)| {
+                let user = Jid::from_normalized(&format!("{local}@{name}")).ok();
+                let period = user.and_then(|it| schedule(router).get(&Target::User(it)));
+                Ok(latest.max(period.ok_or(ConfigureError::InUse)?.due))
+            });
+        }
+        Target::Domain(_) => false,
+        Target::Retention(content, days) => *content != Content::Items && *days > 0,
+    };
+    exists.then_some(0).ok_or(ConfigureError::Unknown)
+}
+
+/// Puts a target back into service, with what it needs for that. It has no effect on a target that is not pending.
+pub(super) fn cancel(cx: &mut Effects<'_>, target: &Target) {
+    let was_pending = cx.change_state(THIS, |it| it.remove(target).is_some());
+    match target {
+        _ if !was_pending => return,
+        Target::User(user) => forget(cx, &Target::Domain(user.domain().to_owned())),
+        Target::Retention(content, days) => {
+            cx.change_state(THIS, |it| it.remove_retentions(*content, |it| it < *days));
+        }
+        Target::RoomService(_) | Target::Domain(_) => {}
+    }
+    cx.emit(Event::Erasure(target, Step::Resume));
+}
+
+fn erase(cx: &mut Effects<'_>, target: &Target) -> Result<(), ConfigureError> {
+    match target {
+        Target::User(user) => cx.remove_user(user),
+        Target::Domain(name) => cx.remove_domain(name)?,
+        Target::Retention(content, days) => {
+            cx.change_state(THIS, |it| it.remove_retentions(*content, |it| it > *days));
+        }
+        Target::RoomService(_) => {}
+    }
+    forget(cx, target);
+    cx.emit(Event::Erasure(target, Step::Erase));
+    Ok(())
+}
+
+fn tick(cx: &mut Effects<'_>) {
+    let now = cx.now();
+    if schedule(cx).restarts {
+        cx.change_state(THIS, |it| it.restart(now));
+    }
+    let due = schedule(cx).iter().take_while(|(_, it)| it.due <= now);
+    let due: Vec<Target> = due.take(AT_ONCE).map(|(it, _)| it.clone()).collect();
+    for target in due {
+        // A shorter retention may just have taken this one along.
+        if let Some(period) = schedule(cx).get(&target)
+            && erase(cx, &target).is_err()
+        {
+            let due = now + RETRY;
+            cx.change_state(THIS, |it| it.extend(target, Period { due, ..period }));
+        }
+    }
+}

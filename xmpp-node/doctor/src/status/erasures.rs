@@ -1,0 +1,43 @@
+//! The finding about data that will be erased when its grace period ends.
+
+use xmpp_node_api::status::NodeStatus;
+
+use crate::code::Code;
+use crate::finding::{Finding, Severity};
+
+pub(super) fn finding(status: &NodeStatus) -> Option<Finding> {
+    let erasures = status.erasures.as_ref()?;
+    let first = erasures.next.first()?;
+    let others = match erasures.count.saturating_sub(1) {
+        0 => String::new(),
+        more => format!(", and {more} more erasures are pending"),
+    };
+    let what = format!(
+        "{} will be erased at {}{others}",
+        first.target.described(),
+        first.due.shown()
+    );
+    let cluster = status.cluster_id.as_deref().unwrap_or("without id");
+    let each = erasures.next.iter().map(|it| {
+        let (since, due) = (it.since.shown(), it.due.shown());
+        format!(
+            "{}: out of service since {since}, erased at {due}",
+            it.target
+        )
+    });
+    let fix = format!(
+        "to keep the data: revert the edit of the manifest, or without the operator: xmpp erasure cancel {0}\n\
+         to erase it now: xmpp erasure now {0}",
+        first.target
+    );
+    let finding = Finding::new(
+        Code::ErasurePending,
+        Severity::Warning,
+        format!("cluster {cluster}"),
+        what,
+    );
+    Some(Finding {
+        since: Some(first.since),
+        ..finding.all_seen(each).mended_by(fix)
+    })
+}

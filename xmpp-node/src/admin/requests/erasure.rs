@@ -1,0 +1,175 @@
+//! Requests about erasures with a grace period. Any member fulfils them, by one command for each target; one that was interrupted can be repeated.
+
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+use xmpp_core::jid::Jid;
+use xmpp_core::modules::erasure::{self, Command, Period, Target};
+use xmpp_core::modules::store::Content;
+use xmpp_core::router::{ConfigureError, Level, Router};
+use xmpp_node_api::admin::{AdminError, ErasureStatus, ErasureTarget, ErrorCode, PendingErasure};
+use xmpp_node_api::time::Timestamp;
+
+use crate::consensus::ConsensusError;
+use crate::domains::address;
+use crate::node::Node;
+
+/// The number of commands that are under way at the same time.
+const AT_ONCE: usize = 16;
+/// The number of erasures that the status names.
+const SHOWN: usize = 20;
+
+impl Node {
+    pub(super) async fn schedule_erasure(
+        &self,
+        targets: &[ErasureTarget],
+        grace_seconds: u64,
+    ) -> Result<(), AdminError> {
+        let targets = self.targets(targets)?;
+        for target in &targets {
+            match target {
+                Target::Domain(name) if *name == self.settings.domain => {
+                    let text = format!("targets: {name} is the first domain, which stays");
+                    return Err(AdminError::new(ErrorCode::Conflict, text));
+                }
+                Target::Domain(name) | Target::RoomService(name) => {
+                    self.require_unused("targets", name)?;
+                }
+                Target::User(_) | Target::Retention(..) => {}
+            }
+        }
+        let grace = grace_seconds.saturating_mul(1000);
+        self.for_each_target(targets.clone(), |it| Command::Schedule(it, grace))
+            .await?;
+        match grace {
+            0 => self.erase_targets(targets).await,
+            _ => Ok(()),
+        }
+    }
+
+    pub(super) async fn cancel_erasure(&self, targets: &[ErasureTarget]) -> Result<(), AdminError> {
+        self.for_each_target(self.targets(targets)?, Command::Cancel)
+            .await
+    }
+
+    pub(super) async fn erase_now(&self, targets: &[ErasureTarget]) -> Result<(), AdminError> {
+        self.erase_targets(self.targets(targets)?).await
+    }
+
+    pub(super) fn list_erasures(&self) -> Vec<PendingErasure> {
+        pending(&self.streams.applied.router()).collect()
+    }
+
+    pub(crate) fn erasure_status(&self) -> Option<ErasureStatus> {
+        let router = self.streams.applied.router();
+        let count = erasure::schedule(&router).count() as u64;
+        (count > 0).then(|| ErasureStatus {
+            count,
+            next: pending(&router).take(SHOWN).collect(),
+        })
+    }
+
+    /// Refuses to add something to a domain that is out of service, with which it would be erased.
+    pub(super) fn require_in_service(&self, field: &str, domain: &str) -> Result<(), AdminError> {
+        if !erasure::is_suspended(&self.streams.applied.router(), domain) {
+            return Ok(());
+        }
+        let text = format!("{field}: {domain} is out of service, and its erasure is pending");
+        Err(AdminError::new(ErrorCode::Conflict, text)
+            .with_fix("`xmpp erasure list` shows it, and `xmpp erasure cancel` puts it back"))
+    }
+
+    async fn erase_targets(&self, mut targets: Vec<Target>) -> Result<(), AdminError> {
+        let users: Vec<Target> = {
+            let router = self.streams.applied.router();
+            let schedule = erasure::schedule(&router);
+            let goes_with_domain = |target: &&Target| {
+                let Target::User(user) = target else {
+                    return false;
+                };
+                let domain = Target::Domain(user.domain().to_owned());
+                schedule.get(&domain).is_some() && targets.contains(&domain)
+            };
+            let all = schedule.iter().map(|(target, _)| target);
+            all.filter(goes_with_domain).cloned().collect()
+        };
+        targets.extend(users);
+        self.for_each_target(targets, Command::Erase).await
+    }
+
+    /// Proposes a command for each target. Domains come last, since they depend on their users.
+    async fn for_each_target(
+        &self,
+        targets: Vec<Target>,
+        command: impl Fn(Target) -> Command + Sync,
+    ) -> Result<(), AdminError> {
+        let (domains, others): (Vec<_>, Vec<_>) = targets
+            .into_iter()
+            .partition(|it| matches!(it, Target::Domain(_)));
+        for group in [others, domains] {
+            let propose = |target: Target| self.propose_erasure(command(target.clone()), target);
+            let all = stream::iter(group).map(Ok);
+            all.try_for_each_concurrent(AT_ONCE, propose).await?;
+        }
+        Ok(())
+    }
+
+    async fn propose_erasure(&self, command: Command, target: Target) -> Result<(), AdminError> {
+        let conflict = |text: &str, fix: &str| {
+            let target = shown(&self.streams.applied.router(), &target);
+            let text = format!("targets: {target}: {text}");
+            Err(AdminError::new(ErrorCode::Conflict, text).with_fix(fix))
+        };
+        match self.configure_at_level(&command.into(), Level::V0_4).await {
+            // It is as the caller wants it, perhaps by an earlier attempt.
+            Ok(()) | Err(ConsensusError::Refused(ConfigureError::Unknown)) => Ok(()),
+            Err(ConsensusError::Refused(ConfigureError::InUse)) => conflict(
+                "the domain has users whose erasure is not pending",
+                "schedule their erasure too, or remove them",
+            ),
+            Err(ConsensusError::Refused(ConfigureError::Full)) => conflict(
+                "the maximum number of room services is pending",
+                "erase some of them with `xmpp erasure now`",
+            ),
+            Err(error) => Err(self.level_failure(error, Level::V0_4)),
+        }
+    }
+
+    fn targets(&self, named: &[ErasureTarget]) -> Result<Vec<Target>, AdminError> {
+        let target = |named: &ErasureTarget| match named {
+            ErasureTarget::User { name } => {
+                let jid = Jid::parse(&address(name, &self.settings.domain)).ok();
+                jid.filter(Jid::is_bare).map(Target::User).ok_or_else(|| {
+                    let text = format!("targets: {named}: this is not the name of a user");
+                    AdminError::new(ErrorCode::Invalid, text)
+                })
+            }
+            ErasureTarget::RoomService { domain } => Ok(Target::RoomService(domain.clone())),
+            ErasureTarget::Domain { name } => Ok(Target::Domain(name.clone())),
+            ErasureTarget::Archive { days } => Ok(Target::Retention(Content::Messages, *days)),
+            ErasureTarget::Files { days } => Ok(Target::Retention(Content::Files, *days)),
+        };
+        named.iter().map(target).collect()
+    }
+}
+
+fn pending(router: &Router) -> impl Iterator<Item = PendingErasure> {
+    let all = erasure::schedule(router).iter();
+    all.map(|(target, Period { since, due })| PendingErasure {
+        target: shown(router, target),
+        since: Timestamp::from_unix_ms(since),
+        due: Timestamp::from_unix_ms(due),
+    })
+}
+
+fn shown(router: &Router, target: &Target) -> ErasureTarget {
+    match target.clone() {
+        Target::User(user) => {
+            let name = user.entity().map_or(user.as_str(), |it| router.name_of(it));
+            let name = name.to_owned();
+            ErasureTarget::User { name }
+        }
+        Target::RoomService(domain) => ErasureTarget::RoomService { domain },
+        Target::Domain(name) => ErasureTarget::Domain { name },
+        Target::Retention(Content::Files, days) => ErasureTarget::Files { days },
+        Target::Retention(_, days) => ErasureTarget::Archive { days },
+    }
+}
