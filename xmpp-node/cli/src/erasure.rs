@@ -5,7 +5,7 @@ use xmpp_node_api::admin::{ErasureTarget, MAX_ERASURE_TARGETS, PendingErasure, R
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::nearest::instead;
 
-use super::{Answer, Failure, Output, odd};
+use super::{Answer, Failure, Output, managed, odd};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum ErasureCommand {
@@ -49,6 +49,7 @@ impl ErasureCommand {
                 Answer::of(output, &targets, || done(&targets, "erased"))
             }
             Self::Cancel { chosen } => {
+                managed::refuse("what is in service")?;
                 let targets = chosen.among(&pending)?;
                 send(client, &targets, |targets| Request::CancelErasure {
                     targets,

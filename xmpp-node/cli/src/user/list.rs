@@ -211,7 +211,11 @@ fn table(rows: impl Iterator<Item = Row>) -> String {
 }
 
 pub(super) fn render(user: &UserDetails) -> String {
+    let erased = user
+        .erasure_due
+        .map(|due| format!("due at {} UTC", due.shown()));
     let state = match user.disabled {
+        Some(_) if erased.is_some() => "disabled, and its erasure is pending",
         Some(DisabledBy::Administrator) => "disabled by an administrator",
         Some(DisabledBy::Directory) => "disabled, since it has left the directory",
         None => presence(user.devices.len()),
@@ -226,6 +230,7 @@ pub(super) fn render(user: &UserDetails) -> String {
         ("Address", user.jid.clone()),
         ("Name", user.display_name.clone()),
         ("State", state.to_owned()),
+        ("Erasure", erased.unwrap_or_default()),
         ("Log-in", log_in),
         ("Groups", user.groups.join(", ")),
         ("Waiting", user.waiting.to_string()),

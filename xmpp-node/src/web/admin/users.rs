@@ -108,7 +108,14 @@ fn state(user: &UserDetails) -> Markup {
 }
 
 fn account(user: &UserDetails) -> Markup {
+    let erased = user.erasure_due.map(|due| {
+        format!(
+            "until it is erased at {} UTC; enabling it cancels that",
+            due.shown()
+        )
+    });
     let by = match user.disabled {
+        Some(_) if erased.is_some() => erased.as_deref().unwrap_or_default(),
         Some(DisabledBy::Administrator) => "by an administrator",
         Some(DisabledBy::Directory) => "because the user has left the directory",
         None => "",
