@@ -17,9 +17,11 @@ from pathlib import Path
 
 import pytest
 
-sys.path.insert(0, str(Path(__file__).parent))
+sys.path[:0] = [str(Path(__file__).parent), str(Path(__file__).parents[1])]
 
+import bounded  # noqa: E402
 from cluster import Cluster, eventually  # noqa: E402
+from deadlines import Deadlines  # noqa: E402
 from harness import Harness  # noqa: E402
 from judges import Table  # noqa: E402
 from reference import Comparison, Prosody  # noqa: E402
@@ -140,6 +142,8 @@ def pytest_configure(config):
     config.addinivalue_line("markers", "slow: the test runs only with `-m slow`")
     config.option.markexpr = config.option.markexpr or ("reference" if config.option.prosody else "not slow")
     config.pluginmanager.register(Comparison() if config.option.prosody else Table(), "table")
+    config.pluginmanager.register(Deadlines())
+    bounded.keep_cancellations()
 
 
 def downs(directory):
@@ -153,6 +157,7 @@ def pytest_pyfunc_call(pyfuncitem):
 
     A node that the machine does not let run for 300 ms (`timing.silence`) is declared down and its streams end, which no
     test can tell from a fault. So a test that fails while that happened, though it harmed no node, has a second try.
+    A test that hangs has none.
     """
     if not inspect.iscoroutinefunction(pyfuncitem.obj):
         return None
@@ -163,24 +168,24 @@ def pytest_pyfunc_call(pyfuncitem):
 
     async def run():
         try:
-            await asyncio.wait_for(pyfuncitem.obj(**arguments), ceiling)
+            await pyfuncitem.obj(**arguments)
         finally:
             for stream in Stream.opened:
                 stream.abort()
             Stream.opened.clear()
 
     if "cluster" not in arguments:
-        asyncio.run(run())
+        bounded.run(run(), ceiling)
         return True
     directory = arguments["cluster"].directory
     before = downs(directory)
     try:
-        asyncio.run(run())
+        bounded.run(run(), ceiling)
     except Exception as failure:
         if pyfuncitem.get_closest_marker("harms") or downs(directory) == before:
             raise
         warnings.warn(f"a node was declared down meanwhile, second try after: {failure!r}", stacklevel=1)
         asyncio.run(arguments["cluster"].whole())
         arguments["cluster"].tidy()
-        asyncio.run(run())
+        bounded.run(run(), ceiling)
     return True

@@ -17,15 +17,21 @@ from pathlib import Path
 
 import pytest
 
-sys.path.insert(0, str(Path(__file__).parent))
+sys.path[:0] = [str(Path(__file__).parent), str(Path(__file__).parents[2])]
 
 from bed import ROOT, Bed, eventually  # noqa: E402
 from chart import Operator  # noqa: E402
 from component import Component  # noqa: E402
+from deadlines import Deadlines  # noqa: E402
 from outside import Zone, sidecar  # noqa: E402
 
 #: These files take longest. They begin first, so that the others fill the gaps.
 LONGEST = ["test_faults", "test_lasting", "test_bridges", "test_users", "test_operator", "test_updates", "test_restarts"]
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    # The setup of a story includes the wait for its turn, which can take as long as all other stories.
+    config.pluginmanager.register(Deadlines(timeout=7200 if os.environ.get("XMPP_K8S_ALL") == "1" else 1800))
 
 
 def pytest_sessionstart(session: pytest.Session) -> None:

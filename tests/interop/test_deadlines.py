@@ -1,0 +1,84 @@
+"""No test can hang: whatever waits forever is ended, and counts as failed."""
+
+import asyncio
+import os
+import subprocess
+import sys
+from contextlib import suppress
+from pathlib import Path
+
+import pytest
+
+import bounded
+
+HANGS = """
+import signal, time
+import pytest
+
+@pytest.fixture
+def hangs_afterwards():
+    yield
+    time.sleep(600)
+
+def test_body_and_clean_up():
+    try:
+        time.sleep(600)
+    finally:
+        time.sleep(600)
+
+def test_catches_the_interruption():
+    try:
+        time.sleep(600)
+    except BaseException:
+        pass
+
+def test_teardown(hangs_afterwards):
+    pass
+
+def test_cannot_be_interrupted():
+    signal.signal(signal.SIGALRM, signal.SIG_IGN)
+    time.sleep(600)
+"""
+CONFTEST = """
+from deadlines import Deadlines
+
+def pytest_configure(config):
+    config.pluginmanager.register(Deadlines(timeout=0.5, interval=0.15))
+"""
+
+
+async def test_a_cancellation_that_comes_together_with_a_result_is_not_lost() -> None:
+    result = asyncio.get_running_loop().create_future()
+    task = asyncio.create_task(asyncio.wait_for(result, 60))
+    await asyncio.sleep(0)
+    result.set_result(None)
+    task.cancel()
+    await asyncio.wait([task])
+    assert task.cancelled()
+
+
+@pytest.mark.parametrize(("awaits", "expected"), [(True, "the test has not ended"), (False, "after their cancellation")])
+def test_a_task_that_ignores_its_cancellation_fails_the_test(awaits: bool, expected: str) -> None:
+    async def stubborn() -> None:
+        while True:
+            with suppress(asyncio.CancelledError):
+                await asyncio.sleep(600)
+
+    async def test() -> None:
+        task = asyncio.create_task(stubborn())
+        await (task if awaits else asyncio.sleep(0))
+
+    with pytest.raises(pytest.fail.Exception, match=f"(?s){expected}.*stubborn"):
+        bounded.run(test(), timeout=0.1 if awaits else 60, grace=0.1)
+
+
+def test_a_test_that_blocks_fails_and_the_next_one_runs(tmp_path: Path) -> None:
+    (tmp_path / "test_hangs.py").write_text(HANGS)
+    (tmp_path / "conftest.py").write_text(CONFTEST)
+    environment = os.environ | {"PYTHONPATH": str(Path(__file__).parents[1]), "PYTEST_ADDOPTS": "", "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
+    command = [sys.executable, "-m", "pytest", "-p", "no:cacheprovider", "-v"]
+    done = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, timeout=100, check=False)
+    assert done.returncode == 1, done
+    for outcome in ["test_body_and_clean_up FAILED", "test_catches_the_interruption FAILED", "test_teardown ERROR"]:
+        assert outcome in done.stdout, done
+    assert "in test_cannot_be_interrupted" in done.stderr, done
