@@ -44,6 +44,7 @@ fn a_digest_keeps_its_value_within_its_version() {
         with_rooms_and_devices(),
         with_departures(),
         crowd(600),
+        with_shared_nick(),
     ];
     let digests = states.map(|state| state.partial_digest(1)[..16].to_owned());
     let expected = [
@@ -51,6 +52,7 @@ fn a_digest_keeps_its_value_within_its_version() {
         "2ae516523a08193d",
         "6f4dcf9e332cf683",
         "fadfda95d9f3f618",
+        "f9622c868e45dc46",
     ];
     assert_eq!(
         (Router::DIGEST_VERSION, digests),

@@ -1,10 +1,14 @@
-//! Random traffic at the released levels must lead to the states that release 0.2.0 reaches, after every entry.
+//! Random traffic at the released levels must lead to the states that those releases reach, after every entry.
 //!
-//! The expected values come from this very file, run as a test of commit bd8e0ee with the type names of that commit.
+//! The expected values come from these very files, run as tests of the releases: commit bd8e0ee for levels 0 to 4, with the type names
+//! of that commit, and commit b94adc5 for level 5.
+
+mod chat;
 
 use ring::digest::{Context, SHA256};
 
 use super::*;
+use crate::modules::store::Model;
 
 const USERS: [&str; 4] = ["ann", "bob", "cat", "dan"];
 const ROOMS: &str = "conference.example.test";
@@ -46,6 +50,7 @@ struct Traffic {
     harness: Harness,
     random: u64,
     sessions: u128,
+    stanzas: Vec<&'static str>,
 }
 
 impl Traffic {
@@ -62,7 +67,8 @@ impl Traffic {
     }
 
     fn stanza(&mut self, from: &str) -> String {
-        let mut text = self.one_of(STANZAS).to_owned();
+        let which = self.below(self.stanzas.len());
+        let mut text = self.stanzas[which].to_owned();
         for (name, choices) in [
             ("$to", "$bare/[r|s]"),
             (
@@ -230,7 +236,7 @@ impl Traffic {
 }
 
 /// A hash over the digests and snapshots of some runs at a level.
-fn run(level: u16) -> String {
+fn run(level: u16, has_chat: bool) -> String {
     let mut all = Context::new(&SHA256);
     for seed in 0..6 {
         // Every other run fills queues and quotas.
@@ -258,9 +264,17 @@ fn run(level: u16) -> String {
             harness,
             random: seed as u64 * 5 + u64::from(level),
             sessions: 0,
+            stanzas: STANZAS.to_vec(),
         };
+        let mut store = Model::default();
+        if has_chat {
+            traffic.start_chat();
+        }
         for _ in 0..800 {
             traffic.step();
+            if has_chat {
+                traffic.chat_step(&mut store);
+            }
             let router = &traffic.harness.router;
             all.update(router.digest().as_bytes());
             all.update(router.configuration_digest().as_bytes());
@@ -268,6 +282,7 @@ fn run(level: u16) -> String {
             assert!(level < 5 || restored(&bytes).expect("whole") == *router);
             all.update(&bytes);
         }
+        assert_eq!(store.cursor > 0, has_chat, "the traffic reaches the store");
     }
     format!("{:?}", all.finish())[7..23].to_owned()
 }
@@ -281,10 +296,17 @@ fn random_traffic_leads_to_the_digests_and_snapshots_of_release_0_2() {
         "30015496807d83bb",
         "f30ea45d0f7acdfc",
     ];
-    assert_eq!([0, 1, 2, 3, 4].map(run), expected);
+    assert_eq!([0, 1, 2, 3, 4].map(|level| run(level, false)), expected);
+}
+
+#[test]
+fn random_traffic_leads_to_the_digests_and_snapshots_of_release_0_3() {
+    let expected = ["efc8e210ee621807", "f67072b656af09d9"];
+    assert_eq!([false, true].map(|has_chat| run(5, has_chat)), expected);
 }
 
 #[test]
 fn at_the_newest_level_it_keeps_all_invariants_and_survives_every_snapshot() {
-    run(Level::NEWEST.0);
+    run(Level::NEWEST.0, false);
+    run(Level::NEWEST.0, true);
 }
