@@ -221,9 +221,42 @@ impl Access {
         name: &str,
         uid: &str,
     ) -> Result<(), ApiError> {
+        self.delete_with((kind, namespace, name), &exactly(uid, None))
+            .await
+    }
+
+    /// Deletes a claim, unless it has changed since it was read: it may have got a volume.
+    ///
+    /// # Errors
+    /// [`ApiError`].
+    pub async fn delete_claim(&self, namespace: &str, claim: &Object) -> Result<(), ApiError> {
+        let version = claim.0["metadata"]["resourceVersion"].as_str();
+        let params = exactly(claim.uid(), version.map(str::to_owned));
+        self.delete_with(("PersistentVolumeClaim", namespace, claim.name()), &params)
+            .await
+    }
+
+    /// Deletes a StatefulSet and leaves its pods running.
+    ///
+    /// # Errors
+    /// [`ApiError`].
+    pub async fn orphan(&self, namespace: &str, set: &Object) -> Result<(), ApiError> {
+        let params = DeleteParams {
+            propagation_policy: Some(PropagationPolicy::Orphan),
+            ..exactly(set.uid(), None)
+        };
+        self.delete_with(("StatefulSet", namespace, set.name()), &params)
+            .await
+    }
+
+    async fn delete_with(
+        &self,
+        (kind, namespace, name): (&str, &str, &str),
+        params: &DeleteParams,
+    ) -> Result<(), ApiError> {
         let api = self.api(kind, namespace, "delete");
         self.metrics.written();
-        api.delete(name, &exactly(uid, None))
+        api.delete(name, params)
             .await
             .map_err(failed("delete", kind, name))?;
         Ok(())

@@ -34,7 +34,7 @@ pub use self::services::zone_lines;
 pub struct Inputs {
     /// Number of pods that the StatefulSet should have now.
     pub replicas: i32,
-    /// The template of claims in the existing StatefulSet, where it is immutable.
+    /// The template of claims, which is immutable in an existing StatefulSet. `None` means that of the spec.
     pub claims: Option<ClaimTemplate>,
     /// The CA that bridges have to trust, in PEM, if it is known.
     pub trust: Option<String>,
@@ -94,7 +94,7 @@ pub fn objects(cluster: &Cluster, inputs: &Inputs) -> anyhow::Result<Vec<Value>>
     }
     objects.extend(services);
     objects.push(network::policy(cluster, &inputs.outgoing));
-    objects.push(pods::disruption_budget(cluster));
+    objects.extend(pods::disruption_budgets(cluster, inputs.replicas));
     let set = pods::stateful_set(cluster, inputs, &configuration)?;
     objects.extend(complete.then_some(set));
     Ok(objects)

@@ -13,6 +13,7 @@ mod directory;
 mod domains;
 mod expose;
 mod jitsi;
+mod resources;
 pub mod status;
 mod storage;
 mod template;
@@ -92,8 +93,6 @@ pub use self::updates::{UpdatePolicy, UpdateWindow};
 #[cfg_attr(test, kube(cel))]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(
-    validation = Rule::new("!has(self.storage) || !has(self.storage.storageClassName) || (has(oldSelf.storage) && has(oldSelf.storage.storageClassName) && self.storage.storageClassName == oldSelf.storage.storageClassName)").message("storage.storageClassName is immutable, and cannot be added later: volumes do not move between classes").field_path(".storage"),
-    validation = Rule::new("quantity(has(self.storage) && has(self.storage.size) ? self.storage.size : has(self.chat) ? '10Gi' : '1Gi').compareTo(quantity(has(oldSelf.storage) && has(oldSelf.storage.size) ? oldSelf.storage.size : has(oldSelf.chat) ? '10Gi' : '1Gi')) >= 0").message("storage.size must not shrink: volumes only grow; its default is 1Gi, and 10Gi with chat").field_path(".storage"),
     validation = Rule::new("!has(self.jitsi) || !has(self.clients) || self.clients.enabled").message("jitsi needs clients: set clients.enabled to true, or remove clients"),
     validation = Rule::new("!has(self.chat) || !has(self.clients) || self.clients.enabled").message("chat needs clients: set clients.enabled to true, or remove clients"),
     validation = Rule::new("!has(self.domains) || size(self.domains) == 0 || has(self.jitsi) || has(self.chat) || (has(self.clients) && self.clients.enabled)").message("domains need clients: set clients.enabled to true")
@@ -170,7 +169,7 @@ pub struct XmppClusterSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub jitsi: Option<JitsiSpec>,
 
-    /// CPU and memory of a member. Default: requests of 100m and 128Mi, and a memory limit of 1Gi.
+    /// CPU and memory of a member. Default: requests of 100m and 128Mi, and a memory limit of 1Gi, or of the request if that is higher.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resources: Option<ResourcesSpec>,
 

@@ -30,6 +30,7 @@ pub mod controller;
     reason = "KubeSchema repeats each type inside a function"
 )]
 pub mod crd;
+pub mod disruption;
 pub mod dns;
 pub mod domains;
 pub mod keyring;
@@ -49,6 +50,7 @@ pub mod report;
 pub mod update;
 pub mod users;
 pub mod view;
+pub mod volumes;
 
 use kube::CustomResourceExt as _;
 

@@ -32,6 +32,12 @@ pub const CONTAINER: &str = "xmpp-node";
 pub const MANAGER: &str = "xmpp-operator";
 /// Label of a pod that the Services for bridges select. The operator removes it from a pod that is about to be deleted.
 pub const SERVING: &str = "xmppcluster.dev/serving";
+/// Label of a pod that says whether it may be evicted, see [`crate::disruption`].
+pub const DISRUPTION: &str = "xmppcluster.dev/disruption";
+/// Value of [`DISRUPTION`]: the other members can rely on this one.
+pub const BUDGETED: &str = "budgeted";
+/// Value of [`DISRUPTION`]: the member is broken, and the others do not need it.
+pub const EVICTABLE: &str = "allowed";
 /// Annotation of a pod: the time at which the operator removed [`SERVING`].
 pub const DRAINING_SINCE: &str = "xmppcluster.dev/draining-since";
 /// Annotation of a pod: the value `volume` asks the operator to delete the pod with its volume and to add a new member.
@@ -97,6 +103,12 @@ impl Names {
     #[must_use]
     pub fn config(&self) -> String {
         format!("{}-config", self.cluster)
+    }
+
+    /// The PodDisruptionBudget of the pods that must not be evicted.
+    #[must_use]
+    pub fn protected(&self) -> String {
+        format!("{}-protected", self.cluster)
     }
 
     /// The ConfigMap that records the cluster's id, and whether the cluster was started.

@@ -122,12 +122,11 @@ fn unbound(claim: &Object, events: &[SeenEvent]) -> Option<Diagnosis> {
     let message = match (claim.0["spec"]["storageClassName"].as_str(), events.first()) {
         (None | Some(""), _) => format!(
             "claim {name} gets no volume: it names no storage class, and the Kubernetes cluster has no default one: make \
-             a class the default, which existing claims then use, or create the XmppCluster anew with \
-             spec.storage.storageClassName, which is immutable"
+             a class the default, which existing claims then use, or set spec.storage.storageClassName"
         ),
         (Some(class), Some(warning)) => format!(
-            "claim {name} gets no volume of storage class {class}: {}: correct or create the class {class}, or create the \
-             XmppCluster anew with another spec.storage.storageClassName, which is immutable",
+            "claim {name} gets no volume of storage class {class}: {}: correct or create the class {class}, or correct \
+             spec.storage.storageClassName",
             short(&warning.note)
         ),
         (Some(_), None) => return None,

@@ -9,10 +9,11 @@
 //! | 3 | ask | [`crate::members`], [`crate::backup`] | *reads* the status of each member, the Jobs of backups, and what survivors have | `Observed` | `Answers` |
 //! | 4 | judge | [`crate::view`] | *pure*: the state of each member and its pod | `Observed`, `Answers` | [`View`] |
 //! | 5 | plan | [`crate::plan`] | *pure*: the one next step | `View` | [`Plan`] |
+//! | | label | `disruption` | *writes* the label that assigns each pod to a PodDisruptionBudget | `View` | |
 //! | 6 | build | `build` | *pure*: all objects that there should be | `Observed`, `Plan` | objects |
 //! | 7 | retain | `retention` | *writes* owners of objects that must last, and records the cluster's id, domain, image and level | `Observed` | |
 //! | 8 | apply | `apply`, `trust` | *writes* these objects, **the StatefulSet included** | objects | [`Done`] |
-//! | 9 | grow | `volumes` | *writes* the size of PVCs | `Observed` | `Done` |
+//! | 9 | grow | `volumes` | *writes* the size of PVCs; deletes PVCs that never got a volume, and a StatefulSet whose template of PVCs is outdated | `Observed` | `Done` |
 //! | 10 | reconcile | `bridges`, `domains`, `users`, `rooms`, `chat`, `backups`, `integrations`, `proxy` | *writes* bridges, domains, Jitsi, users, rooms and chat, to the leader; the schedule of backups; objects for other controllers; and the proxy for Jitsi | `Observed`, `View` | `Done` |
 //! | 11 | take | `step` | *writes* one change of the membership, the leadership or a pod | `Plan` | `Plan`, `Done` |
 //! | 12 | look up | [`crate::dns`] | *reads* the SRV records, if nothing else is to be done | `Cluster` | `DnsFinding` |
@@ -20,7 +21,7 @@
 //! | 14 | report | `report` | *writes* status and events | `Findings` | |
 //!
 //! Only *apply* writes a StatefulSet, except that *retain* corrects its owners.
-//! While `spec.paused` is true, only certificates are renewed and the status is written.
+//! While `spec.paused` is true, only certificates are renewed, and that label and the status are written.
 //!
 //! A reconciliation may end after any write, and the next one goes on from what it then finds. At most one step that cannot be undone is
 //! taken, and none in a reconciliation that has just changed an object on which the plan stands. What the API server refuses, or what cannot be
@@ -55,6 +56,7 @@ mod chat;
 mod conclude;
 mod conflicts;
 mod create;
+mod disruption;
 mod domains;
 mod error;
 mod fingerprint;
@@ -251,8 +253,9 @@ impl Reconciler {
         })
     }
 
-    /// The steps from *build* to *take*. Returns the plan with what has become of it.
+    /// The steps from *label* to *take*. Returns the plan with what has become of it.
     async fn write(&self, ctx: &ReconcileContext<'_>, plan: Plan, done: &mut Done) -> Result<Plan> {
+        done.note(self.label_pods(ctx).await)?;
         let cluster = ctx.cluster;
         let secrets = &ctx.observed.secrets;
         let secrets = ctx.keyring.renewed(cluster, secrets, ctx.now)?;
@@ -262,11 +265,14 @@ impl Reconciler {
             done.note(self.correct_trust(ctx).await)?;
             return Ok(plan);
         }
-        let built = self.build(ctx, &plan, secrets);
+        let mut built = self.build(ctx, &plan, secrets);
+        volumes::complete_stateful_set(ctx, &mut built.objects);
         self.reconcile_retention(ctx, done).await?;
         done.applied = self.apply(ctx, &built.objects).await?;
         done.refused = done.refused.take().or_else(|| done.applied.refused.take());
         if built.complete {
+            let renewed = self.renew_claims(ctx, built.update.is_some()).await;
+            done.applied.changed |= done.note(renewed)? == Some(true);
             done.update = Some(built.update);
             done.note(self.delete_unneeded(ctx, &built.objects).await)?;
         }

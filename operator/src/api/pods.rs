@@ -1,10 +1,10 @@
-//! Requests about members' pods: list them, take them out of the Services, delete them.
+//! Requests about members' pods: list and label them, take them out of the Services, delete them.
 
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::{ListParams, Patch, PatchParams};
 use kube::{Api, Resource as _};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::error::failed;
 use super::{Access, ApiError, exactly};
@@ -34,13 +34,38 @@ impl Access {
         uid: &str,
         since: Option<Timestamp>,
     ) -> Result<(), ApiError> {
-        self.right("", "pods", "patch");
         let serving = since.is_none().then_some("true");
-        let patch = json!({ "metadata": {
+        let metadata = json!({
             "uid": uid,
             "labels": { SERVING: serving },
             "annotations": { DRAINING_SINCE: since.map(|since| since.to_string()) },
-        } });
+        });
+        self.patch_pod(namespace, name, metadata).await
+    }
+
+    /// Sets or removes a label of the pod with this unique id.
+    ///
+    /// # Errors
+    /// [`ApiError`].
+    pub async fn label_pod(
+        &self,
+        namespace: &str,
+        name: &str,
+        uid: &str,
+        (key, value): (&str, Option<&str>),
+    ) -> Result<(), ApiError> {
+        let metadata = json!({ "uid": uid, "labels": { key: value } });
+        self.patch_pod(namespace, name, metadata).await
+    }
+
+    async fn patch_pod(
+        &self,
+        namespace: &str,
+        name: &str,
+        metadata: Value,
+    ) -> Result<(), ApiError> {
+        self.right("", "pods", "patch");
+        let patch = json!({ "metadata": metadata });
         let api: Api<Pod> = Api::namespaced(self.client.clone(), namespace);
         self.metrics.written();
         let patched = api

@@ -32,6 +32,7 @@ const SHARED: [&str; 5] = [
 ];
 
 const CERTIFICATE_DIR: &str = "/etc/xmpp/certificate";
+const AUTHORITY_DIR: &str = "/etc/xmpp/public-ca";
 const SEAL_DIR: &str = "/etc/xmpp/seal";
 const CA_DIR: &str = "/etc/xmpp/store-ca";
 const BACKUPS_DIR: &str = "/backups";
@@ -50,6 +51,9 @@ pub fn schedule(cluster: &Cluster) -> Option<Value> {
     }
     if let Some(given) = &backup.passphrase_ref {
         pod.seal("--passphrase-file", Named::secret("", given));
+    }
+    if cluster.spec.tls_secret().is_none() {
+        pod.authority();
     }
     let mut meta = cluster.owned_meta(&cluster.names.backup());
     meta["labels"] = json!(labels);
@@ -212,6 +216,22 @@ impl<'a> Pod<'a> {
         };
         self.mount(volume, source, dir);
         format!("{dir}/file")
+    }
+
+    /// Puts the CA that bridges and clients trust into the backup. Older releases ignore the variables, and would refuse options.
+    fn authority(&mut self) {
+        let secret = json!({ "secret": {
+            "secretName": self.cluster.names.public_ca(),
+            "defaultMode": 0o440,
+        } });
+        self.mount("public-ca", secret, AUTHORITY_DIR);
+        for (name, file) in [
+            ("XMPP_BACKUP_CA_CERTIFICATE", "ca.crt"),
+            ("XMPP_BACKUP_CA_KEY", "ca.key"),
+        ] {
+            let path = format!("{AUTHORITY_DIR}/{file}");
+            self.env.push(json!({ "name": name, "value": path }));
+        }
     }
 
     /// The option for what seals or opens a backup.

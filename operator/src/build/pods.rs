@@ -1,4 +1,4 @@
-//! Builds the StatefulSet of the members and their PodDisruptionBudget.
+//! Builds the StatefulSet of the members and their PodDisruptionBudgets.
 //!
 //! `podManagementPolicy` is `Parallel`, since members need each other to become ready: after an outage of all, they must start
 //! together. `updateStrategy` is `OnDelete`, since only [`crate::plan`] knows which pod may be restarted. The template contains nothing
@@ -8,9 +8,12 @@ use serde_json::{Value, json};
 
 use super::Inputs;
 use super::template::merge_pod;
+use crate::api::quantity;
 use crate::cluster::Cluster;
-use crate::crd::{PullPolicy, Quantities};
-use crate::names::{ADMIN_PORT, CONTAINER, METRICS_PORT, PEER_PORT, SERVING};
+use crate::crd::PullPolicy;
+use crate::names::{
+    ADMIN_PORT, BUDGETED, CONTAINER, DISRUPTION, EVICTABLE, METRICS_PORT, PEER_PORT, SERVING,
+};
 
 /// Directory of a member's state.
 pub(super) const DATA_DIR: &str = "/var/lib/xmpp";
@@ -38,19 +41,37 @@ pub struct ClaimTemplate {
     pub class: Option<String>,
 }
 
-/// The PodDisruptionBudget: at most one member is evicted at a time. A pod that is not ready may be evicted while all others are, so that
-/// a broken member does not block the draining of a machine. Without a majority no pod is ready, and each that runs is needed.
-pub(super) fn disruption_budget(cluster: &Cluster) -> Value {
-    json!({
-        "apiVersion": "policy/v1",
-        "kind": "PodDisruptionBudget",
-        "metadata": cluster.owned_meta(cluster.names.cluster()),
-        "spec": {
-            "maxUnavailable": 1,
-            "unhealthyPodEvictionPolicy": "IfHealthyBudget",
-            "selector": { "matchLabels": cluster.names.selector() },
-        },
-    })
+/// The two PodDisruptionBudgets of [`crate::disruption`]. No pod matches both: Kubernetes answers its eviction with an error that
+/// `kubectl drain` does not retry.
+///
+/// `minAvailable` is a number, so that a member counts as missing while its pod is in the other budget or does not exist. With
+/// `IfHealthyBudget`, a pod that is not ready is evicted only while all others are: without a majority, each one that runs is needed.
+pub(super) fn disruption_budgets(cluster: &Cluster, replicas: i32) -> [Value; 2] {
+    let budget = |name: &str, (limit, count): (&str, i32), operator: &str, values: &[&str]| {
+        json!({
+            "apiVersion": "policy/v1",
+            "kind": "PodDisruptionBudget",
+            "metadata": cluster.owned_meta(name),
+            "spec": {
+                limit: count,
+                "unhealthyPodEvictionPolicy": "IfHealthyBudget",
+                "selector": {
+                    "matchLabels": cluster.names.selector(),
+                    "matchExpressions": [{ "key": DISRUPTION, "operator": operator, "values": values }],
+                },
+            },
+        })
+    };
+    let (names, others) = (&cluster.names, (replicas - 1).max(0));
+    [
+        budget(
+            &names.protected(),
+            ("maxUnavailable", 0),
+            "NotIn",
+            &[BUDGETED, EVICTABLE],
+        ),
+        budget(names.cluster(), ("minAvailable", others), "In", &[BUDGETED]),
+    ]
 }
 
 /// The StatefulSet.
@@ -82,11 +103,7 @@ pub(super) fn stateful_set(
 }
 
 fn claim(cluster: &Cluster, inputs: &Inputs) -> Value {
-    let storage = cluster.spec.storage.as_ref();
-    let asked = || ClaimTemplate {
-        size: cluster.spec.volume_size().to_owned(),
-        class: storage.and_then(|storage| storage.storage_class_name.clone()),
-    };
+    let asked = || crate::volumes::template(&cluster.spec, &[]);
     let ClaimTemplate { size, class } = inputs.claims.clone().unwrap_or_else(asked);
     let mut claim = json!({
         "apiVersion": "v1",
@@ -267,17 +284,25 @@ pub fn container_security() -> Value {
 
 fn resources(cluster: &Cluster) -> Value {
     let asked = cluster.spec.resources.clone().unwrap_or_default();
-    let quantities = |asked: Option<Quantities>, cpu: Option<&str>, memory: &str| {
-        let asked = asked.unwrap_or_default();
-        let mut given = json!({ "memory": asked.memory.as_deref().unwrap_or(memory) });
-        if let Some(cpu) = asked.cpu.as_deref().or(cpu) {
-            given["cpu"] = cpu.into();
-        }
-        given
+    let (requests, limits) = (
+        asked.requests.unwrap_or_default(),
+        asked.limits.unwrap_or_default(),
+    );
+    // Kubernetes refuses a request above the limit.
+    let request = |asked: Option<String>, default: &str, limit: Option<&str>| {
+        let lower = limit.filter(|limit| quantity(limit) < quantity(default));
+        asked.unwrap_or_else(|| lower.unwrap_or(default).to_owned())
     };
+    let mut resources = json!({
+        "requests": {
+            "cpu": request(requests.cpu, "100m", limits.cpu.as_deref()),
+            "memory": request(requests.memory, "128Mi", limits.memory.as_deref()),
+        },
+        "limits": { "memory": cluster.spec.memory_limit() },
+    });
     // There is no CPU limit by default: a member that is throttled would miss heartbeats.
-    json!({
-        "requests": quantities(asked.requests, Some("100m"), "128Mi"),
-        "limits": quantities(asked.limits, None, "1Gi"),
-    })
+    if let Some(cpu) = limits.cpu {
+        resources["limits"]["cpu"] = cpu.into();
+    }
+    resources
 }

@@ -221,6 +221,22 @@ fn a_member_is_reached_as_its_owner_says() {
 }
 
 #[test]
+fn defaults_never_put_a_request_above_its_limit() {
+    for (asked, request, limit) in [
+        (json!({ "requests": { "memory": "2Gi" } }), "2Gi", "2Gi"),
+        (json!({ "requests": { "memory": "512Mi" } }), "512Mi", "1Gi"),
+        (json!({ "limits": { "memory": "100Mi" } }), "100Mi", "100Mi"),
+    ] {
+        let mut cluster = cluster("small");
+        cluster.spec.resources = serde_json::from_value(asked).expect("as in a manifest");
+        let template = pods::template(&cluster, "").expect("written");
+        let found = &template["spec"]["containers"][0]["resources"];
+        assert_eq!(found["requests"]["memory"], request);
+        assert_eq!(found["limits"]["memory"], limit);
+    }
+}
+
+#[test]
 fn other_volumes_in_the_spec_do_not_touch_the_claim_template() {
     let cluster = cluster("full");
     let inputs = Inputs {

@@ -83,10 +83,11 @@ fn fault(
         };
         let fix = match (store.state, store.backend) {
             (StoreState::Filling, _) => "this ends by itself".to_owned(),
-            (StoreState::Gap, _) => format!("start the members that are away, or give the records up with `kubectl exec -it {pod} -n {namespace} -- xmpp store accept-gap`"),
+            (StoreState::Gap, StoreBackend::Postgresql) => format!("if a restore of the database is running, wait for it; otherwise name its newest copy in spec.chat.postgresql, or restore a backup (spec.restoreFrom) in a new XmppCluster; only if no copy has the records, give them up for good with `kubectl exec -it {pod} -n {namespace} -- xmpp store accept-gap`"),
+            (StoreState::Gap, _) => format!("start the members that are away; if their volumes are lost, restore a backup (spec.restoreFrom) in a new XmppCluster; only if there is none, give the records up for good with `kubectl exec -it {pod} -n {namespace} -- xmpp store accept-gap`"),
             (_, StoreBackend::Postgresql) => "look at the server of spec.chat.postgresql".to_owned(),
             (StoreState::Full, _) => "raise spec.storage.size".to_owned(),
-            (StoreState::Failed, _) => format!("if it lasts, have the member replaced with `kubectl annotate pod {pod} -n {namespace} {REPLACE}=volume`"),
+            (StoreState::Failed, _) => format!("if it lasts and the store of another member is complete, have the member replaced with `kubectl annotate pod {pod} -n {namespace} {REPLACE}=volume`"),
             (StoreState::Slow | StoreState::Complete, _) => "look at its volume and its machine".to_owned(),
         };
         let cause = store.cause.as_ref().filter(|_| store.state == StoreState::Failed);

@@ -10,8 +10,8 @@ use super::XmppClusterSpec;
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct StorageSpec {
-    /// Size of each volume, at least `64Mi`. It can grow if the storage class allows that, and cannot shrink. Default `1Gi`, and
-    /// `10Gi` with `chat`.
+    /// Size of each volume, at least `64Mi`. Volumes grow if the storage class allows that, and never shrink; the condition
+    /// `VolumesReady` reports a size that has not taken effect. Default `1Gi`, and `10Gi` with `chat`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(min = 1, max = 32),
@@ -19,7 +19,7 @@ pub struct StorageSpec {
     )]
     #[x_kube(validation = Rule::new("quantity(self).compareTo(quantity('64Mi')) >= 0").message("storage.size must be at least 64Mi"))]
     pub size: Option<String>,
-    /// Storage class of the volumes. It cannot be changed or added later; without it, existing volumes stay as they are. Default: the default class of the Kubernetes cluster.
+    /// Storage class of new volumes. Existing ones keep their class until you have them replaced. Default: the default class of the Kubernetes cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253))]
     pub storage_class_name: Option<String>,

@@ -432,15 +432,13 @@ fn what_cannot_work_is_refused_with_its_reason() {
 }
 
 #[test]
-fn chat_needs_clients_and_its_volumes_do_not_shrink() {
+fn chat_needs_clients_and_can_be_removed_again() {
     let chat = ("/spec/chat", json!({}));
     let closed = with(&[chat.clone(), ("/spec/clients", json!({ "enabled": false }))]);
     assert!(faults(&closed, None)[0].contains("chat needs clients"));
     let (without, chatting) = (minimal(), with(&[chat]));
     assert_eq!(faults(&chatting, Some(&without)), [""; 0]);
-    assert!(faults(&without, Some(&chatting))[0].contains("10Gi with chat"));
-    let kept = with(&[("/spec/storage", json!({ "size": "10Gi" }))]);
-    assert_eq!(faults(&kept, Some(&chatting)), [""; 0]);
+    assert_eq!(faults(&without, Some(&chatting)), [""; 0]);
 }
 
 #[test]
@@ -525,41 +523,18 @@ fn what_works_is_taken() {
 }
 
 #[test]
-fn what_is_for_life_stays() {
-    let old = with(&[(
-        "/spec/storage",
-        json!({ "size": "2Gi", "storageClassName": "fast" }),
-    )]);
-    let grown = with(&[(
-        "/spec/storage",
-        json!({ "size": "3Gi", "storageClassName": "fast" }),
-    )]);
-    assert_eq!(faults(&grown, Some(&old)), [""; 0]);
-    let without = with(&[("/spec/storage", json!({ "size": "2Gi" }))]);
-    assert_eq!(faults(&without, Some(&old)), [""; 0], "volumes stay");
-    let found = faults(&old, Some(&without));
-    assert!(found[0].contains("cannot be added later"), "{found:?}");
-    for (pointer, value, reason) in [
-        ("/spec/domain", json!("other.test"), "immutable"),
-        (
+fn the_domain_is_immutable_and_storage_can_be_corrected() {
+    let storage = |size: &str, class: &str| {
+        with(&[(
             "/spec/storage",
-            json!({ "size": "1Gi", "storageClassName": "fast" }),
-            "must not shrink",
-        ),
-        (
-            "/spec/storage",
-            json!({ "size": "2Gi", "storageClassName": "slow" }),
-            "immutable",
-        ),
-    ] {
-        let mut new = old.clone();
-        *new.pointer_mut(pointer).expect("it is there") = value.clone();
-        let found = faults(&new, Some(&old));
-        assert!(
-            found.iter().any(|fault| fault.contains(reason)),
-            "{pointer} {value}: {found:?}"
-        );
-    }
+            json!({ "size": size, "storageClassName": class }),
+        )])
+    };
+    let old = storage("20Ti", "fsat");
+    assert_eq!(faults(&storage("20Gi", "fast"), Some(&old)), [""; 0]);
+    assert_eq!(faults(&old, Some(&minimal())), [""; 0]);
+    let moved = with(&[("/spec/domain", json!("other.test"))]);
+    assert!(faults(&moved, Some(&old))[0].contains("immutable"));
 }
 
 /// The API server estimates the cost of rules by the bounds, and refuses a CRD where one is missing.

@@ -11,7 +11,7 @@ use crate::model::Diagnosis;
 use crate::view::Volume;
 
 mod mishaps;
-mod stores;
+pub(crate) mod stores;
 
 pub(crate) fn names() -> Names {
     Names {

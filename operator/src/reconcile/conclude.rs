@@ -54,7 +54,8 @@ pub(super) fn conclude<'a>(
         refused: refused(ctx),
         volumes: done
             .volumes
-            .or_else(|| volumes::fault(cluster, &ctx.observed, &ctx.view)),
+            .or_else(|| volumes::fault(cluster, &ctx.observed, &ctx.view))
+            .or_else(|| volumes::backup_fault(ctx)),
         dns,
         update: done.update,
         rotating: done.bridges.rotating,

@@ -11,6 +11,7 @@ mod member;
 mod mishaps;
 mod server;
 mod trust;
+mod volumes;
 
 use serde_json::json;
 use xmpp_node_client::tls::install_provider;
@@ -313,6 +314,7 @@ async fn a_manifest_becomes_a_cluster_step_by_step() {
         "patch services xmpp-nodes",
         "patch services xmpp",
         "patch networkpolicies xmpp",
+        "patch poddisruptionbudgets xmpp-protected",
         "patch poddisruptionbudgets xmpp",
         "patch statefulsets xmpp",
         "patch xmppclusters/status xmpp",

@@ -1,46 +1,146 @@
-//! The step *grow*: lets volumes grow, and finds those that are missing or too small.
+//! The step *grow*: brings claims and their template in line with the spec, and finds volumes that are missing or differ from it.
+
+use serde_json::Value;
 
 use super::{ReconcileContext, Reconciler, Result};
 use crate::api::{ApiError, Object, quantity};
+use crate::build::ClaimTemplate;
 use crate::cluster::Cluster;
+use crate::model::Record;
+use crate::names::REPLACE;
 use crate::observe::Observed;
 use crate::view::View;
+pub(super) use crate::volumes::VolumeFault;
+use crate::volumes::{self, Wanted, capacity, class, is_blank, request};
 
-/// The fault of a volume: a reason in one word, and a message that names the claim and the remedy.
-pub(super) type VolumeFault = (&'static str, String);
-
+/// Annotation of the StatefulSet: the size and class of claims with which it was created. A webhook that changes them would otherwise
+/// have it created again and again.
+const CLAIMS: &str = "xmppcluster.dev/claims";
 /// Reasons of a pod's trouble that concern its volume.
 const WITHOUT_VOLUME: [&str; 2] = ["VolumePending", "VolumeLost"];
 
 impl Reconciler {
-    /// *Writes.* Requests larger volumes where the spec asks for more than they have. Returns a claim that the API server does not let
-    /// grow.
+    /// *Writes.* Requests the size of the spec for volumes that are smaller. Returns a claim that the API server does not let grow.
     pub(super) async fn grow_volumes(
         &self,
         ctx: &ReconcileContext<'_>,
     ) -> Result<Option<VolumeFault>> {
-        let size = ctx.cluster.spec.volume_size();
-        let namespace = &ctx.cluster.names.namespace;
+        let (spec, namespace) = (&ctx.cluster.spec, &ctx.cluster.names.namespace);
+        let claims = ctx.observed.claims.iter();
+        let claims = claims.map(|claim| (Wanted::of_members(spec), claim));
         let mut fault = None;
-        for claim in &ctx.observed.claims {
-            let has = claim.0["spec"]["resources"]["requests"]["storage"].as_str();
-            // Only a claim with a volume can grow.
-            if claim.0["status"]["phase"] != "Bound" || has.and_then(quantity) >= quantity(size) {
+        for (wanted, claim) in claims.chain(backup_claim(ctx)) {
+            if !wanted.resizes(claim) {
                 continue;
             }
-            match self.access.grow_claim(namespace, claim.name(), size).await {
+            let name = claim.name();
+            match self.access.grow_claim(namespace, name, wanted.size).await {
                 Err(ApiError::Kube { error, .. }) if refuses(&error) => {
-                    let class = claim.0["spec"]["storageClassName"].as_str();
-                    fault = fault.or_else(|| Some(refused(claim, has, size, class, &error)));
+                    fault = fault.or_else(|| Some(refused(claim, &wanted, &error)));
                 }
                 other => other?,
             }
         }
         Ok(fault)
     }
+
+    /// *Writes.* Deletes what Kubernetes cannot change, so that it is created from the present spec: the StatefulSet, without its pods,
+    /// for its template of claims, and claims that never got a volume. Returns whether the members' objects have changed.
+    pub(super) async fn renew_claims(
+        &self,
+        ctx: &ReconcileContext<'_>,
+        update_waits: bool,
+    ) -> Result<bool> {
+        let (cluster, view) = (ctx.cluster, &ctx.view);
+        let namespace = &cluster.names.namespace;
+        if let Some((wanted, claim)) = backup_claim(ctx)
+            && is_blank(claim)
+            && (wanted.has_other_class(claim) || quantity(request(claim)) != quantity(wanted.size))
+        {
+            self.access.delete_claim(namespace, claim).await?;
+        }
+        let Some(set) = ctx.observed.stateful_set(cluster) else {
+            return Ok(false);
+        };
+        if !set.0["metadata"]["deletionTimestamp"].is_null() {
+            return Ok(true);
+        }
+        if is_template_outdated(cluster, &ctx.observed) {
+            // The new StatefulSet has the replicas of the spec, and starts pods as this operator does.
+            let may = view.replicas == view.wanted && !update_waits && view.record != Record::Lost;
+            if may {
+                self.access.orphan(namespace, set).await?;
+            }
+            return Ok(may);
+        }
+        let mut changed = false;
+        for pod in view.pods.iter().filter(|pod| pod.trouble.is_some()) {
+            let name = cluster.names.claim(pod.ordinal);
+            let mut claims = ctx.observed.claims.iter();
+            let claim = claims.find(|it| it.name() == name && is_blank(it));
+            if let Some(claim) = claim.filter(|it| created(it) < created(set)) {
+                self.access.delete_claim(namespace, claim).await?;
+                self.access
+                    .delete_pod(namespace, &pod.name, &pod.uid)
+                    .await?;
+                changed = true;
+            }
+        }
+        Ok(changed)
+    }
 }
 
-/// *Pure.* Finds a claim that was deleted or has no volume, a storage class that came too late, or a volume that is still growing.
+/// The time in RFC 3339, which sorts as text.
+fn created(object: &Object) -> Option<&str> {
+    object.0["metadata"]["creationTimestamp"].as_str()
+}
+
+fn backup_claim<'a>(ctx: &'a ReconcileContext<'_>) -> Option<(Wanted<'a>, &'a Object)> {
+    Wanted::of_backups(&ctx.cluster.spec).zip(ctx.backup_jobs.claim.as_ref())
+}
+
+/// Whether a new member would get another claim than it should.
+fn is_template_outdated(cluster: &Cluster, observed: &Observed) -> bool {
+    let wanted = volumes::template(&cluster.spec, &observed.claims);
+    let differs = observed.claim_template(cluster).is_some_and(|found| {
+        found.class != wanted.class || quantity(&found.size) != quantity(&wanted.size)
+    });
+    differs && created_for(cluster, observed) != Some(describe(&wanted))
+}
+
+/// The value of [`CLAIMS`] that the StatefulSet has, or gets when it is created.
+fn created_for(cluster: &Cluster, observed: &Observed) -> Option<String> {
+    let Some(set) = observed.stateful_set(cluster) else {
+        return Some(describe(&volumes::template(
+            &cluster.spec,
+            &observed.claims,
+        )));
+    };
+    let noted = set.0["metadata"]["annotations"][CLAIMS].as_str();
+    noted.map(str::to_owned)
+}
+
+fn describe(ClaimTemplate { size, class }: &ClaimTemplate) -> String {
+    format!("{size}/{}", class.as_deref().unwrap_or_default())
+}
+
+/// *Pure.* Gives a StatefulSet that is about to be created the template for new claims, and notes it in the annotation [`CLAIMS`].
+pub(super) fn complete_stateful_set(ctx: &ReconcileContext<'_>, objects: &mut [Value]) {
+    let (cluster, observed) = (ctx.cluster, &ctx.observed);
+    let Some(set) = objects.iter_mut().find(|it| it["kind"] == "StatefulSet") else {
+        return;
+    };
+    if observed.stateful_set(cluster).is_none() {
+        let size = volumes::template(&cluster.spec, &observed.claims).size;
+        set["spec"]["volumeClaimTemplates"][0]["spec"]["resources"]["requests"]["storage"] =
+            size.into();
+    }
+    if let Some(noted) = created_for(cluster, observed) {
+        set["metadata"]["annotations"][CLAIMS] = noted.into();
+    }
+}
+
+/// *Pure.* Finds a claim of a member that was deleted or has no volume, or whose class or size differs from the spec.
 pub(super) fn fault(cluster: &Cluster, observed: &Observed, view: &View) -> Option<VolumeFault> {
     let without = view.pods.iter().find_map(|pod| {
         let trouble = pod.trouble.as_ref()?;
@@ -48,36 +148,55 @@ pub(super) fn fault(cluster: &Cluster, observed: &Observed, view: &View) -> Opti
         let reason = reasons.find(|one| *one == trouble.reason)?;
         Some((reason, trouble.message.clone()))
     });
-    let fixed = || {
-        let asked = cluster
-            .spec
-            .storage
-            .as_ref()?
-            .storage_class_name
-            .as_deref()?;
-        let class = observed.claim_template(cluster)?.class;
-        (class.as_deref() != Some(asked)).then(|| {
-            let class = match class {
-                Some(class) => format!("storage class {class}"),
-                None => "the default storage class".to_owned(),
-            };
-            let message = format!(
-                "spec.storage.storageClassName is {asked}, and the volumes are of {class}, which cannot be changed: remove the field"
-            );
-            ("StorageClassFixed", message)
-        })
-    };
-    let wanted = quantity(cluster.spec.volume_size());
-    let growing = |claim: &Object| {
-        let has = claim.0["status"]["capacity"]["storage"].as_str();
-        let asked = claim.0["spec"]["resources"]["requests"]["storage"].as_str();
-        let grows = has.and_then(quantity) < wanted && asked.and_then(quantity) >= wanted;
-        (claim.0["status"]["phase"] == "Bound" && grows).then(|| growing_claim(claim, has, asked))
-    };
+    let wanted = Wanted::of_members(&cluster.spec);
     without
         .or_else(|| deleted(cluster, view))
-        .or_else(fixed)
-        .or_else(|| observed.claims.iter().find_map(growing))
+        .or_else(|| other_class(cluster, observed))
+        .or_else(|| observed.claims.iter().find_map(|it| wanted.size_fault(it)))
+}
+
+/// *Pure.* The same for the claim for backups.
+pub(super) fn backup_fault(ctx: &ReconcileContext<'_>) -> Option<VolumeFault> {
+    let (wanted, claim) = backup_claim(ctx)?;
+    if !wanted.has_other_class(claim) {
+        return wanted.size_fault(claim);
+    }
+    let message = format!(
+        "claim {} is of storage class {}, though spec.backup.volume.storageClassName is {}: a claim cannot change its class, so \
+         create another one and name it in spec.backup.volume.claimName",
+        claim.name(),
+        class(claim).unwrap_or("(none)"),
+        wanted.class.unwrap_or_default(),
+    );
+    Some(("StorageClassDiffers", message))
+}
+
+/// Volumes move to another class only on request: a mistyped class would cost the cluster a member.
+fn other_class(cluster: &Cluster, observed: &Observed) -> Option<VolumeFault> {
+    let (names, wanted) = (&cluster.names, Wanted::of_members(&cluster.spec));
+    let claims = observed.claims.iter();
+    let claims = claims.filter(|it| capacity(it).is_some() && wanted.has_other_class(it));
+    let ordinals = claims.filter_map(|it| names.ordinal_of_claim(it.name()));
+    let pods: Vec<String> = ordinals.map(|it| names.pod(it)).collect();
+    if pods.is_empty() {
+        return None;
+    }
+    let pods = pods.join(" ");
+    let fix = if is_template_outdated(cluster, observed) {
+        "new volumes get it once no update (condition UpdateAvailable) and no change of spec.replicas is pending".to_owned()
+    } else if cluster.spec.replicas == 1 {
+        "a single member cannot be replaced, so set spec.replicas to 3 first".to_owned()
+    } else {
+        format!(
+            "to replace them one at a time, run `kubectl annotate pod {pods} -n {} {REPLACE}=volume`",
+            names.namespace
+        )
+    };
+    let message = format!(
+        "spec.storage.storageClassName is {}, and the volumes of {pods} have another class: {fix}",
+        wanted.class?
+    );
+    Some(("StorageClassDiffers", message))
 }
 
 /// Claims that Kubernetes keeps only until their pods end.
@@ -99,45 +218,29 @@ fn deleted(cluster: &Cluster, view: &View) -> Option<VolumeFault> {
     Some(("VolumeDeleted", message))
 }
 
-fn growing_claim(claim: &Object, has: Option<&str>, asked: Option<&str>) -> VolumeFault {
-    let conditions = claim.0["status"]["conditions"].as_array();
-    let said = conditions.into_iter().flatten().find_map(|condition| {
-        let message = condition["message"].as_str()?;
-        (!message.is_empty()).then(|| message.to_owned())
-    });
-    let message = format!(
-        "claim {} has {} and should have {}: {}",
-        claim.name(),
-        has.unwrap_or("nothing"),
-        asked.unwrap_or_default(),
-        said.unwrap_or_else(|| "its volume is growing".to_owned())
-    );
-    ("VolumeGrowing", message)
-}
-
 /// Whether the API server refuses to let a volume grow. It answers 403 if the storage class does not allow that.
 fn refuses(error: &kube::Error) -> bool {
     matches!(error, kube::Error::Api(status) if matches!(status.code, 403 | 422))
 }
 
-fn refused(
-    claim: &Object,
-    has: Option<&str>,
-    size: &str,
-    class: Option<&str>,
-    error: &kube::Error,
-) -> VolumeFault {
+fn refused(claim: &Object, wanted: &Wanted<'_>, error: &kube::Error) -> VolumeFault {
     let said = match error {
         kube::Error::Api(status) => status.message.clone(),
         other => other.to_string(),
     };
-    let message = format!(
-        "claim {} stays at {}, though spec.storage.size is {size}: {said}: set allowVolumeExpansion: true in storage class {}, \
-         if its provisioner supports that",
-        claim.name(),
-        has.unwrap_or("nothing"),
-        class.unwrap_or("(none)"),
-    );
+    let Wanted { field, size, .. } = wanted;
+    let has = capacity(claim).unwrap_or("nothing");
+    let fix = match quantity(request(claim)) > quantity(size) {
+        true => "lowering a request needs the feature RecoverVolumeExpansionFailure of Kubernetes"
+            .to_owned(),
+        false => format!(
+            "set allowVolumeExpansion: true in storage class {}, if its provisioner supports that, or set {field}.size to {has}",
+            class(claim).unwrap_or("(none)"),
+        ),
+    };
+    let name = claim.name();
+    let message =
+        format!("claim {name} stays at {has}, though {field}.size is {size}: {said}: {fix}");
     ("VolumeNotGrown", message)
 }
 
@@ -165,22 +268,26 @@ mod tests {
     }
 
     #[test]
-    fn a_storage_class_that_was_added_later_is_told_of() {
-        let template = |class: Option<&str>| {
-            json!({ "spec": {
-                "storageClassName": class, "resources": { "requests": { "storage": "2Gi" } },
-            } })
+    fn another_storage_class_is_reported_with_the_command_once_new_claims_get_it() {
+        let claim = |class: &str| {
+            json!({
+                "metadata": { "name": "data-xmpp-0" },
+                "spec": { "storageClassName": class, "resources": { "requests": { "storage": "2Gi" } } },
+                "status": { "phase": "Bound", "capacity": { "storage": "2Gi" } },
+            })
         };
-        let told = |class: Option<&str>| {
-            let set = json!({ "spec": { "volumeClaimTemplates": [template(class)] } });
+        let told = |template: &str, existing: &str| {
+            let set = json!({ "spec": { "volumeClaimTemplates": [claim(template)] } });
             let mut observed = Observed::default();
             let key = ("StatefulSet".to_owned(), "xmpp".to_owned());
             observed.objects.insert(key, Object(set));
-            fault(&cluster("full"), &observed, &View::default()).map(|(reason, _)| reason)
+            observed.claims.push(Object(claim(existing)));
+            fault(&cluster("full"), &observed, &View::default()).unwrap_or_default()
         };
-        assert_eq!(told(None), Some("StorageClassFixed"));
-        assert_eq!(told(Some("slow")), Some("StorageClassFixed"));
-        assert_eq!(told(Some("fast")), None);
+        let (reason, message) = told("slow", "slow");
+        assert!(reason == "StorageClassDiffers" && !message.contains("kubectl"));
+        assert!(told("fast", "slow").1.contains("annotate pod xmpp-0"));
+        assert_eq!(told("fast", "fast").0, "");
     }
 
     #[test]
@@ -193,8 +300,10 @@ mod tests {
             }))
         };
         let told = |has: &str| {
+            let mut claim = claim(has);
+            claim.0["spec"]["storageClassName"] = "fast".into();
             let observed = Observed {
-                claims: vec![claim(has)],
+                claims: vec![claim],
                 ..Observed::default()
             };
             fault(&cluster("full"), &observed, &View::default())

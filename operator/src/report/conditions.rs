@@ -6,6 +6,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use super::{Findings, SERVED, UsersState};
 use crate::chat::store_trouble;
 use crate::crd::status::XmppClusterStatus;
+use crate::disruption::first_obstacle;
 use crate::model::{Step, Waiting};
 use crate::plan::state_differs;
 use crate::view::Group;
@@ -320,13 +321,14 @@ fn ready(
     let (holds, reason, message) = match (fault, &found.plan.step) {
         (Some((reason, message)), _) => (false, reason, message),
         (None, Step::Rest | Step::Wait(Waiting::Paused)) if all_good => {
-            match (unready, found.unserved()) {
-                (Some(pod), _) => {
+            match (unready, first_obstacle(found.view), found.unserved()) {
+                (Some(pod), ..) => {
                     let message = format!("the Services do not include {} yet", pod.name);
                     (false, "PodsNotReady".to_owned(), message)
                 }
-                (None, Some(told)) => (false, told.reason.clone(), told.message.clone()),
-                (None, None) => {
+                (None, Some((reason, message)), _) => (false, reason.to_owned(), message),
+                (None, None, Some(told)) => (false, told.reason.clone(), told.message.clone()),
+                (None, None, None) => {
                     let message = format!("all {wanted} members vote and accept stanzas");
                     (true, "AllMembersReady".to_owned(), message)
                 }

@@ -6,7 +6,7 @@ use xmpp_node_api::status::{StoreBackend, StoreState, StoreStatus};
 use super::*;
 use crate::chat::store_condition;
 
-fn with(states: [StoreState; 3]) -> View {
+pub(crate) fn with(states: [StoreState; 3]) -> View {
     let mut view = three();
     for (pod, state) in view.pods.iter_mut().zip(states) {
         let store = StoreStatus {
@@ -133,6 +133,9 @@ fn the_volume_of_a_former_member_stays_until_all_stores_are_complete() {
 fn the_condition_names_the_worst_store() {
     assert_eq!(store_condition(&names(), &three()), None);
     let told = |states| store_condition(&names(), &with(states)).expect("there are stores");
+    let gap = told([Gap; 3]).message;
+    let before = gap.split("accept-gap").next().unwrap_or_default();
+    assert!(before.contains("restore a backup"), "{gap}");
     assert_eq!(told([Complete; 3]).holds, Some(true));
     assert_eq!(told([Complete, Filling, Complete]).reason, "StoreFilling");
     assert_eq!(

@@ -1,0 +1,211 @@
+//! Compares the PersistentVolumeClaims with the spec. Pure.
+//!
+//! What counts is the capacity of a claim, not an earlier spec: a size or class that never took effect can be corrected. No decision here
+//! deletes a volume. Only claims that never had one are replaced.
+
+use crate::api::{Object, quantity};
+use crate::build::ClaimTemplate;
+use crate::crd::XmppClusterSpec;
+
+/// The fault of a volume: a reason in one word, and a message that names the claim and the fix.
+pub type VolumeFault = (&'static str, String);
+
+/// What the spec asks of a claim.
+#[derive(Clone, Copy, Debug)]
+pub struct Wanted<'a> {
+    /// The field of the spec that has `size` and `storageClassName`.
+    pub field: &'static str,
+    /// The size.
+    pub size: &'a str,
+    /// The size is not a default.
+    pub is_explicit: bool,
+    /// The storage class, if the spec names one.
+    pub class: Option<&'a str>,
+}
+
+impl<'a> Wanted<'a> {
+    /// The volume of a member.
+    #[must_use]
+    pub fn of_members(spec: &'a XmppClusterSpec) -> Self {
+        let storage = spec.storage.as_ref();
+        Self {
+            field: "spec.storage",
+            size: spec.volume_size(),
+            is_explicit: storage.is_some_and(|it| it.size.is_some()),
+            class: storage.and_then(|it| it.storage_class_name.as_deref()),
+        }
+    }
+
+    /// The volume for backups, if the operator creates it.
+    #[must_use]
+    pub fn of_backups(spec: &'a XmppClusterSpec) -> Option<Self> {
+        let volume = spec.backup.as_ref()?.volume.as_ref()?;
+        Some(Self {
+            field: "spec.backup.volume",
+            size: volume.size.as_deref()?,
+            is_explicit: true,
+            class: volume.storage_class_name.as_deref(),
+        })
+    }
+
+    /// Whether the claim should request this size: its volume is smaller, and it requests less, or more than it has got.
+    #[must_use]
+    pub fn resizes(&self, claim: &Object) -> bool {
+        let size = quantity(self.size);
+        capacity(claim).is_some_and(|has| quantity(has) < size) && quantity(request(claim)) != size
+    }
+
+    /// Whether the claim names another storage class.
+    #[must_use]
+    pub fn has_other_class(&self, claim: &Object) -> bool {
+        self.class.is_some() && class(claim) != self.class
+    }
+
+    /// Why the volume of a claim does not have this size.
+    #[must_use]
+    pub fn size_fault(&self, claim: &Object) -> Option<VolumeFault> {
+        let Self { field, size, .. } = self;
+        let (name, has, asked) = (claim.name(), capacity(claim)?, request(claim));
+        if quantity(has) < quantity(size) {
+            let conditions = claim.0["status"]["conditions"].as_array();
+            let mut said = conditions.into_iter().flatten();
+            let said = said.find_map(|it| it["message"].as_str().filter(|it| !it.is_empty()));
+            let said = said.unwrap_or("its volume is growing");
+            let message = format!("claim {name} has {has} and should have {size}: {said}");
+            return Some(("VolumeGrowing", message));
+        }
+        if quantity(asked) > quantity(has) {
+            let message = format!(
+                "claim {name} has {has} and still requests {asked}: Kubernetes lowers a request only to a size above the capacity, \
+                 so set {field}.size to a little more than {has}"
+            );
+            return Some(("VolumeGrowing", message));
+        }
+        // A provisioner may give more than was requested.
+        (self.is_explicit && quantity(size) < quantity(asked)).then(|| {
+            let message = format!(
+                "claim {name} has {has}, though {field}.size is {size}: volumes cannot shrink, so set it to {asked}"
+            );
+            ("VolumeLarger", message)
+        })
+    }
+}
+
+/// *Pure.* The template for new claims of members. A new volume is never smaller than an existing one, whose store it has to hold.
+#[must_use]
+pub fn template(spec: &XmppClusterSpec, claims: &[Object]) -> ClaimTemplate {
+    let wanted = Wanted::of_members(spec);
+    let granted = claims.iter().filter_map(|claim| {
+        let sizes = [request(claim), capacity(claim)?];
+        sizes.into_iter().min_by_key(|it| quantity(it))
+    });
+    let size = granted.chain([wanted.size]).max_by_key(|it| quantity(it));
+    ClaimTemplate {
+        size: size.unwrap_or(wanted.size).to_owned(),
+        class: wanted.class.map(str::to_owned),
+    }
+}
+
+/// *Pure.* The spec with the capacity of the smallest volume as `storage.size`, if a member has a volume.
+#[must_use]
+pub fn with_real_size(spec: &XmppClusterSpec, claims: &[Object]) -> XmppClusterSpec {
+    let mut spec = spec.clone();
+    let capacities = claims.iter().filter_map(capacity);
+    if let Some(smallest) = capacities.min_by_key(|it| quantity(it)) {
+        spec.storage.get_or_insert_default().size = Some(smallest.to_owned());
+    }
+    spec
+}
+
+/// *Pure.* Whether a claim has never had a volume, and would get an empty one.
+#[must_use]
+pub fn is_blank(claim: &Object) -> bool {
+    let sources = ["volumeName", "selector", "dataSource", "dataSourceRef"];
+    claim.0["status"]["phase"] == "Pending"
+        && claim.0["metadata"]["deletionTimestamp"].is_null()
+        && sources.iter().all(|key| claim.0["spec"][key].is_null())
+}
+
+/// The capacity of a claim that has a volume.
+#[must_use]
+pub fn capacity(claim: &Object) -> Option<&str> {
+    let has = claim.0["status"]["capacity"]["storage"].as_str();
+    has.filter(|it| claim.0["status"]["phase"] == "Bound" && quantity(it).is_some())
+}
+
+/// The size that a claim requests.
+#[must_use]
+pub fn request(claim: &Object) -> &str {
+    let asked = &claim.0["spec"]["resources"]["requests"]["storage"];
+    asked.as_str().unwrap_or_default()
+}
+
+/// The storage class of a claim.
+#[must_use]
+pub fn class(claim: &Object) -> Option<&str> {
+    claim.0["spec"]["storageClassName"].as_str()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::build::tests::cluster;
+
+    fn claim(asked: &str, has: &str) -> Object {
+        Object(json!({
+            "metadata": { "name": "data-xmpp-0" },
+            "spec": { "resources": { "requests": { "storage": asked } } },
+            "status": { "phase": "Bound", "capacity": { "storage": has } },
+        }))
+    }
+
+    fn spec(size: Option<&str>) -> XmppClusterSpec {
+        let mut spec = cluster("small").spec;
+        spec.storage.get_or_insert_default().size = size.map(str::to_owned);
+        spec
+    }
+
+    #[test]
+    fn a_size_is_compared_with_the_capacity() {
+        // The spec, the request and the capacity; then whether the request changes, the fault, and the size of a new claim.
+        for (size, asked, has, resizes, fault, new) in [
+            (Some("2Gi"), "2Gi", "2048Mi", false, "", "2Gi"),
+            (Some("2Gi"), "1Gi", "1Gi", true, "VolumeGrowing", "2Gi"),
+            (Some("2Gi"), "2Gi", "1Gi", false, "VolumeGrowing", "2Gi"),
+            (Some("20Gi"), "20Ti", "1Gi", true, "VolumeGrowing", "20Gi"),
+            (Some("1Gi"), "20Ti", "1Gi", false, "VolumeGrowing", "1Gi"),
+            (Some("2Gi"), "1Gi", "10Gi", false, "", "2Gi"),
+            (Some("1Gi"), "9Gi", "10Gi", false, "VolumeLarger", "9Gi"),
+            (None, "10Gi", "10Gi", false, "", "10Gi"),
+        ] {
+            let (spec, claim) = (spec(size), claim(asked, has));
+            let wanted = Wanted::of_members(&spec);
+            let found = (
+                wanted.resizes(&claim),
+                wanted.size_fault(&claim).unwrap_or_default().0,
+                &*template(&spec, &[claim]).size,
+            );
+            assert_eq!(found, (resizes, fault, new), "{size:?} {asked} {has}");
+        }
+    }
+
+    #[test]
+    fn the_smallest_volume_limits_what_members_can_store() {
+        let claims = [claim("20Ti", "2Gi"), claim("20Ti", "1Gi")];
+        let real = |claims| with_real_size(&spec(Some("20Ti")), claims);
+        assert_eq!(real(&claims).volume_size(), "1Gi");
+        assert_eq!(real(&[]).volume_size(), "20Ti");
+    }
+
+    #[test]
+    fn a_claim_that_may_get_data_is_not_blank() {
+        let mut claim = claim("1Gi", "1Gi");
+        assert!(!is_blank(&claim));
+        claim.0["status"] = json!({ "phase": "Pending" });
+        assert!(is_blank(&claim));
+        claim.0["spec"]["dataSource"] = json!({ "kind": "VolumeSnapshot" });
+        assert!(!is_blank(&claim));
+    }
+}
