@@ -14,7 +14,7 @@ use xmpp_node_api::status::StoreBackend;
 
 pub use self::store::{store_condition, store_trouble};
 use crate::api::quantity;
-use crate::crd::{ChatSpec, PostgresqlSpec, S3Spec, UploadS3Spec, UploadSpec, XmppClusterSpec};
+use crate::crd::{ChatSpec, PostgresqlSpec, S3Spec, UploadSpec, XmppClusterSpec};
 use crate::domains::{Fault, value};
 use crate::keyring::{self, Secrets};
 
@@ -173,7 +173,7 @@ fn upload(
     })
 }
 
-fn bucket(asked: &UploadS3Spec, secrets: &Secrets) -> Result<UploadBucket, Fault> {
+fn bucket(asked: &S3Spec, secrets: &Secrets) -> Result<UploadBucket, Fault> {
     let [id, key] = S3Spec::CREDENTIALS.map(|key| {
         value(
             "spec.chat.upload.s3.credentialsRef",
@@ -182,8 +182,23 @@ fn bucket(asked: &UploadS3Spec, secrets: &Secrets) -> Result<UploadBucket, Fault
             key,
         )
     });
+    let ca = asked.ca.as_ref().map(|ca| {
+        let (kind, name, _) = ca.place();
+        keyring::read_ca(ca, secrets).map_err(|(reason, what)| {
+            (
+                reason,
+                format!("spec.chat.upload.s3.ca: {kind} {name}: {what}"),
+            )
+        })
+    });
+    let region = asked.region.as_deref().unwrap_or("us-east-1");
     Ok(UploadBucket {
-        endpoint: asked.endpoint.clone(),
+        endpoint: asked
+            .endpoint
+            .clone()
+            .unwrap_or_else(|| format!("https://s3.{region}.amazonaws.com")),
+        prefix: asked.prefix.clone(),
+        ca: ca.transpose()?,
         name: asked.bucket.clone(),
         region: asked.region.clone(),
         access_key_id: id?.expose().to_owned(),

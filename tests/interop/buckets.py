@@ -4,6 +4,7 @@ import hashlib
 import hmac
 import json
 import re
+import ssl
 import subprocess
 import threading
 import urllib.parse
@@ -25,13 +26,19 @@ STAMP = "%Y%m%dT%H%M%SZ"
 def signature(method: str, path: str, query: dict[str, str], headers: dict[str, str]) -> str:
     """Signature Version 4 of AWS, for a URL."""
     names, scope = query["X-Amz-SignedHeaders"], query["X-Amz-Credential"].partition("/")[2]
+    return sign(method, path, query, headers, (query["X-Amz-Date"], scope, names, "UNSIGNED-PAYLOAD"))
+
+
+def sign(method: str, path: str, query: dict[str, str], headers: dict[str, str], facts: tuple[str, str, str, str]) -> str:
+    """The same for any request. The facts are its time, its scope, the names of the signed headers, and the hash of its content."""
+    date, scope, names, payload = facts
     encoded = urllib.parse.urlencode(sorted(query.items()), quote_via=urllib.parse.quote)
     signed = "".join(f"{name}:{headers.get(name, '')}\n" for name in names.split(";"))
-    request = "\n".join([method, path, encoded, signed, names, "UNSIGNED-PAYLOAD"])
+    request = "\n".join([method, path, encoded, signed, names, payload])
     key = f"AWS4{SECRET}".encode()
     for part in scope.split("/"):
         key = hmac.digest(key, part.encode(), "sha256")
-    text = "\n".join(["AWS4-HMAC-SHA256", query["X-Amz-Date"], scope, hashlib.sha256(request.encode()).hexdigest()])
+    text = "\n".join(["AWS4-HMAC-SHA256", date, scope, hashlib.sha256(request.encode()).hexdigest()])
     return hmac.digest(key, text.encode(), "sha256").hex()
 
 
@@ -70,13 +77,13 @@ class Bucket:
 class Handler(BaseHTTPRequestHandler):
     def serve(self) -> None:
         bucket, url = self.server.bucket, urllib.parse.urlsplit(self.path)
-        query, key = dict(urllib.parse.parse_qsl(url.query)), url.path.removeprefix(f"/{NAME}/")
+        query, (name, _, key) = dict(urllib.parse.parse_qsl(url.query)), urllib.parse.unquote(url.path[1:]).partition("/")
         body = self.rfile.read(int(self.headers["content-length"] or 0))
         if bucket.is_down:
             return self.answer(503, b"<Error><Code>SlowDown</Code></Error>")
         if not self.is_signed(url.path, query) and not bucket.is_public:
             return self.answer(403, b"<Error><Code>SignatureDoesNotMatch</Code></Error>")
-        if key == url.path:
+        if name != NAME:
             return self.answer(404, b"<Error><Code>NoSuchBucket</Code></Error>")
         if self.command == "PUT":
             bucket.objects[key] = self.headers["content-type"] or "binary/octet-stream", body
@@ -98,6 +105,9 @@ class Handler(BaseHTTPRequestHandler):
     do_GET = do_PUT = do_DELETE = serve
 
     def is_signed(self, path: str, query: dict[str, str]) -> bool:
+        if found := re.search(r"Credential=[^/]+/(.+), *SignedHeaders=(.+), *Signature=(.+)", self.headers["authorization"] or ""):
+            facts = self.headers["x-amz-date"], found[1], found[2], self.headers["x-amz-content-sha256"]
+            return found[3] == sign(self.command, path, query, self.headers, facts)
         if not (given := query.pop("X-Amz-Signature", None)):
             return False
         end = datetime.strptime(query["X-Amz-Date"], STAMP).replace(tzinfo=UTC) + timedelta(seconds=int(query["X-Amz-Expires"]))
@@ -115,8 +125,12 @@ class Handler(BaseHTTPRequestHandler):
 
 
 @contextmanager
-def mock(port: int) -> Iterator[Bucket]:
+def mock(port: int, certificate: tuple[Path, Path] | None = None) -> Iterator[Bucket]:
     with ThreadingHTTPServer(("127.0.0.1", port), Handler) as server:
+        if certificate:
+            context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
+            context.load_cert_chain(*certificate)
+            server.socket = context.wrap_socket(server.socket, server_side=True)
         server.bucket = Bucket(port)
         threading.Thread(target=server.serve_forever, args=[0.02]).start()
         try:

@@ -13,7 +13,7 @@ import pytest
 
 import buckets
 from buckets import SECRET, Bucket
-from harness import Cluster, Harness, SingleNode, eventually
+from harness import Authority, Cluster, Harness, SingleNode, eventually
 from meeting import Refused, admin
 from own_cluster import demo  # noqa: F401
 from test_upload import PAGE, PIXEL
@@ -135,6 +135,35 @@ async def test_a_bucket_is_tried_first_and_its_key_is_never_shown(harness: Harne
         await Web(node).upload(await person(node), b"the key has stayed")
         files = [path.read_bytes() for path in harness.directory.glob("data/**/*") if path.is_file()]
         assert not any(SECRET.encode() in it for it in [*files, json.dumps(shown).encode(), (harness.directory / "node.log").read_bytes()])
+
+
+async def test_files_stay_below_the_prefix_and_are_deleted_there(harness: Harness, bucket: Bucket) -> None:
+    async with node_with_clock(harness) as (node, url):
+        admin(node, "set_chat", upload={"url": url, "days": 9, "bucket": bucket.settings(prefix="chat/site=a")})
+        web, stream = Web(node), await person(node)
+        link = await web.upload(stream, b"new")
+        location = (await web.ask("GET", link)).headers["location"]
+        assert (await web.ask("GET", location)).body == b"new"
+        new = urllib.parse.unquote(path_of(location))
+        assert new.startswith("/files/chat/site=a/xmpp-upload/")
+        set_clock(harness, -3 * DAY)
+        old = await slot(stream, 3)
+        set_clock(harness, 0)
+        bucket.ask("PUT", path_of(old.put), b"old")
+        admin(node, "set_chat", upload={"url": url, "days": 1, "bucket": bucket.settings(prefix="chat/site=a")})
+        await eventually(lambda: bucket.has_only(new), "the old file is deleted")
+
+
+async def test_a_bucket_with_a_private_ca_needs_that_ca(harness: Harness, tmp_path: Path) -> None:
+    authority, port = Authority(tmp_path, "private"), harness.port + 50
+    with buckets.mock(port, authority.issue("bucket", "IP:127.0.0.1")) as bucket:
+        settings = bucket.settings(endpoint=f"https://127.0.0.1:{port}")
+        async with harness.node() as node:
+            for ca, fault in [({}, "UnknownIssuer"), ({"ca": "no certificate"}, "its CA")]:
+                with pytest.raises(Refused, match=fault):
+                    admin(node, "set_chat", upload={"url": "https://chat.example.test", "bucket": settings | ca})
+            settings["ca"] = authority.certificate.read_text()
+            admin(node, "set_chat", upload={"url": "https://chat.example.test", "bucket": settings})
 
 
 async def test_a_bucket_that_anybody_can_read_is_refused(harness: Harness) -> None:

@@ -31,6 +31,7 @@ mod ticks;
 
 pub mod admission;
 pub mod listener;
+pub mod s3;
 pub mod stream_threads;
 pub mod throttle;
 mod upload;

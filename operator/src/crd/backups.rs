@@ -102,8 +102,8 @@ pub struct S3Spec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 100), regex(pattern = r"^[A-Za-z0-9_-]+$"))]
     pub region: Option<String>,
-    /// A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`, and `AWS_SESSION_TOKEN` if there is one. Default: the
-    /// identity that the cloud gives to the service account in `podTemplate.spec.serviceAccountName`.
+    /// A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`, and `AWS_SESSION_TOKEN` if a backup needs one. Default, only for
+    /// backups: the identity that the cloud gives to the service account in `podTemplate.spec.serviceAccountName`.
     #[serde(default, skip_serializing_if = "SecretRef::is_absent")]
     pub credentials_ref: SecretRef,
     /// The CA of the store's certificate. Default: the usual public ones.

@@ -5,7 +5,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::domains::OBJECT;
-use super::{CaRef, ClientsSpec, IngressSpec, SecretRef, WebSocketSpec, XmppClusterSpec};
+use super::{CaRef, ClientsSpec, IngressSpec, S3Spec, WebSocketSpec, XmppClusterSpec};
 
 /// A quantity of bytes.
 const SIZE: &str = r"^[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|k|M|G|T)?$";
@@ -46,6 +46,10 @@ pub struct ChatSpec {
 /// The upload of files.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[x_kube(
+    validation = Rule::new("!has(self.s3) || has(self.s3.credentialsRef)").message("upload.s3 needs credentialsRef: a workload identity has temporary credentials, and presigned URLs would expire with them"),
+    validation = Rule::new("!has(self.s3) || !has(self.s3.env)").message("upload.s3 cannot have env, which is only for the Jobs of backups")
+)]
 pub struct UploadSpec {
     /// Users may upload files. Default true.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -71,28 +75,14 @@ pub struct UploadSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 36_500))]
     pub days: Option<i32>,
-    /// A bucket for the files. Default: they are in the store.
+    /// A bucket for the files, which members and clients must both reach. It needs `credentialsRef`, and has no `env`. Default:
+    /// they are in the store.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub s3: Option<UploadS3Spec>,
+    pub s3: Option<S3Spec>,
 }
 
-/// A bucket of an S3-compatible service, for files.
-#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct UploadS3Spec {
-    /// Name of the bucket, which must exist.
-    #[schemars(length(min = 1, max = 255), regex(pattern = r"^[A-Za-z0-9._-]+$"))]
-    pub bucket: String,
-    /// URL of the service, such as `https://s3.example.test`. Members and clients must both reach it.
-    #[schemars(length(min = 1, max = 512), regex(pattern = r"^https?://[^\s@]+$"))]
-    pub endpoint: String,
-    /// Region of the bucket. Default `us-east-1`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 1, max = 100), regex(pattern = r"^[A-Za-z0-9_-]+$"))]
-    pub region: Option<String>,
-    /// A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`.
-    pub credentials_ref: SecretRef,
-}
+/// The former name of the bucket for files.
+pub type UploadS3Spec = S3Spec;
 
 /// A database of PostgreSQL.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
@@ -151,6 +141,18 @@ impl XmppClusterSpec {
             ingress: needs_url.then(IngressSpec::default),
             ..WebSocketSpec::default()
         });
+    }
+
+    /// The CA of the bucket for files.
+    #[must_use]
+    pub fn upload_ca(&self) -> Option<&CaRef> {
+        let upload = self.chat.as_ref()?.upload.as_ref();
+        upload
+            .filter(|it| it.enabled != Some(false))?
+            .s3
+            .as_ref()?
+            .ca
+            .as_ref()
     }
 
     /// The Secrets of the database and of the bucket.

@@ -1,41 +1,44 @@
-//! A bucket of S3 for files. Clients send to it and fetch from it by URLs that nodes sign; the library `rusty-s3` computes the signatures.
+//! The S3 bucket for files. Clients upload and download with presigned URLs; the leader lists and deletes.
 //!
-//! The only credentials are those in the settings. Requests go only to the endpoint, and follow no redirection.
+//! The only credentials are the access key in the settings. Temporary credentials would not do: a presigned URL expires with them, and
+//! shows their session token to the client.
 //!
-//! Bounds: [`PATIENCE`] and [`ANSWER_BYTES`] for each request, and [`LISTED`] objects in one list.
+//! Bounds: [`TIMEOUT`] for each request, [`ANSWER_BYTES`] for each response to the probe, and [`LISTED`] objects in one list.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use quick_xml::events::Event;
+use jiff::Timestamp;
+use object_store::path::Path;
 use reqwest::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
-use reqwest::redirect::Policy;
-use reqwest::{Client, RequestBuilder, StatusCode, Url};
-use rusty_s3::{Credentials, Method, S3Action as _, UrlStyle};
+use reqwest::{RequestBuilder, StatusCode, Url};
 use secrecy::ExposeSecret as _;
-use tokio::sync::OnceCell;
+use tokio::time::timeout;
 use xmpp_core::modules::upload::{Head, SLOT_SECONDS, uploads};
+use xmpp_files::pem;
 use xmpp_node_api::admin::{Upload, UploadBucket};
 
 use super::headers;
 use crate::connection::StreamContext;
+use crate::s3::{self, AccessKey, Client, DEFAULT_REGION, Settings, Unsigned};
 
 /// What the sealed settings are bound to. No domain and no user has such a name.
 pub(crate) const SEALED_FOR: &str = "upload settings";
-const PATIENCE: Duration = Duration::from_secs(8);
+const TIMEOUT: Duration = Duration::from_secs(8);
 const ANSWER_BYTES: usize = 1 << 20;
-const LISTED: &str = "200";
+const LISTED: usize = 200;
 /// How long a URL for a GET can be used. A player asks it for further ranges.
 const GET_TIME: Duration = Duration::from_secs(3600);
-/// The same for all other requests.
-const SHORT_TIME: Duration = Duration::from_secs(SLOT_SECONDS);
+/// The same for a PUT.
+const PUT_TIME: Duration = Duration::from_secs(SLOT_SECONDS);
 
 /// A bucket with the means to use it.
 #[derive(Debug)]
 pub(crate) struct Bucket {
-    place: rusty_s3::Bucket,
-    credentials: Credentials,
-    client: OnceCell<Client>,
+    client: Client,
+    key: AccessKey,
+    /// What precedes the keys of all files: nothing, or a folder with its slash.
+    prefix: String,
 }
 
 /// The bucket of the cluster, and the sealed settings from which it was opened.
@@ -63,91 +66,101 @@ impl Opened {
 impl Bucket {
     /// Sends nothing yet. The name of the bucket goes into the path, unless the host of the endpoint begins with it.
     pub(crate) fn new(settings: &UploadBucket) -> Result<Self, String> {
-        let bad = |error: &dyn std::fmt::Display| format!("its endpoint cannot be used: {error}");
-        let mut url = Url::parse(&settings.endpoint).map_err(|it| bad(&it))?;
-        let service = url
+        let endpoint = Url::parse(&settings.endpoint)
+            .map_err(|error| format!("its endpoint cannot be used: {error}"))?;
+        let service = endpoint
             .domain()
             .and_then(|it| it.strip_prefix(&settings.name)?.strip_prefix('.'));
-        // `files.example.test` is rather a service than the bucket `files` of `example.test`.
-        let style = match service
-            .filter(|it| it.matches('.').count() > 1)
-            .map(str::to_owned)
-        {
-            Some(service) => url
-                .set_host(Some(&service))
-                .map(|()| UrlStyle::VirtualHost)
-                .map_err(|it| bad(&it))?,
-            None => UrlStyle::Path,
+        let authorities = settings
+            .ca
+            .as_ref()
+            .map(|ca| pem::certificates(ca.as_bytes()))
+            .transpose();
+        let place = Settings {
+            // `files.example.test` is rather a service than the bucket `files` of `example.test`.
+            virtual_host: service.is_some_and(|it| it.matches('.').count() > 1),
+            endpoint,
+            bucket: settings.name.clone(),
+            region: settings
+                .region
+                .as_deref()
+                .unwrap_or(DEFAULT_REGION)
+                .to_owned(),
+            authorities: authorities
+                .map_err(|fault| format!("its CA: {fault}"))?
+                .unwrap_or_default(),
         };
-        let region = settings.region.as_deref().unwrap_or("us-east-1").to_owned();
+        let key = AccessKey {
+            id: settings.access_key_id.clone(),
+            secret: settings.secret_access_key.clone(),
+        };
         Ok(Self {
-            place: rusty_s3::Bucket::new(url, style, settings.name.clone(), region)
-                .map_err(|it| bad(&it))?,
-            credentials: Credentials::new(
-                &settings.access_key_id,
-                settings.secret_access_key.expose(),
-            ),
-            client: OnceCell::new(),
+            client: Client::with_key(place, &key).map_err(|error| error.to_string())?,
+            key,
+            prefix: settings
+                .prefix
+                .as_ref()
+                .map(|it| format!("{it}/"))
+                .unwrap_or_default(),
         })
     }
 
     /// The URL for the PUT of a file. The bucket refuses another length, and another type than a declared one.
     pub(super) fn put_url(&self, key: &str, head: &Head) -> Url {
-        let mut put = self.place.put_object(Some(&self.credentials), key);
-        put.headers_mut()
-            .insert("content-length", head.size.to_string());
-        if let Some(declared) = &head.content_type {
-            put.headers_mut().insert("content-type", declared.as_str());
-        }
-        put.sign(SHORT_TIME)
+        let length = head.size.to_string();
+        let mut headers = vec![("content-length", &*length)];
+        headers.extend(head.content_type.as_deref().map(|it| ("content-type", it)));
+        self.sign(&Unsigned {
+            method: "PUT",
+            object: &self.object(key),
+            query: &[],
+            headers: &headers,
+            valid_for: PUT_TIME,
+        })
     }
 
     /// The URL for the GET of a file. Its signature covers the headers of the answer, so nobody can get the file as a page.
     pub(super) fn get_url(&self, key: &str, head: &Head) -> Url {
-        let mut get = self.place.get_object(Some(&self.credentials), key);
         let (content_type, disposition) = headers::presentation(head);
-        get.query_mut()
-            .insert("response-content-type", content_type);
-        get.query_mut()
-            .insert("response-content-disposition", disposition);
-        get.query_mut()
-            .insert("response-cache-control", headers::CACHING);
-        get.sign(GET_TIME)
+        self.sign(&Unsigned {
+            method: "GET",
+            object: &self.object(key),
+            query: &[
+                ("response-content-type", &content_type),
+                ("response-content-disposition", &disposition),
+                ("response-cache-control", headers::CACHING),
+            ],
+            headers: &[],
+            valid_for: GET_TIME,
+        })
     }
 
     /// The first keys that begin in this way, in their order.
-    pub(super) async fn list(&self, prefix: &str) -> Result<Vec<String>, String> {
-        // The library has this request only together with a parser for XML of its own.
-        let url = rusty_s3::signing::sign(
-            &jiff::Timestamp::now(),
-            Method::Get,
-            self.place.base_url().clone(),
-            self.credentials.key(),
-            self.credentials.secret(),
-            None,
-            self.place.region(),
-            SHORT_TIME.as_secs(),
-            [("list-type", "2"), ("max-keys", LISTED), ("prefix", prefix)].into_iter(),
-            std::iter::empty(),
-        );
-        let answer = self.ask("a list", |it| it.get(url)).await?.accepted()?;
-        let keys = texts(&answer.body, "ListBucketResult", "Key")
-            .ok_or("its answer is no list of objects")?;
-        Ok(keys
-            .into_iter()
-            .filter(|it| it.starts_with(prefix))
-            .collect())
+    pub(super) async fn list(&self, start: &str) -> Result<Vec<String>, String> {
+        let keys = request(
+            "a list",
+            self.client.list_first(&self.object(start), LISTED),
+        )
+        .await?;
+        let own = keys.iter().filter_map(|it| it.strip_prefix(&self.prefix));
+        // No key of a file has anything that the library refuses in a path.
+        let own = own.filter(|it| {
+            it.starts_with(start) && Path::parse(it).is_ok_and(|path| path.as_ref() == *it)
+        });
+        Ok(own.map(str::to_owned).collect())
     }
 
     pub(super) async fn delete(&self, key: &str) -> Result<(), String> {
-        let url = self
-            .place
-            .delete_object(Some(&self.credentials), key)
-            .sign(SHORT_TIME);
-        self.ask("a DELETE", |it| it.delete(url))
-            .await?
-            .accepted()
-            .map(drop)
+        let path = Path::parse(self.object(key)).map_err(|error| error.to_string())?;
+        request("a DELETE", self.client.delete(&path)).await
+    }
+
+    fn object(&self, key: &str) -> String {
+        format!("{}{key}", self.prefix)
+    }
+
+    fn sign(&self, request: &Unsigned<'_>) -> Url {
+        request.sign(self.client.settings(), &self.key, Timestamp::now())
     }
 
     /// Does with a small page all that is done with files, and sees that no browser would run it. `key` is not in use.
@@ -160,7 +173,7 @@ impl Bucket {
             in_bucket: true,
             attempt: 0,
         };
-        let put = |it: &Client| {
+        let put = |it: &reqwest::Client| {
             it.put(self.put_url(key, &head))
                 .header(CONTENT_TYPE, "text/html")
                 .body(PAGE)
@@ -177,7 +190,9 @@ impl Bucket {
                 );
             }
             if self
-                .ask("a GET", |it| it.get(self.place.object_url(key)))
+                .ask("a GET", |it| {
+                    it.get(self.client.settings().object_url(&self.object(key)))
+                })
                 .await?
                 .status
                 .is_success()
@@ -192,10 +207,11 @@ impl Bucket {
         tried.await.and(self.delete(key).await)
     }
 
+    /// Sends a request as a client would.
     async fn ask(
         &self,
         what: &'static str,
-        request: impl FnOnce(&Client) -> RequestBuilder,
+        request: impl FnOnce(&reqwest::Client) -> RequestBuilder,
     ) -> Result<Answer, String> {
         // The URL has a signature.
         let failed = |error: reqwest::Error| {
@@ -204,8 +220,16 @@ impl Bucket {
                 anyhow::Error::new(error.without_url())
             )
         };
-        let client = self.client.get_or_try_init(|| self.client()).await?;
-        let mut response = request(client).send().await.map_err(failed)?;
+        let client = self
+            .client
+            .http()
+            .await
+            .map_err(|error| format!("{error:#}"))?;
+        let mut response = request(client)
+            .timeout(TIMEOUT)
+            .send()
+            .await
+            .map_err(failed)?;
         let has = |name, start: &str| {
             response
                 .headers()
@@ -228,25 +252,28 @@ impl Bucket {
             body: String::from_utf8_lossy(&body).into_owned(),
         })
     }
+}
 
-    async fn client(&self) -> Result<Client, String> {
-        let has_tls = self.place.base_url().scheme() == "https";
-        let build = move || {
-            crate::tls::install_provider();
-            let builder = Client::builder().timeout(PATIENCE).redirect(Policy::none());
-            if has_tls {
-                builder
-            } else {
-                builder.tls_certs_only([])
-            }
-            .build()
-        };
-        // It reads the CAs of the system.
-        let built = tokio::task::spawn_blocking(build)
-            .await
-            .map_err(|it| it.to_string())?;
-        built.map_err(|error| format!("{:#}", anyhow::Error::new(error)))
-    }
+/// Waits for an operation of the client, and describes its failure.
+async fn request<T>(
+    what: &str,
+    operation: impl Future<Output = Result<T, s3::Error>>,
+) -> Result<T, String> {
+    let done = timeout(TIMEOUT, operation).await;
+    let done = done.map_err(|_| format!("{what} has timed out"))?;
+    done.map_err(|error| match &error.last.answer {
+        Some(answer) if answer.status.is_success() => "its answer is no list of objects".to_owned(),
+        Some(answer) => refusal(what, answer),
+        None => format!("{what} has failed: {}", error.cause()),
+    })
+}
+
+/// Of an error only the code is told, since the rest may repeat the signed request.
+fn refusal(what: &str, answer: &s3::Answer) -> String {
+    let code = answer.code.as_ref();
+    let code = code.filter(|it| it.len() <= 64 && it.bytes().all(|it| it.is_ascii_alphanumeric()));
+    let code = code.map(|it| format!(" ({it})")).unwrap_or_default();
+    format!("it answers {what} with {}{code}", answer.status)
 }
 
 struct Answer {
@@ -257,39 +284,12 @@ struct Answer {
 }
 
 impl Answer {
-    /// Of an error only the code is told, since the rest may repeat the signed request.
     fn accepted(self) -> Result<Self, String> {
         if self.status.is_success() {
             return Ok(self);
         }
-        let code = texts(&self.body, "Error", "Code").and_then(|mut it| it.pop());
-        let code =
-            code.filter(|it| it.len() <= 64 && it.bytes().all(|it| it.is_ascii_alphanumeric()));
-        let code = code.map(|it| format!(" ({it})")).unwrap_or_default();
-        Err(format!(
-            "it answers {} with {}{code}",
-            self.what, self.status
-        ))
-    }
-}
-
-/// The texts of all elements with a name, if the document has this root. A text with an entity is none of ours, and is left out.
-fn texts(document: &str, root: &str, name: &str) -> Option<Vec<String>> {
-    let mut reader = quick_xml::Reader::from_str(document);
-    let (mut found, mut has_root, mut open) = (Vec::new(), false, None);
-    loop {
-        match reader.read_event().ok()? {
-            Event::Start(tag) if !has_root => {
-                has_root = (tag.local_name().into_inner() == root).then_some(true)?
-            }
-            Event::Start(tag) => open = (tag.local_name().into_inner() == name).then(String::new),
-            Event::Text(text) => open
-                .iter_mut()
-                .for_each(|it| it.push_str(&text.xml10_content())),
-            Event::End(_) => found.extend(open.take()),
-            Event::Eof => return has_root.then_some(found),
-            _ => open = None,
-        }
+        let answer = s3::Answer::read(self.status, &hyper::HeaderMap::new(), &self.body);
+        Err(refusal(self.what, &answer))
     }
 }
 
@@ -319,20 +319,14 @@ mod tests {
                 endpoint: endpoint.to_owned(),
                 name: "files".to_owned(),
                 region: None,
+                prefix: None,
+                ca: None,
                 access_key_id: "id".to_owned(),
                 secret_access_key: Secret::new("hidden".to_owned()),
             });
             let bucket = bucket.expect("a bucket");
-            assert_eq!(bucket.place.base_url().as_str(), base);
+            assert_eq!(bucket.client.settings().object_url("").as_str(), base);
             assert!(!format!("{bucket:?}").contains("hidden"));
         }
-    }
-
-    #[test]
-    fn a_page_of_a_proxy_is_no_empty_list() {
-        let keys = |document| texts(document, "ListBucketResult", "Key");
-        let list = "<?xml version='1.0'?><ListBucketResult><Contents><Key>a/b</Key></Contents><Contents><Key>c&amp;d</Key></Contents></ListBucketResult>";
-        assert_eq!(keys(list), Some(vec!["a/b".to_owned()]));
-        assert_eq!((keys("<html><Key>a</Key></html>"), keys("")), (None, None));
     }
 }

@@ -108,6 +108,12 @@ pub struct UploadBucket {
     /// Its region. Default `us-east-1`.
     #[serde(default)]
     pub region: Option<String>,
+    /// The folder in the bucket, such as `chat/files`. By default there is none. Needs level 6.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub prefix: Option<String>,
+    /// CAs in PEM that nodes trust for the endpoint, in addition to those of their system. Needs level 6.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ca: Option<String>,
     /// The id of the access key.
     pub access_key_id: String,
     /// The access key. A node shows it as empty, and keeps the one in force if it gets an empty one with the same id.

@@ -1,34 +1,32 @@
 //! Backups in a bucket of an S3-compatible store.
 //!
-//! The library `object_store` signs requests, gets credentials, repeats what has failed, and sends a large backup in parts. The
+//! The client is that of [`xmpp_node::s3`]. It gets credentials, retries what has failed, and sends a large backup in parts. The
 //! object appears only when it is complete. Each request with content carries a checksum, which the store verifies and which
 //! buckets with object lock require.
 //!
 //! Bounds: one part of [`PART_BYTES`] in memory, or of more for a backup that would have over [`PARTS`] of them; [`RETRIES`] for
-//! each request; the times in `transport`.
+//! each request; the client's timeouts.
 
 mod cause;
 mod credentials;
-mod transport;
 
 use std::env;
 use std::fs::File;
 use std::io::{self, Read as _, Seek as _, Write as _};
-use std::time::Duration;
 
 use clap::Args;
-use futures::StreamExt as _;
-use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey, Checksum};
+use futures::TryStreamExt as _;
+use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey, Checksum};
 use object_store::path::Path;
-use object_store::{
-    BackoffConfig, MultipartUpload, ObjectStore as _, ObjectStoreExt as _, RetryConfig,
-};
+use object_store::{MultipartUpload, ObjectStoreExt as _};
 use reqwest::Url;
+use rustls::pki_types::CertificateDer;
 use tokio::time::timeout;
+use xmpp_files::pem;
+use xmpp_node::s3::{self, Client, DEFAULT_REGION, Settings, TIMEOUT, observed};
 use xmpp_node_client::progress::told;
 
 use self::cause::Operation;
-use self::transport::{PATIENCE, Transport};
 use super::place::scratch;
 use crate::Failure;
 
@@ -62,11 +60,7 @@ pub(super) struct StoreOptions {
 }
 
 /// A bucket with the means to use it.
-pub(super) struct Bucket {
-    name: String,
-    store: AmazonS3,
-    transport: Transport,
-}
+pub(super) struct Bucket(Client);
 
 impl Bucket {
     /// Reads options and environment. Sends nothing yet.
@@ -76,7 +70,7 @@ impl Bucket {
             .clone()
             .or_else(|| set("AWS_REGION"))
             .or_else(|| set("AWS_DEFAULT_REGION"));
-        let region = region.unwrap_or_else(|| "us-east-1".to_owned());
+        let region = region.unwrap_or_else(|| DEFAULT_REGION.to_owned());
         let endpoint = options
             .endpoint
             .clone()
@@ -92,25 +86,14 @@ impl Bucket {
                 "--region takes a name such as eu-central-1",
             ));
         }
-        let transport = Transport::new(&url)?;
-        let backoff = BackoffConfig {
-            init_backoff: Duration::from_millis(200),
-            max_backoff: Duration::from_secs(10),
-            base: 2.5,
+        let settings = Settings {
+            endpoint: url,
+            bucket: name.to_owned(),
+            virtual_host,
+            region,
+            authorities: authorities()?,
         };
-        let mut builder = AmazonS3Builder::new()
-            .with_bucket_name(name)
-            .with_region(region)
-            .with_endpoint(url.as_str().trim_end_matches('/'))
-            .with_virtual_hosted_style_request(virtual_host)
-            // Not every store can remove several objects in one request.
-            .with_disable_bulk_delete(true)
-            .with_retry(RetryConfig {
-                backoff,
-                max_retries: RETRIES,
-                retry_timeout: 3 * PATIENCE,
-            })
-            .with_http_connector(transport.clone());
+        let mut builder = AmazonS3Builder::new();
         if !set("AWS_REQUEST_CHECKSUM_CALCULATION")
             .is_some_and(|it| it.eq_ignore_ascii_case("when_required"))
         {
@@ -122,32 +105,23 @@ impl Bucket {
         );
         let from_instance =
             options.instance_credentials || is_on("XMPP_BACKUP_INSTANCE_CREDENTIALS");
-        let store = credentials::choose(builder, from_instance)?.build();
-        let store = store.map_err(|error| {
+        let builder = credentials::choose(builder, from_instance)?;
+        let client = Client::new(settings, builder, RETRIES);
+        client.map(Self).map_err(|error| {
             Failure::refused(
                 error.to_string(),
                 "correct the variables that begin with AWS_",
             )
-        })?;
-        Ok(Self {
-            name: name.to_owned(),
-            store,
-            transport,
         })
     }
 
     /// The names of all objects in a folder, and not in folders below it.
     pub(super) async fn names(&self, folder: &str) -> Result<Vec<String>, Failure> {
-        let listed = self.store.list_with_delimiter(Some(&path(folder)?)).await;
-        listed.map_err(|error| self.failure(Operation::List, &error))?;
+        let keys = self.0.list_folder(&path(folder)?).await;
+        let keys = keys.map_err(|error| self.failure(Operation::List, &error))?;
         let prefix = format!("{folder}/");
         let name = |key: String| Some(key.strip_prefix(prefix.trim_start_matches('/'))?.to_owned());
-        Ok(self
-            .transport
-            .take_keys()
-            .into_iter()
-            .filter_map(name)
-            .collect())
+        Ok(keys.into_iter().filter_map(name).collect())
     }
 
     /// Stores a file. The object appears when it is complete.
@@ -162,20 +136,20 @@ impl Bucket {
         let put = async {
             if length <= part {
                 let whole = next_part(&mut file, part).map_err(|error| scratch(&error))?;
-                return self
-                    .store
-                    .put(&path, whole.into())
-                    .await
-                    .map(drop)
-                    .map_err(failed);
+                let stored = observed(self.0.store().put(&path, whole.into())).await;
+                return stored.map(drop).map_err(failed);
             }
-            let mut upload = self.store.put_multipart(&path).await.map_err(failed)?;
+            let mut upload = observed(self.0.store().put_multipart(&path))
+                .await
+                .map_err(failed)?;
             let sent = async {
                 for _ in 0..length.div_ceil(part) {
                     let next = next_part(&mut file, part).map_err(|error| scratch(&error))?;
-                    upload.put_part(next.into()).await.map_err(failed)?;
+                    observed(upload.put_part(next.into()))
+                        .await
+                        .map_err(failed)?;
                 }
-                upload.complete().await.map(drop).map_err(failed)
+                observed(upload.complete()).await.map(drop).map_err(failed)
             };
             let sent = sent.await;
             if sent.is_err() {
@@ -190,17 +164,22 @@ impl Bucket {
     /// Reads an object into a file.
     pub(super) async fn get(&self, key: &str, into: &mut File) -> Result<(), Failure> {
         let failed = |error| self.failure(Operation::Get, &error);
-        let mut pieces = self
-            .store
-            .get(&path(key)?)
-            .await
-            .map_err(failed)?
-            .into_stream();
+        let object = observed(self.0.store().get(&path(key)?)).await;
+        let mut pieces = object.map_err(failed)?.into_stream();
         let read = async {
-            let silent = |_| cause::silent(self.transport.store());
-            while let Some(piece) = timeout(PATIENCE, pieces.next()).await.map_err(silent)? {
-                into.write_all(&piece.map_err(failed)?)
-                    .map_err(|error| scratch(&error))?;
+            let origin = self.0.settings().endpoint.origin().ascii_serialization();
+            loop {
+                let piece = timeout(TIMEOUT, observed(pieces.try_next())).await;
+                let piece = piece.map_err(|_| cause::silent(&origin))?;
+                let piece = piece.map_err(|mut error| {
+                    // The request was sent before this piece was asked for.
+                    if error.last.origin.is_empty() {
+                        (error.last.origin, error.last.is_store) = (origin.clone(), true);
+                    }
+                    failed(error)
+                })?;
+                let Some(piece) = piece else { break };
+                into.write_all(&piece).map_err(|error| scratch(&error))?;
             }
             Ok(())
         };
@@ -209,13 +188,28 @@ impl Bucket {
 
     /// Removes an object.
     pub(super) async fn delete(&self, key: &str) -> Result<(), Failure> {
-        let deleted = self.store.delete(&path(key)?).await;
+        let deleted = self.0.delete(&path(key)?).await;
         deleted.map_err(|error| self.failure(Operation::Delete, &error))
     }
 
-    fn failure(&self, operation: Operation, error: &object_store::Error) -> Failure {
-        cause::failure(&self.transport.last(), &self.name, operation, error)
+    fn failure(&self, operation: Operation, error: &s3::Error) -> Failure {
+        cause::failure(&self.0.settings().bucket, operation, error)
     }
+}
+
+/// The CAs in the file that `AWS_CA_BUNDLE` names.
+fn authorities() -> Result<Vec<CertificateDer<'static>>, Failure> {
+    let Some(file) = set("AWS_CA_BUNDLE") else {
+        return Ok(Vec::new());
+    };
+    let refused = |why: String| {
+        Failure::refused(
+            format!("AWS_CA_BUNDLE: {file}: {why}"),
+            "name a file with certificates in PEM",
+        )
+    };
+    let bytes = std::fs::read(&file).map_err(|error| refused(error.to_string()))?;
+    pem::certificates(&bytes).map_err(|fault| refused(fault.to_string()))
 }
 
 /// The URL of the store, with the bucket in its host name if `virtual_host` says so.

@@ -52,6 +52,12 @@ struct Files {
     /// Region of the bucket [at first: us-east-1].
     #[arg(long, value_name = "REGION")]
     bucket_region: Option<String>,
+    /// Folder in the bucket, such as chat/files, or '' for none.
+    #[arg(long, value_name = "FOLDER")]
+    bucket_prefix: Option<String>,
+    /// PEM file with the CA of the endpoint, if the systems of the nodes do not trust it, or '' for none.
+    #[arg(long, value_name = "FILE")]
+    bucket_ca_file: Option<String>,
     /// Id of the access key.
     #[arg(long, value_name = "ID", requires = "bucket_secret_file")]
     bucket_key_id: Option<String>,
@@ -59,7 +65,7 @@ struct Files {
     #[arg(long, value_name = "FILE")]
     bucket_secret_file: Option<PathBuf>,
     /// Put new files into the store again.
-    #[arg(long, conflicts_with_all = ["bucket", "bucket_endpoint", "bucket_region", "bucket_key_id", "bucket_secret_file"])]
+    #[arg(long, conflicts_with_all = ["bucket", "bucket_endpoint", "bucket_region", "bucket_prefix", "bucket_ca_file", "bucket_key_id", "bucket_secret_file"])]
     no_bucket: bool,
 }
 
@@ -146,7 +152,13 @@ impl Files {
     }
 
     fn bucket_after(&self, before: Option<UploadBucket>) -> Result<Option<UploadBucket>, Failure> {
-        let named = [&self.bucket, &self.bucket_endpoint, &self.bucket_region];
+        let named = [
+            &self.bucket,
+            &self.bucket_endpoint,
+            &self.bucket_region,
+            &self.bucket_prefix,
+            &self.bucket_ca_file,
+        ];
         if named.iter().all(|it| it.is_none()) && self.bucket_secret_file.is_none() {
             return Ok(before.filter(|_| !self.no_bucket));
         }
@@ -166,6 +178,16 @@ impl Files {
                 .bucket_region
                 .clone()
                 .or_else(|| before?.region.clone()),
+            prefix: match self.bucket_prefix.as_deref() {
+                Some("") => None,
+                Some(prefix) => Some(prefix.to_owned()),
+                None => before.and_then(|it| it.prefix.clone()),
+            },
+            ca: match self.bucket_ca_file.as_deref() {
+                Some("") => None,
+                Some(file) => Some(prompt::read_text(file.as_ref())?.to_string()),
+                None => before.and_then(|it| it.ca.clone()),
+            },
             access_key_id: either(
                 &self.bucket_key_id,
                 before.map(|it| &it.access_key_id),

@@ -104,7 +104,14 @@ fn missing(chat: &Chat, status: &NodeStatus, has_rooms: bool) -> Vec<String> {
 fn upload(upload: &Upload) -> String {
     let place = upload.bucket.as_ref().map_or_else(
         || "the store".to_owned(),
-        |it| format!("the bucket {} of {}", it.name, it.endpoint),
+        |it| {
+            let folder = it
+                .prefix
+                .as_ref()
+                .map(|it| format!("/{it}"))
+                .unwrap_or_default();
+            format!("the bucket {}{folder} of {}", it.name, it.endpoint)
+        },
     );
     let limits = [
         (upload.file_bytes, "for a file"),

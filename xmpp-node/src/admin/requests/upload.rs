@@ -6,11 +6,12 @@ use tokio::time::timeout;
 use xmpp_core::modules::erasure;
 use xmpp_core::modules::store::Content;
 use xmpp_core::modules::upload::{Command, Keys, Settings, uploads};
-use xmpp_core::router::Router;
+use xmpp_core::router::{ConfigureError, Level, Router};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Secret, Upload, UploadBucket};
 use zeroize::Zeroizing;
 
 use super::bridges::not_initialized;
+use crate::consensus::ConsensusError;
 use crate::node::Node;
 use crate::sealing;
 use crate::upload::bucket::{Bucket, SEALED_FOR, unseal};
@@ -53,6 +54,15 @@ impl Node {
         };
         let old_bucket = old.as_ref().and_then(|it| it.bucket.as_ref());
         if let Some(bucket) = &mut new.bucket {
+            // A member of an older release cannot read settings with these fields.
+            if (bucket.prefix.is_some() || bucket.ca.is_some())
+                && self.streams.applied.router().level() < Level::V0_4
+            {
+                let refused = ConsensusError::Refused(ConfigureError::LevelTooLow);
+                let mut error = self.level_failure(refused, Level::V0_4);
+                error.message = format!("upload.bucket has a prefix or a CA: {}", error.message);
+                return Err(error);
+            }
             keep_secret(bucket, old_bucket)?;
             if old_bucket != Some(bucket) {
                 probe(bucket).await?;
@@ -103,7 +113,7 @@ async fn probe(settings: &UploadBucket) -> Result<(), AdminError> {
     tried.map_err(|fault| {
         let message = format!("upload.bucket: {} at {} cannot be used: {fault}", settings.name, settings.endpoint);
         AdminError::new(ErrorCode::Invalid, message).with_fix(
-            "check endpoint, name, region and key; the bucket must be private, and the key must put, get, list and delete below xmpp-upload/",
+            "check endpoint, name, region, CA and key; the bucket must be private, and the key must put, get, list and delete below [prefix/]xmpp-upload/",
         )
     })
 }

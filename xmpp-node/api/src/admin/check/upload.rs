@@ -11,6 +11,8 @@ const STORE_FILE_BYTES: u64 = 100 << 20;
 /// The largest file that S3 takes in one request.
 const BUCKET_FILE_BYTES: u64 = 5 << 30;
 const URL_BYTES: usize = 512;
+const PREFIX_BYTES: usize = 512;
+const CA_BYTES: usize = 32 << 10;
 
 pub(super) fn check(upload: &Upload) -> Option<Fault> {
     let file = upload.file_limit();
@@ -35,7 +37,7 @@ pub(super) fn check(upload: &Upload) -> Option<Fault> {
     rules.find_map(|(field, rule)| Some(Fault::new(format!("upload.{field}"), rule?)))
 }
 
-fn bucket_rules<'a>(bucket: &UploadBucket) -> [(&'a str, Option<&'a str>); 5] {
+fn bucket_rules<'a>(bucket: &UploadBucket) -> [(&'a str, Option<&'a str>); 7] {
     let is_word = |text: &str, marks: &[u8]| {
         (1..=255).contains(&text.len())
             && text
@@ -47,6 +49,14 @@ fn bucket_rules<'a>(bucket: &UploadBucket) -> [(&'a str, Option<&'a str>); 5] {
         .region
         .as_deref()
         .is_none_or(|it| is_word(it, b"-._"));
+    let is_prefix = bucket.prefix.as_deref().is_none_or(|prefix| {
+        let is_folder = |it| is_word(it, b"-._=") && !matches!(it, "." | "..");
+        prefix.len() <= PREFIX_BYTES && prefix.split('/').all(is_folder)
+    });
+    let is_ca = bucket
+        .ca
+        .as_ref()
+        .is_none_or(|it| it.len() <= CA_BYTES && !it.contains("PRIVATE KEY"));
     let is_id = is_word(&bucket.access_key_id, b"-._:+=@$");
     let secret = bucket.secret_access_key.expose();
     let is_secret = secret.len() <= MAX_SECRET_BYTES && !secret.contains(char::is_control);
@@ -60,6 +70,15 @@ fn bucket_rules<'a>(bucket: &UploadBucket) -> [(&'a str, Option<&'a str>); 5] {
         (
             "bucket.region",
             (!is_region).then_some("must be a name such as eu-central-1"),
+        ),
+        (
+            "bucket.prefix",
+            (!is_prefix)
+                .then_some("must be a folder such as chat/files, without a slash at either end"),
+        ),
+        (
+            "bucket.ca",
+            (!is_ca).then_some("must have at most 32 KiB, and no private key"),
         ),
         (
             "bucket.access_key_id",
@@ -147,6 +166,19 @@ mod tests {
             ("daily_bytes = 1000".to_owned(), Some("daily_bytes")),
             ("total_bytes = 1000".to_owned(), Some("total_bytes")),
             ("days = 0".to_owned(), Some("days")),
+            (format!("{bucket}name = 'files'\nprefix = 'a/b=c'"), None),
+            (
+                format!("{bucket}name = 'files'\nprefix = 'a/'"),
+                Some("bucket.prefix"),
+            ),
+            (
+                format!("{bucket}name = 'files'\nprefix = 'a/../b'"),
+                Some("bucket.prefix"),
+            ),
+            (
+                format!("{bucket}name = 'files'\nca = 'BEGIN PRIVATE KEY'"),
+                Some("bucket.ca"),
+            ),
             (format!("{bucket}name = 's3://files'"), Some("bucket.name")),
             (
                 format!("{bucket}name = 'files'\nregion = ''"),

@@ -1,20 +1,13 @@
 //! Why a store did not do what it was asked, and what helps. Each cause has its own text: credentials, rights, bucket,
 //! region, clock, certificate, address. The store's own status, code and message follow it.
 
-use std::error::Error;
-use std::io;
-
-use hyper::StatusCode;
-use hyper::header::{DATE, HeaderMap};
-use jiff::fmt::rfc2822;
-use jiff::{SignedDuration, Timestamp};
+use jiff::SignedDuration;
+use xmpp_node::s3::{Answer, Error, LastRequest};
 
 use crate::Failure;
 
 /// Stores refuse requests whose time differs from their own by more than a quarter of an hour.
 const CLOCKS_AGREE: SignedDuration = SignedDuration::from_mins(10);
-/// The most characters of a text of the store that are shown.
-const SHOWN: usize = 1000;
 const CHECK_URL: &str =
     "check the URL of the store (--endpoint), HTTPS_PROXY, and the network between here and there";
 const CHECK_IDENTITY: &str =
@@ -42,46 +35,17 @@ impl Operation {
     }
 }
 
-/// The last request.
-#[derive(Clone, Debug, Default)]
-pub(super) struct Last {
-    /// Where it went.
-    pub(super) origin: String,
-    /// Whether that is the store, and not a service for credentials.
-    pub(super) is_store: bool,
-    /// Its answer, if it got a bad one.
-    pub(super) answer: Option<Answered>,
-}
-
-/// What a store said when it refused a request.
-#[derive(Clone, Debug)]
-pub(super) struct Answered {
-    status: StatusCode,
-    /// Its word for the cause. Without one, the answer is not from an S3-compatible store.
-    code: Option<String>,
-    message: Option<String>,
-    /// The region of the bucket.
-    region: Option<String>,
-    /// By how much the clock of this machine is ahead of the store's.
-    ahead: SignedDuration,
-}
-
-/// The failure for an error of the library, which has only a text of what `last` knows.
-pub(super) fn failure(
-    last: &Last,
-    bucket: &str,
-    operation: Operation,
-    error: &(dyn Error + 'static),
-) -> Failure {
-    let Last {
+/// The failure for an operation.
+pub(super) fn failure(bucket: &str, operation: Operation, error: &Error) -> Failure {
+    let LastRequest {
         origin,
         is_store,
         answer,
-    } = last;
-    let innermost = innermost(error);
+    } = &*error.last;
+    let innermost = error.cause();
     let (why, fix) = match (answer, innermost.downcast_ref()) {
         (Some(answer), _) if *is_store => {
-            let (why, fix) = answer.explained(bucket, operation);
+            let (why, fix) = explained(answer, bucket, operation);
             (format!("{why} ({})", answer.quoted()), fix)
         }
         (Some(answer), _) => (format!("gives no credentials ({})", answer.quoted()), CHECK_IDENTITY.to_owned()),
@@ -103,97 +67,52 @@ pub(super) fn silent(origin: &str) -> Failure {
     Failure::refused(format!("{origin} does not answer in time"), CHECK_URL)
 }
 
-impl Answered {
-    pub(super) fn read(status: StatusCode, headers: &HeaderMap, text: &str) -> Self {
-        let header = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
-        let date = header(DATE.as_str()).and_then(|date| rfc2822::parse(date).ok());
-        let ahead = date.map(|date| Timestamp::now().duration_since(date.timestamp()));
-        Self {
-            status,
-            code: element(text, "Code"),
-            message: element(text, "Message"),
-            region: header("x-amz-bucket-region")
-                .map(str::to_owned)
-                .or_else(|| element(text, "Region")),
-            ahead: ahead.unwrap_or_default(),
-        }
-    }
-
-    /// The words of the store.
-    fn quoted(&self) -> String {
-        match (&self.code, &self.message) {
-            (Some(code), Some(message)) => format!("{} {code}: {message}", self.status.as_u16()),
-            (Some(code), None) => format!("{} {code}", self.status.as_u16()),
-            (None, _) => self.status.to_string(),
-        }
-    }
-
-    /// The cause, and what helps.
-    fn explained(&self, bucket: &str, operation: Operation) -> (String, String) {
-        let (verb, right) = operation.described();
-        let (why, fix): (String, &str) = match self.code.as_deref() {
-            Some(_) if self.status == 403 && self.ahead.abs() > CLOCKS_AGREE => (
-                format!("the clock of this machine differs from the store's by {} minutes", self.ahead.as_mins()),
-                SET_CLOCK,
-            ),
-            Some("RequestTimeTooSkewed") => ("the clock of this machine differs too much from the store's".into(), SET_CLOCK),
-            Some("InvalidAccessKeyId" | "SignatureDoesNotMatch" | "InvalidSecurity") => (
-                "the store does not accept the credentials".into(),
-                "correct AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
-            ),
-            Some("ExpiredToken" | "InvalidToken" | "TokenRefreshRequired") => ("the credentials are no longer valid".into(), "get new ones, AWS_SESSION_TOKEN included"),
-            Some("SecondLevelDomainForbidden" | "PathStyleDomainForbidden") => ("the store wants the bucket in its host name".into(), "use --virtual-host"),
-            Some("AccessDenied" | "AllAccessDisabled") => (
-                format!("the owner of these credentials may not {verb} bucket {bucket}"),
-                &format!("if the store's message names no other cause, allow {right}"),
-            ),
-            Some("NoSuchBucket") => (format!("there is no bucket {bucket}"), "create it, or correct its name"),
-            Some("NoSuchKey") => (format!("there is no such backup in bucket {bucket}"), "name the folder: then the newest backup is taken"),
-            Some("PermanentRedirect" | "TemporaryRedirect" | "AuthorizationHeaderMalformed" | "AuthorizationQueryParametersError" | "IllegalLocationConstraintException") => (
-                format!("bucket {bucket} is in another region"),
-                &match &self.region {
-                    Some(region) => format!("use --region {region}"),
-                    None => "name its region by --region or AWS_REGION".to_owned(),
-                },
-            ),
-            _ if self.status.is_server_error() || self.status == 429 => (
-                "the store, or a proxy in front of it, has a difficulty that several attempts did not outlast".into(),
-                "try again in some minutes",
-            ),
-            Some(_) => (format!("the request to {verb} bucket {bucket} was refused"), "correct what the store's message names, and try again"),
-            None => ("does not answer as an S3-compatible store does".into(), "--endpoint takes the URL of the store's S3 API, not that of its web pages"),
-        };
-        (why, fix.to_owned())
-    }
-}
-
-/// The text of the first element of that name, in one line.
-fn element(text: &str, name: &str) -> Option<String> {
-    let (_, rest) = text.split_once(&format!("<{name}>"))?;
-    let (raw, _) = rest.split_once("</")?;
-    let value = quick_xml::escape::unescape(raw).unwrap_or_else(|_| raw.into());
-    let shown = value.trim().chars().take(SHOWN);
-    Some(
-        shown
-            .map(|it| if it.is_control() { ' ' } else { it })
-            .collect(),
-    )
-}
-
-/// The original cause. The outer errors say only that a request failed.
-fn innermost<'a>(error: &'a (dyn Error + 'static)) -> &'a (dyn Error + 'static) {
-    // What an `io::Error` wraps is not its source, but itself.
-    let inner = error
-        .downcast_ref::<io::Error>()
-        .and_then(io::Error::get_ref);
-    match inner {
-        Some(inner) => innermost(inner),
-        None => error.source().map_or(error, innermost),
-    }
+/// The cause, and what helps.
+fn explained(answer: &Answer, bucket: &str, operation: Operation) -> (String, String) {
+    let (verb, right) = operation.described();
+    let (why, fix): (String, &str) = match answer.code.as_deref() {
+        Some(_) if answer.status == 403 && answer.ahead.abs() > CLOCKS_AGREE => (
+            format!("the clock of this machine differs from the store's by {} minutes", answer.ahead.as_mins()),
+            SET_CLOCK,
+        ),
+        Some("RequestTimeTooSkewed") => ("the clock of this machine differs too much from the store's".into(), SET_CLOCK),
+        Some("InvalidAccessKeyId" | "SignatureDoesNotMatch" | "InvalidSecurity") => (
+            "the store does not accept the credentials".into(),
+            "correct AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
+        ),
+        Some("ExpiredToken" | "InvalidToken" | "TokenRefreshRequired") => ("the credentials are no longer valid".into(), "get new ones, AWS_SESSION_TOKEN included"),
+        Some("SecondLevelDomainForbidden" | "PathStyleDomainForbidden") => ("the store wants the bucket in its host name".into(), "use --virtual-host"),
+        Some("AccessDenied" | "AllAccessDisabled") => (
+            format!("the owner of these credentials may not {verb} bucket {bucket}"),
+            &format!("if the store's message names no other cause, allow {right}"),
+        ),
+        Some("NoSuchBucket") => (format!("there is no bucket {bucket}"), "create it, or correct its name"),
+        Some("NoSuchKey") => (format!("there is no such backup in bucket {bucket}"), "name the folder: then the newest backup is taken"),
+        Some("PermanentRedirect" | "TemporaryRedirect" | "AuthorizationHeaderMalformed" | "AuthorizationQueryParametersError" | "IllegalLocationConstraintException") => (
+            format!("bucket {bucket} is in another region"),
+            &match &answer.region {
+                Some(region) => format!("use --region {region}"),
+                None => "name its region by --region or AWS_REGION".to_owned(),
+            },
+        ),
+        _ if answer.status == 501 => (
+            "the store does not implement a part of the request, most likely its checksum".into(),
+            "set AWS_REQUEST_CHECKSUM_CALCULATION=when_required",
+        ),
+        _ if answer.status.is_server_error() || answer.status == 429 => (
+            "the store, or a proxy in front of it, has a difficulty that several attempts did not outlast".into(),
+            "try again in some minutes",
+        ),
+        Some(_) => (format!("the request to {verb} bucket {bucket} was refused"), "correct what the store's message names, and try again"),
+        None => ("does not answer as an S3-compatible store does".into(), "--endpoint takes the URL of the store's S3 API, not that of its web pages"),
+    };
+    (why, fix.to_owned())
 }
 
 #[cfg(test)]
 mod tests {
+    use hyper::HeaderMap;
+
     use super::*;
 
     #[test]
@@ -223,18 +142,19 @@ mod tests {
                 "another region",
                 "--region eu-1",
             ),
+            (501, "NotImplemented", 0, "checksum", "when_required"),
             (503, "SlowDown", 0, "a difficulty", "again"),
         ] {
             let text = format!(
                 "<Error><Code>{code}</Code><Message>a &amp;\nb</Message><Region>eu-1</Region></Error>"
             );
-            let mut answer = Answered::read(
+            let mut answer = Answer::read(
                 status.try_into().expect("a status"),
                 &HeaderMap::new(),
                 &text,
             );
             answer.ahead = SignedDuration::from_mins(ahead);
-            let explained = answer.explained("b", Operation::Put);
+            let explained = explained(&answer, "b", Operation::Put);
             assert!(
                 explained.0.contains(why) && explained.1.contains(fix),
                 "{explained:?}"

@@ -4,9 +4,10 @@
 //! The names in a list are read here. The library would refuse a whole page for one name that it cannot use, or for one
 //! entry without a time.
 //!
-//! Bounds: [`PATIENCE`] for an answer, and more for content at [`SLOWEST`]; [`MAX_ANSWER_BYTES`] for a list or a refusal.
+//! Bounds: [`TIMEOUT`] for an answer, and more for content at [`SLOWEST`]; [`MAX_ANSWER_BYTES`] for a list or a refusal.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::cell::RefCell;
+use std::sync::Arc;
 use std::time::Duration;
 
 use http_body_util::{BodyExt as _, Limited};
@@ -19,74 +20,121 @@ use object_store::client::{
 use percent_encoding::percent_decode_str;
 use quick_xml::escape::escape;
 use reqwest::{Client, Url, redirect};
+use rustls::pki_types::CertificateDer;
 use rustls::{ClientConfig, RootCertStore};
 use serde::Deserialize;
+use tokio::sync::OnceCell;
+use tokio::task::spawn_blocking;
 use tokio::time::timeout;
-use xmpp_files::pem;
 use xmpp_node_client::tls::provider;
 
-use super::cause::{Answered, Last};
-use super::set;
-use crate::Failure;
+use super::{Answer, Error, LastRequest, Settings};
 
-pub(super) const PATIENCE: Duration = Duration::from_secs(60);
+/// The longest wait for a response, or for its next piece.
+pub const TIMEOUT: Duration = Duration::from_secs(60);
 /// The slowest transfer that is waited for, bytes a second.
 const SLOWEST: u64 = 64 * 1024;
 /// A page of a list has at most 1000 names of 1024 bytes, and some facts about each.
 const MAX_ANSWER_BYTES: usize = 4 << 20;
 
-/// See the module documentation. Clones share what they have seen.
+/// See the module documentation.
 #[derive(Clone, Debug)]
 pub(super) struct Transport {
-    /// Uses the proxies that `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY` name.
-    client: Client,
-    /// For link-local services of credentials, which no proxy can reach.
-    direct: Client,
     /// The origin of the store.
     store: String,
-    seen: Arc<Mutex<Seen>>,
+    authorities: Arc<[CertificateDer<'static>]>,
+    /// Built at the first request, since that reads the CAs of the system.
+    clients: Arc<OnceCell<Clients>>,
 }
 
+#[derive(Debug)]
+struct Clients {
+    /// Uses the proxies that `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY` name.
+    proxied: Client,
+    /// For link-local services of credentials, which no proxy can reach.
+    direct: Client,
+}
+
+/// What the transport has seen of one operation.
 #[derive(Debug, Default)]
 struct Seen {
-    last: Last,
+    last: LastRequest,
     keys: Vec<String>,
 }
 
-impl Transport {
-    pub(super) fn new(store: &Url) -> Result<Self, Failure> {
-        let tls = trust()?;
+tokio::task_local! {
+    // The library offers no way to pass a value to the transport with each operation, and operations run concurrently.
+    static SEEN: RefCell<Seen>;
+}
+
+/// Runs an operation of the library.
+///
+/// # Errors
+/// Its error, with its last request.
+pub async fn observed<T>(
+    operation: impl Future<Output = object_store::Result<T>>,
+) -> Result<T, Error> {
+    recorded(operation).await.map(|(value, _)| value)
+}
+
+/// Like [`observed`], and also returns the keys in all pages that the operation has listed.
+pub(super) async fn recorded<T>(
+    operation: impl Future<Output = object_store::Result<T>>,
+) -> Result<(T, Vec<String>), Error> {
+    let run = async { (operation.await, SEEN.with(RefCell::take)) };
+    match SEEN.scope(RefCell::default(), run).await {
+        (Ok(value), seen) => Ok((value, seen.keys)),
+        (Err(source), seen) => Err(Error {
+            last: Box::new(seen.last),
+            source: Box::new(source),
+        }),
+    }
+}
+
+fn record(change: impl FnOnce(&mut Seen)) {
+    // Outside of `recorded`, nobody wants to know.
+    let _ = SEEN.try_with(|seen| change(&mut seen.borrow_mut()));
+}
+
+impl Clients {
+    fn new(authorities: &[CertificateDer<'static>]) -> anyhow::Result<Self> {
+        let mut roots = RootCertStore::empty();
+        roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
+        roots.add_parsable_certificates(authorities.iter().cloned());
+        let tls = ClientConfig::builder_with_provider(provider())
+            .with_safe_default_protocol_versions()?
+            .with_root_certificates(roots)
+            .with_no_client_auth();
         // A redirect would carry a signature for another host.
         let builder = || {
             Client::builder()
                 .tls_backend_preconfigured(tls.clone())
                 .redirect(redirect::Policy::none())
         };
-        let failed = |error: reqwest::Error| Failure::Local(error.to_string());
         Ok(Self {
-            client: builder().build().map_err(failed)?,
-            direct: builder().no_proxy().build().map_err(failed)?,
-            store: store.origin().ascii_serialization(),
-            seen: Arc::default(),
+            proxied: builder().build()?,
+            direct: builder().no_proxy().build()?,
         })
     }
+}
 
-    pub(super) fn store(&self) -> &str {
-        &self.store
+impl Transport {
+    pub(super) fn new(settings: &Settings) -> Self {
+        Self {
+            store: settings.endpoint.origin().ascii_serialization(),
+            authorities: settings.authorities.as_slice().into(),
+            clients: Arc::default(),
+        }
     }
 
-    /// How the last request has ended.
-    pub(super) fn last(&self) -> Last {
-        self.seen().last.clone()
+    pub(super) async fn http(&self) -> anyhow::Result<&Client> {
+        Ok(&self.clients().await?.proxied)
     }
 
-    /// The keys in all pages that were listed since the last call.
-    pub(super) fn take_keys(&self) -> Vec<String> {
-        std::mem::take(&mut self.seen().keys)
-    }
-
-    fn seen(&self) -> MutexGuard<'_, Seen> {
-        self.seen.lock().unwrap_or_else(PoisonError::into_inner)
+    async fn clients(&self) -> anyhow::Result<&Clients> {
+        let authorities = Arc::clone(&self.authorities);
+        let build = || async { spawn_blocking(move || Clients::new(&authorities)).await? };
+        self.clients.get_or_try_init(build).await
     }
 
     async fn exchange(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
@@ -94,17 +142,22 @@ impl Transport {
         let url =
             Url::parse(&request.uri().to_string()).map_err(|error| undecodable(error.into()))?;
         let origin = url.origin().ascii_serialization();
-        self.seen().last = Last {
-            is_store: origin == self.store,
-            origin,
-            answer: None,
-        };
+        record(|seen| {
+            seen.last = LastRequest {
+                is_store: origin == self.store,
+                origin,
+                answer: None,
+            };
+        });
+        let clients = self.clients().await;
+        let clients =
+            clients.map_err(|error| HttpError::new_boxed(HttpErrorKind::Unknown, error.into()))?;
         let lists = url.query_pairs().any(|(name, _)| name == "list-type");
         let stores = request.method() == Method::PUT && url.query().is_none_or(str::is_empty);
         let host = url.host_str().unwrap_or_default();
         let client = match host.starts_with("169.254.") || host.starts_with("[fd00:ec2:") {
-            true => &self.direct,
-            false => &self.client,
+            true => &clients.direct,
+            false => &clients.proxied,
         };
         let mut response = client.call(request).await?;
         if response.status().is_success() && !lists {
@@ -122,7 +175,7 @@ impl Transport {
         let body = body.map_err(|error| HttpError::new_boxed(HttpErrorKind::Interrupted, error))?;
         let text = String::from_utf8_lossy(&body.to_bytes()).into_owned();
         if let Some((keys, next)) = head.status.is_success().then(|| page(&text)).flatten() {
-            self.seen().keys.extend(keys);
+            record(|seen| seen.keys.extend(keys));
             let next = next.map(|it| {
                 format!(
                     "<NextContinuationToken>{}</NextContinuationToken>",
@@ -135,7 +188,7 @@ impl Transport {
             );
             return Ok(HttpResponse::from_parts(head, rest.into()));
         }
-        self.seen().last.answer = Some(Answered::read(head.status, &head.headers, &text));
+        record(|seen| seen.last.answer = Some(Answer::read(head.status, &head.headers, &text)));
         match head.status.is_success() {
             true => Err(undecodable("the answer is no list".into())),
             false => Ok(HttpResponse::from_parts(head, text.into())),
@@ -146,7 +199,7 @@ impl Transport {
 #[async_trait::async_trait]
 impl HttpService for Transport {
     async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
-        let time = PATIENCE + Duration::from_secs(request.body().content_length() as u64 / SLOWEST);
+        let time = TIMEOUT + Duration::from_secs(request.body().content_length() as u64 / SLOWEST);
         let response = timeout(time, self.exchange(request)).await;
         response.map_err(|elapsed| HttpError::new(HttpErrorKind::Timeout, elapsed))?
     }
@@ -195,27 +248,6 @@ fn page(text: &str) -> Option<(Vec<String>, Option<String>)> {
             .into_owned();
     }
     Some((keys, next))
-}
-
-/// Trusts the CAs of this machine, and those in the file that `AWS_CA_BUNDLE` names.
-fn trust() -> Result<ClientConfig, Failure> {
-    let mut roots = RootCertStore::empty();
-    roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-    if let Some(file) = set("AWS_CA_BUNDLE") {
-        let refused = |why: String| {
-            Failure::refused(
-                format!("AWS_CA_BUNDLE: {file}: {why}"),
-                "name a file with certificates in PEM",
-            )
-        };
-        let bytes = std::fs::read(&file).map_err(|error| refused(error.to_string()))?;
-        let further = pem::certificates(&bytes).map_err(|fault| refused(fault.to_string()))?;
-        roots.add_parsable_certificates(further);
-    }
-    let config = ClientConfig::builder_with_provider(provider())
-        .with_safe_default_protocol_versions()
-        .map_err(|error| Failure::Local(error.to_string()))?;
-    Ok(config.with_root_certificates(roots).with_no_client_auth())
 }
 
 #[cfg(test)]

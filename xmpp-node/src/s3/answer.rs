@@ -1,0 +1,108 @@
+//! Why a request to an S3 service has failed. The library's errors have this only as text.
+
+use std::io;
+
+use hyper::StatusCode;
+use hyper::header::{DATE, HeaderMap};
+use jiff::fmt::rfc2822;
+use jiff::{SignedDuration, Timestamp};
+
+/// The most characters of a text of the service that are kept.
+const SHOWN: usize = 1000;
+
+/// A failed operation.
+#[derive(Debug)]
+pub struct Error {
+    /// Its last request.
+    pub last: Box<LastRequest>,
+    pub(super) source: Box<object_store::Error>,
+}
+
+/// The last request of an operation.
+#[derive(Clone, Debug, Default)]
+pub struct LastRequest {
+    /// Where it went; empty if none was sent.
+    pub origin: String,
+    /// Whether that is the store, and not a service for credentials.
+    pub is_store: bool,
+    /// Its response, if that was no success.
+    pub answer: Option<Answer>,
+}
+
+/// What a service said when it refused a request.
+#[derive(Clone, Debug)]
+pub struct Answer {
+    /// The HTTP status.
+    pub status: StatusCode,
+    /// The error code. Without one, the response is not from an S3-compatible service.
+    pub code: Option<String>,
+    /// The error message.
+    pub message: Option<String>,
+    /// The region of the bucket.
+    pub region: Option<String>,
+    /// By how much the clock of this machine is ahead of the service's.
+    pub ahead: SignedDuration,
+}
+
+impl Error {
+    /// The original cause. The outer errors say only that a request failed.
+    #[must_use]
+    pub fn cause(&self) -> &(dyn std::error::Error + 'static) {
+        innermost(&*self.source)
+    }
+}
+
+impl Answer {
+    /// Reads a response that is no success.
+    #[must_use]
+    pub fn read(status: StatusCode, headers: &HeaderMap, text: &str) -> Self {
+        let header = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
+        let date = header(DATE.as_str()).and_then(|date| rfc2822::parse(date).ok());
+        let ahead = date.map(|date| Timestamp::now().duration_since(date.timestamp()));
+        Self {
+            status,
+            code: element(text, "Code"),
+            message: element(text, "Message"),
+            region: header("x-amz-bucket-region")
+                .map(str::to_owned)
+                .or_else(|| element(text, "Region")),
+            ahead: ahead.unwrap_or_default(),
+        }
+    }
+
+    /// The status, code and message.
+    #[must_use]
+    pub fn quoted(&self) -> String {
+        match (&self.code, &self.message) {
+            (Some(code), Some(message)) => format!("{} {code}: {message}", self.status.as_u16()),
+            (Some(code), None) => format!("{} {code}", self.status.as_u16()),
+            (None, _) => self.status.to_string(),
+        }
+    }
+}
+
+/// The text of the first element of that name, in one line.
+fn element(text: &str, name: &str) -> Option<String> {
+    let (_, rest) = text.split_once(&format!("<{name}>"))?;
+    let (raw, _) = rest.split_once("</")?;
+    let value = quick_xml::escape::unescape(raw).unwrap_or_else(|_| raw.into());
+    let shown = value.trim().chars().take(SHOWN);
+    Some(
+        shown
+            .map(|it| if it.is_control() { ' ' } else { it })
+            .collect(),
+    )
+}
+
+fn innermost<'a>(
+    error: &'a (dyn std::error::Error + 'static),
+) -> &'a (dyn std::error::Error + 'static) {
+    // What an `io::Error` wraps is not its source, but itself.
+    let inner = error
+        .downcast_ref::<io::Error>()
+        .and_then(io::Error::get_ref);
+    match inner {
+        Some(inner) => innermost(inner),
+        None => error.source().map_or(error, innermost),
+    }
+}
