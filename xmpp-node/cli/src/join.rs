@@ -4,16 +4,23 @@
 //! or has another secret for it. A node that had begun a cluster by itself leaves that one first, and gets its state
 //! back if the new cluster refuses it.
 
+use std::time::Duration;
+
+use tokio::time::{Instant, sleep};
 use xmpp_node_api::address::HostPort;
-use xmpp_node_api::admin::{KnownBridge, Request, Response};
-use xmpp_node_api::status::NodeStatus;
-use xmpp_node_client::admin::AdminClient;
+use xmpp_node_api::admin::{ErrorCode, KnownBridge, Request, Response};
+use xmpp_node_api::status::{NodeRole, NodeStatus};
+use xmpp_node_client::admin::{AdminClient, ClientError, REQUEST_TIMEOUT};
 use xmpp_node_client::progress::{say, told};
 
 use super::home::Home;
 use super::home::bridge_file::{self, BridgeFile};
 use super::home::cluster_file::ClusterFile;
 use super::{Answer, Failure, Output, enable, odd};
+
+/// How long an admitted node may make no visible progress. The transfer of a snapshot shows none.
+const STALL_TIMEOUT: Duration = Duration::from_secs(600);
+const POLL_PERIOD: Duration = Duration::from_millis(500);
 
 /// Joins with the bridges in the node's directory.
 pub(super) async fn join(
@@ -60,8 +67,50 @@ pub(super) async fn through(
     let waiting =
         format!("joining through {address}: it takes until this node has what the others have");
     let request = Request::Join { address, bridges };
-    let response = told(&waiting, client.call(&request)).await?;
+    let response = told(&waiting, until_voter(client, &request)).await?;
     Answer::of(output, &response, || format!("Success: {text}\n"))
+}
+
+/// Sends a request to join. An admitted node goes on by itself if the request fails or times out, so this then waits while it makes progress.
+pub(super) async fn until_voter(
+    client: &AdminClient,
+    request: &Request,
+) -> Result<Response, Failure> {
+    let was_admitted = client.status().await?.cluster_id.is_some();
+    let began = Instant::now();
+    let error = match client.call(request).await {
+        Ok(response) => return Ok(response),
+        Err(error) => error,
+    };
+    if was_admitted && matches!(&error, ClientError::Refused(it) if it.code != ErrorCode::Timeout) {
+        return Err(error.into());
+    }
+    let (mut progress, mut since) = (None, began);
+    while let Ok(status) = client.status().await {
+        if matches!(
+            status.role,
+            NodeRole::Leader | NodeRole::Follower | NodeRole::Candidate
+        ) {
+            return Ok(Response::Done {});
+        }
+        let is_unreached = status.term == 0 && began.elapsed() >= REQUEST_TIMEOUT;
+        if status.cluster_id.is_none() || is_unreached {
+            break;
+        }
+        if progress.replace(status.applied) != Some(status.applied) {
+            since = Instant::now();
+        } else if since.elapsed() >= STALL_TIMEOUT {
+            return Err(Failure::refused(
+                format!(
+                    "the cluster has admitted this node, which has made no progress for {} minutes",
+                    STALL_TIMEOUT.as_secs() / 60
+                ),
+                "the node keeps trying; its log, and `xmpp cluster status -o wide` on a member, show the cause",
+            ));
+        }
+        sleep(POLL_PERIOD).await;
+    }
+    Err(error.into())
 }
 
 /// Leaves the cluster that the node began by itself and keeps only its bridges. Refuses if users or stanzas would be

@@ -1,9 +1,10 @@
 //! How a node becomes a member of a cluster, and finds out whether it still is one.
 //!
 //! A node that joins stores the address of the member that it asked on its volume, until it is a
-//! voter or was refused. So if it is restarted as a learner, it continues to join. A node that an
+//! voter or was refused. So it continues to join after a restart or a failed attempt. A node that an
 //! administrator added as a learner has no such address, and stays a learner.
 
+use std::convert::Infallible;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, PoisonError};
 use std::time::Duration;
@@ -93,7 +94,10 @@ impl Node {
         } else {
             self.go_on_joining().await;
         }
-        let removed = self.stay().await;
+        let removed = tokio::select! {
+            removed = self.stay() => removed,
+            never = self.finish_joining() => match never {},
+        };
         self.removed.send_replace(Some(removed));
     }
 
@@ -215,14 +219,29 @@ impl Node {
             .await;
     }
 
-    /// Goes on joining after a restart.
+    /// Goes on joining whenever a request to join has failed after the node was admitted, for example at a change of leader.
+    async fn finish_joining(&self) -> Infallible {
+        loop {
+            ticks::next(STAYING_PERIOD).await;
+            let is_unfinished = self
+                .joining
+                .try_lock()
+                .is_ok_and(|_idle| self.joins_through().is_some());
+            if is_unfinished {
+                self.go_on_joining().await;
+            }
+        }
+    }
+
+    /// Goes on joining, if the node has begun to.
     async fn go_on_joining(&self) {
         let Some(through) = self.joins_through() else {
             return;
         };
         info!(through, "goes on joining");
         let seeds = self.settings.seeds.iter().map(ToString::to_string);
-        self.join_one_of(std::iter::once(through).chain(seeds).collect())
+        let known = seeds.chain(self.consensus.other_addresses());
+        self.join_one_of(std::iter::once(through).chain(known).collect())
             .await;
         self.keep_joining(None);
     }
@@ -274,6 +293,7 @@ impl Node {
     pub async fn join(&self, address: &str, bridges: &[KnownBridge]) -> Result<(), ConsensusError> {
         let _one = self.joining.lock().await;
         let before = self.joins_through();
+        let (was_unknown, mut is_admitted) = (self.consensus.members().is_empty(), false);
         // Before the request: the log may come before the answer.
         self.keep_joining(Some(address));
         let joined = self
@@ -288,12 +308,16 @@ impl Node {
                 let key = invitation
                     .sealing_key()
                     .map_err(|error| ConsensusError::JoinRefused(error.to_string()))?;
-                self.belong_to(&invitation.cluster_id, key)
+                self.belong_to(&invitation.cluster_id, key)?;
+                is_admitted = true;
+                Ok(())
             })
             .await;
+        // A large snapshot brings the members long after the answer, and the log may bring them without one.
+        is_admitted |= was_unknown && !self.consensus.members().is_empty();
         if joined.is_ok() {
             self.keep_joining(None);
-        } else if self.consensus.members().is_empty() {
+        } else if !is_admitted {
             self.keep_joining(before.as_deref());
         }
         joined

@@ -124,14 +124,14 @@ async fn join(
     };
     let waiting = "joining: it takes until this node has what the others have";
     let joined = tokio::select! {
-        joined = told(waiting, client.call(&request)) => joined,
+        joined = told(waiting, crate::join::until_voter(&client, &request)) => joined,
         () = stays_unreached(&client) => return Err(unreached(host)),
     };
     // A node that was admitted in an earlier run goes on joining by itself, and may be done already.
     if let Err(error) = joined
         && !enable::votes(&client).await
     {
-        return Err(error.into());
+        return Err(error);
     }
     let peers = client.status().await?.peers;
     let others = peers.iter().filter(|it| it.role == MemberRole::Voter);
