@@ -1,11 +1,14 @@
 """`xmpp init`, `xmpp join` and `xmpp invite` with real nodes, each at a loopback address of its own."""
 
 import json
+import os
 import shutil
 import socket
 import ssl
 import subprocess
+import threading
 from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
@@ -228,6 +231,15 @@ def test_a_node_renews_its_own_certificate_and_takes_another_one(site: Site) -> 
     own.shorten(site.home(1) / "domain-node.crt", -60)
     site.do(1, "enable")
     assert is_fresh()
+    site.do(1, "disable")
+    own.shorten(site.home(1) / "domain-node.crt", -60)
+    # The command of the systemd unit.
+    with subprocess.Popen([binaries() / "xmpp-node", "--config", site.home(1) / "node.toml"], stderr=subprocess.DEVNULL) as node:
+        try:
+            wait_until(is_fresh, "the node has renewed it, and serves")
+        finally:
+            node.terminate()
+    site.do(1, "enable")
     own.shorten(site.home(1) / "domain-node.crt", 3600)
     site.do(1, "reload")
     # In place of the ten seconds until the node looks by itself.
@@ -241,15 +253,98 @@ def test_a_node_renews_its_own_certificate_and_takes_another_one(site: Site) -> 
     site.shown(1, 5223, other.certificate)
 
 
-@pytest.mark.slow
-def test_a_backup_begins_a_cluster_that_can_invite(site: Site) -> None:
-    site.do(1, "init", DOMAIN)
+def test_a_restored_cluster_and_its_later_members_have_the_trusted_ca(site: Site) -> None:
+    made = site.do(1, "init", DOMAIN)
     site.do(1, "user", "add", "juliet", given="a password\n")
     key, backup = site.directory / "backup.key", site.directory / "xmpp.backup"
     recipient = site.do(1, "backup", "key", key)["recipient"]
-    site.do(1, "backup", backup, "--recipient", recipient)
+    assert site.do(1, "backup", backup, "--recipient", recipient)["ca_fingerprint"] == made["ca_fingerprint"]
     site.do(1, "disable")
     site.do(2, "init", DOMAIN, "--for-restore")
-    assert "xmpp invite" in site.run(2, "restore", backup, "--identity", key).stdout
+    said = site.run(2, "restore", backup, "--identity", key).stdout
+    assert "xmpp invite" in said and "The domain CA is restored" in said and "Warning" not in said
+    site.shown(2, 5221, made["ca_file"])
     site.do(3, "join", site.do(2, "invite")["invitation"])
     assert "juliet" in site.run(3, "user", "list").stdout
+    for n in (2, 3):
+        for port in (5221, 5223, 5443):
+            site.shown(n, port, made["ca_file"])
+        assert site.files(n)["internal-ca.crt"] != site.files(1)["internal-ca.crt"]
+
+    fresh = site.do(4, "init", DOMAIN, "--for-restore")
+    before = site.files(4)["domain-ca.crt"]
+    assert site.do(4, "restore", backup, "--identity", key, "--new-ca")["ca"] == "declined"
+    assert site.files(4)["domain-ca.crt"] == before
+    site.shown(4, 5221, fresh["ca_file"])
+
+
+def test_a_backup_takes_a_ca_that_the_node_lacks_and_a_restore_warns_without_one(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
+    site.do(1, "init", DOMAIN)
+    key, out = site.directory / "backup.key", site.directory / "out"
+    recipient = site.do(1, "backup", "key", key)["recipient"]
+    (site.home(1) / "domain-ca.key").rename(site.directory / "ca.key")
+    monkeypatch.setenv("XMPP_BACKUP_CA_CERTIFICATE", str(site.home(1) / "domain-ca.crt"))
+    assert "lacks the domain CA" in str(site.do(1, "backup", site.directory / "without", "--recipient", recipient)["warnings"])
+    monkeypatch.setenv("XMPP_BACKUP_CA_KEY", str(site.directory / "ca.key"))
+    assert "warnings" not in site.do(1, "backup", site.directory / "with", "--recipient", recipient)
+    site.do(1, "backup", "ca", site.directory / "with", out, "--identity", key)
+    assert (out / "domain-ca.key").read_text() == (site.directory / "ca.key").read_text()
+    assert "never overwritten" in site.refused(1, "backup", "ca", site.directory / "with", out, "--identity", key)
+    site.do(2, "init", DOMAIN, "--for-restore")
+    restored = site.do(2, "restore", site.directory / "without", "--identity", key)
+    assert restored["ca"] == "not_in_backup" and "will refuse it" in restored["warnings"][0]["problem"]
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="it mounts a file system")
+def test_a_full_folder_loses_only_backups_beyond_keep(site: Site) -> None:
+    site.do(1, "init", DOMAIN)
+    recipient = site.do(1, "backup", "key", site.directory / "key")["recipient"]
+    site.do(1, "backup", site.directory / "one", "--recipient", recipient)
+    cluster = site.do(1, "status")["cluster_id"]
+    old = [f"xmpp-{year}0101T000000Z-{cluster}.backup" for year in (2001, 2002, 2003)]
+
+    def backup(keep: int, options: str = "size=1m") -> tuple[int, str, list[str]]:
+        script = f"""mkdir -p full && mount -t tmpfs -o {options} full full || exit 9
+            for name in {" ".join(old)}; do cp one full/$name; done
+            head -c 1M /dev/zero >full/other 2>/dev/null
+            "$@" >&2; code=$?; ls -A full; exit $code"""
+        line = site.line(1, "backup", "full", "--recipient", recipient, "--keep", keep)
+        command = ["unshare", "--mount", "sh", "-c", script, "-", *line]
+        done = subprocess.run(command, cwd=site.directory, capture_output=True, text=True, timeout=6 * CEILING)
+        return done.returncode, done.stderr, [it for it in done.stdout.split() if it != "other"]
+
+    code, said, left = backup(14)
+    assert (code, left) == (1, old) and "lower --keep" in said, said
+    # With no inode left, only the failed attempt shows that the folder is full.
+    for options in ("size=1m", "size=9m,nr_inodes=5"):
+        code, said, left = backup(2, options)
+        assert (code, len(left), left[0]) == (0, 2, old[2]) and f"Removed: {old[0]}" in said, said
+
+
+@contextmanager
+def forwarded(source: tuple[str, int], target: tuple[str, int]) -> Iterator[None]:
+    def copy(reader: socket.socket, writer: socket.socket) -> None:
+        with suppress(OSError), writer:
+            while data := reader.recv(65536):
+                writer.sendall(data)
+
+    def accept(server: socket.socket) -> None:
+        with suppress(OSError):
+            while True:
+                pair = server.accept()[0], socket.create_connection(target)
+                for ends in (pair, pair[::-1]):
+                    threading.Thread(target=copy, args=ends, daemon=True).start()
+
+    with socket.create_server(source) as server:
+        threading.Thread(target=accept, args=[server], daemon=True).start()
+        yield
+        server.shutdown(socket.SHUT_RDWR)
+
+
+def test_an_admitted_node_becomes_a_voter_although_its_request_has_failed(site: Site) -> None:
+    invitation, closed = site.do(1, "init", DOMAIN)["invitation"], site.at(2, 7223)
+    assert "cannot reach it" in site.run(2, "join", invitation, "--advertise", "{}:{}".format(*closed)).stderr
+    site.do(1, "disable")
+    site.do(1, "enable")
+    with forwarded(closed, site.at(2, 7222)):
+        wait_until(lambda: site.do(2, "status")["role"] == "follower", "the node votes", within=3 * CEILING)

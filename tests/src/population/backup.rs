@@ -109,6 +109,7 @@ fn backup(population: Population) -> Result<Bytes> {
         waiting: 0,
         store: None,
         sealing_key: Secret::new(hex(key.expose())),
+        domain_ca: None,
     };
     let mut backup = serde_json::to_vec(&contents)?;
     backup.push(b'\n');

@@ -43,6 +43,18 @@ pub struct Contents {
     pub store: Option<StoreContents>,
     /// The key that seals the secrets in the state: 64 hexadecimal digits.
     pub sealing_key: Secret,
+    /// The CA that clients and bridges trust, if the cluster has its own. Releases before 0.4.0 ignore it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub domain_ca: Option<DomainCa>,
+}
+
+/// The CA that `xmpp init` has made for clients and bridges.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DomainCa {
+    /// Its certificate in PEM.
+    pub certificate: String,
+    /// Its private key in PEM.
+    pub key: Secret,
 }
 
 /// The store of which a backup has all rows.

@@ -3,6 +3,7 @@
 //! The file is sealed here, not by the node: see the crate `xmpp-backup` for its format.
 
 mod bucket;
+mod ca;
 mod choice;
 mod dated;
 mod place;
@@ -59,6 +60,15 @@ enum Other {
         #[command(flatten)]
         open: OpenWith,
     },
+    /// Write the domain CA of a backup into a folder, as domain-ca.crt and domain-ca.key.
+    Ca {
+        #[command(flatten)]
+        source: Source,
+        /// The folder. Existing files are never overwritten.
+        folder: PathBuf,
+        #[command(flatten)]
+        open: OpenWith,
+    },
     /// Make a key that opens backups, and print the public key for `--recipient`.
     Key {
         /// New file for the private key. Keep it where the cluster's disks cannot be lost with it.
@@ -70,6 +80,14 @@ impl BackupCommand {
     pub(super) async fn execute(self, target: &Target, output: Output) -> Result<Answer, Failure> {
         match (self.command, self.place) {
             (Some(Other::Show { source, open }), _) => show(&source, &open, output).await,
+            (
+                Some(Other::Ca {
+                    source,
+                    folder,
+                    open,
+                }),
+                _,
+            ) => ca::extract(&source, &open, &folder, output).await,
             (Some(Other::Key { file }), _) => new_key(&file, output),
             (None, Some(place)) => {
                 let keep = self.keep.map(|keep| usize::from(keep.get()));

@@ -84,12 +84,8 @@ pub(super) async fn start(home: &Home, client: &AdminClient) -> Result<(), Failu
 /// Checks that the node can start.
 pub(super) fn check(home: &Home) -> Result<(), Failure> {
     complete(home)?;
-    let file = NodeFile::open_or_new(home)?;
-    if let (Some(dir), Some(domain)) = (file.text("cluster", "ca_dir"), file.text("xmpp", "domain"))
-    {
-        // A node that was off for months has missed its renewal. If this fails, the check below or the node says what matters.
-        let _ = authorities::renew(&home.path(dir), domain, jiff::Timestamp::now());
-    }
+    // If this fails, the check below or the node says what matters.
+    let _ = authorities::renew_before_start(&home.path(node_file::NAME));
     let settings = Settings::load(&home.path(node_file::NAME));
     settings.map(drop).map_err(|error| {
         Failure::refused(error.to_string(), "mend what is named, then xmpp enable")

@@ -18,6 +18,7 @@ use tokio_util::sync::CancellationToken;
 use tracing_subscriber::EnvFilter;
 use xmpp_node::log_filter::with_present_paths;
 use xmpp_node::settings::Settings;
+use xmpp_node::tls::authorities::renew_before_start;
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_api::version::VERSION;
 
@@ -84,7 +85,7 @@ fn main() -> ExitCode {
     // The first process of a container would not hear a signal to stop, and is started again when it ends.
     let alone = arguments.exit_with_parent || std::process::id() == 1;
     let waits = !arguments.check && !alone;
-    let mut told = false;
+    let (mut told, mut renewed) = (false, false);
     let settings = loop {
         match Settings::load(&arguments.config) {
             Ok(settings) => break settings,
@@ -100,7 +101,19 @@ fn main() -> ExitCode {
                 }
                 std::thread::sleep(CLOCK_PERIOD);
             }
-            Err(error) => return fail(&error),
+            Err(error) if arguments.check || renewed => return fail(&error),
+            Err(error) => match renew_before_start(&arguments.config) {
+                Ok(true) => {
+                    let _ = writeln!(std::io::stderr(), "the certificate for clients was renewed");
+                    renewed = true;
+                }
+                Ok(false) => return fail(&error),
+                Err(cause) => {
+                    return fail(&format!(
+                        "{error}\nthe certificate for clients cannot be renewed: {cause:#}"
+                    ));
+                }
+            },
         }
     };
     if arguments.check {

@@ -18,7 +18,7 @@ use tokio::time::timeout;
 use xmpp_core::modules::store::journal;
 use xmpp_core::router::{Level, Newer, Router};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Secret};
-use xmpp_node_api::backup::{Contents, Label, MAX_LINE_BYTES};
+use xmpp_node_api::backup::{Contents, DomainCa, Label, MAX_LINE_BYTES};
 use xmpp_node_api::config::cluster_id_fault;
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_api::version::VERSION;
@@ -32,6 +32,7 @@ use crate::sealing::{self, SealingKey};
 use crate::settings::Settings;
 use crate::store::backup;
 use crate::store::embedded::Embedded;
+use crate::tls::authorities;
 
 /// How long a node waits for a leader before a backup.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -95,6 +96,9 @@ impl Recovery {
                 if contents.store.is_some() {
                     Embedded::new(settings, local.id).adopt_restored()?;
                 }
+                if let Some(ca) = &contents.domain_ca {
+                    restore_ca(settings, ca);
+                }
                 recovery::restore(dir, &local, &cluster, *router, contents.applied).await
             }
         }
@@ -128,6 +132,7 @@ impl Node {
             unavailable(&format!("no member can give all rows for a backup: the store {fault}"))
                 .with_fix("`xmpp store status` on each member shows its store, and `xmpp doctor` says what to do")
         })?;
+        let domain_ca = self.domain_ca().await;
         let (router, applied) = {
             let router = self.streams.applied.router();
             // The state may be some entries ahead, but it is never behind.
@@ -153,6 +158,7 @@ impl Node {
                 .settings()
                 .map(|_| rows.unwrap_or_default()),
             sealing_key: Secret::new(hex(key.expose())),
+            domain_ca,
         };
         // With a store, the state is taken again after the rows.
         let (router, runtime) = (
@@ -231,6 +237,21 @@ impl Node {
         Ok(())
     }
 
+    /// A backup without the CA is better than none, so a fault is only logged.
+    async fn domain_ca(&self) -> Option<DomainCa> {
+        let dir = self.settings.tls.ca_dir()?.to_owned();
+        let read = tokio::task::spawn_blocking(move || authorities::backup::export(&dir))
+            .await
+            .ok()?;
+        read.inspect_err(|error| {
+            tracing::warn!(
+                error = format!("{error:#}"),
+                "the backup lacks the domain CA"
+            )
+        })
+        .ok()
+    }
+
     async fn begin_recovery(&self, how: Recovery) {
         self.removed.send_replace(Some(Removed::Recovery(how)));
         self.stop.cancelled().await;
@@ -286,6 +307,22 @@ impl Node {
         let identity = self.identity.lock().unwrap_or_else(PoisonError::into_inner);
         identity.as_ref()?.joining().map(str::to_owned)
     }
+}
+
+/// Puts the CA of a backup in force, if the node has CAs of its own. A fault does not stop the restore: `xmpp restore` warns of it.
+fn restore_ca(settings: &Settings, ca: &DomainCa) {
+    let Some(dir) = settings.tls.ca_dir() else {
+        return;
+    };
+    match authorities::backup::adopt(dir, &settings.domain, ca, jiff::Timestamp::now()) {
+        Ok(()) => tracing::info!("the domain CA was restored"),
+        Err(error) => tracing::warn!(
+            error = format!("{error:#}"),
+            "the domain CA was not restored"
+        ),
+    }
+    // The running node tries again, and logs the faults.
+    let _ = settings.tls.reload();
 }
 
 /// Reads a part of a backup on a thread.

@@ -12,6 +12,8 @@
 //! certificates of more than 825 days from any CA. People install `domain-ca` on their devices, so name constraints (RFC 5280,
 //! 4.2.1.10) confine it to the domain.
 
+pub mod backup;
+
 use std::fmt;
 use std::path::Path;
 
@@ -189,17 +191,30 @@ pub fn renew(dir: &Path, domain: &str, now: Timestamp) -> Result<bool> {
         return Ok(false);
     }
     let authority = Authority::read(dir, DOMAIN_CA)?;
-    let (leaf, ca) = (first(&present)?, first(&authority.certificate)?);
-    let (leaf, ca) = (
-        X509Certificate::from_der(&leaf)?.1,
-        X509Certificate::from_der(&ca)?.1,
-    );
-    if leaf.issuer() != ca.subject() {
+    if !authority.has_issued(&present)? {
         return Ok(false);
     }
     let key = KeyPair::from_pem(&read(dir, DOMAIN_NODE.key)?).context(DOMAIN_NODE.key)?;
     let renewed = authority.serve(domain, &key, now)?;
     write(dir, DOMAIN_NODE.certificate, &renewed).map(|()| true)
+}
+
+/// [`renew`] for a node that does not run, by its configuration file. A node that was off for months has missed its renewal.
+///
+/// # Errors
+/// As [`renew`]. Faults of the configuration file are left to whoever loads it.
+pub fn renew_before_start(file: &Path) -> Result<bool> {
+    let Ok(config) = crate::settings::read(file) else {
+        return Ok(false);
+    };
+    let Some(dir) = config.cluster.ca_dir else {
+        return Ok(false);
+    };
+    renew(
+        &file.parent().unwrap_or(file).join(dir),
+        &config.xmpp.domain,
+        Timestamp::now(),
+    )
 }
 
 impl Authority {
@@ -224,6 +239,16 @@ impl Authority {
             certificate: read(dir, files.certificate)?,
             key: Secret::new(read(dir, files.key)?),
         })
+    }
+
+    /// Whether a certificate names this CA as its issuer.
+    fn has_issued(&self, certificate: &str) -> Result<bool> {
+        let (leaf, ca) = (first(certificate)?, first(&self.certificate)?);
+        let (leaf, ca) = (
+            X509Certificate::from_der(&leaf)?.1,
+            X509Certificate::from_der(&ca)?.1,
+        );
+        Ok(leaf.issuer() == ca.subject())
     }
 
     /// Issues a certificate for clients and bridges.
@@ -272,8 +297,11 @@ fn first(text: &str) -> Result<CertificateDer<'static>> {
 }
 
 fn read(dir: &Path, name: &str) -> Result<String> {
-    let path = dir.join(name);
-    let bytes = watched::read(&path, watched::MAX_BYTES)
+    read_file(&dir.join(name))
+}
+
+fn read_file(path: &Path) -> Result<String> {
+    let bytes = watched::read(path, watched::MAX_BYTES)
         .map_err(|reason| anyhow!("{}: {reason}", path.display()))?;
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }

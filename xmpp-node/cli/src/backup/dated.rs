@@ -71,6 +71,15 @@ pub(super) fn newest_first(names: &[String]) -> Vec<Dated<'_>> {
     all
 }
 
+/// The names of a cluster's backups that are not dated after `now`, the newest first.
+pub(super) fn made_by<'a>(names: &'a [String], cluster: &str, now: Timestamp) -> Vec<&'a str> {
+    let now = written(now);
+    let own = newest_first(names)
+        .into_iter()
+        .filter(|it| it.cluster == cluster && *it.time <= *now);
+    own.map(|it| it.name).collect()
+}
+
 /// Sorts out the other backups of the cluster that has made `new`. The new one is the first of the `keep` that are kept.
 pub(super) fn others<'a>(names: &'a [String], new: &Contents, keep: Option<usize>) -> Others<'a> {
     let time = written(new.label.made);
@@ -133,6 +142,7 @@ mod tests {
             waiting: 0,
             store: None,
             sealing_key: Secret::new(String::new()),
+            domain_ca: None,
         }
     }
 

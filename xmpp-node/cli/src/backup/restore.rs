@@ -1,5 +1,7 @@
 //! `xmpp restore` begins a new cluster on an empty node, with everything in a backup.
 
+pub(super) mod ca;
+
 use std::io::{self, Read as _};
 use std::time::Duration;
 
@@ -12,6 +14,7 @@ use xmpp_node_api::status::NodeRole;
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::progress::{step, told};
 
+use self::ca::Outcome;
 use super::place::Source;
 use super::secrets::OpenWith;
 use super::{Open, PIECE_BYTES, Shown, local, open};
@@ -31,6 +34,9 @@ pub(crate) struct RestoreCommand {
     /// Id of the new cluster [default: a random id].
     #[arg(long, value_parser = cluster_id)]
     id: Option<String>,
+    /// Keep the domain CA of this node, and leave out that of the backup, for example because its key was stolen.
+    #[arg(long)]
+    new_ca: bool,
     #[command(flatten)]
     open: OpenWith,
 }
@@ -41,13 +47,15 @@ fn cluster_id(text: &str) -> Result<String, &'static str> {
 
 impl RestoreCommand {
     pub(crate) async fn execute(self, target: &Target, output: Output) -> Result<Answer, Failure> {
-        let mut next = "on the others: xmpp cluster join <address>";
+        let mut has_own_ca = false;
         if let Some(home) = target.set_up() {
             ClusterFile::read_enabled(&home)?;
-            if NodeFile::open_or_new(&home)?.has("cluster", "ca_dir") {
-                next = "for the others: xmpp invite";
-            }
+            has_own_ca = NodeFile::open_or_new(&home)?.has("cluster", "ca_dir");
         }
+        let next = match has_own_ca {
+            true => "for the others: xmpp invite",
+            false => "on the others: xmpp cluster join <address>",
+        };
         let client = target.client()?;
         // Before anybody types a passphrase.
         if client.status().await?.role != NodeRole::Uninitialized {
@@ -66,13 +74,16 @@ impl RestoreCommand {
             name,
             mut content,
             contents,
-            line,
+            mut line,
         } = open(chosen.fetch().await?, &self.open)?;
         step(format_args!(
             "the backup of {} was made at {} UTC",
             contents.label.domain,
             contents.label.made.shown()
         ));
+        if self.new_ca {
+            line = super::ca::replaced(&line, None).map_err(|error| local(&name, &error))?;
+        }
         let (sender, pieces) = mpsc::channel(4);
         let reading = tokio::task::spawn_blocking(move || -> io::Result<()> {
             let mut piece = line;
@@ -100,13 +111,21 @@ impl RestoreCommand {
         read.map_err(|error| local(&name, &error))?;
         restored?;
         let id = begun(&client).await?;
+        let ca = match self.new_ca {
+            true => Some(Outcome::Declined),
+            false if contents.domain_ca.is_none() && !has_own_ca => None,
+            false => Some(Outcome::of(contents.domain_ca.as_ref(), &client).await),
+        };
         let mut shown = Shown::of(contents);
+        shown.ca = ca;
+        shown.warnings.extend(ca.and_then(Outcome::warning));
         shown.place = Some(chosen.place.to_string());
         shown.report();
         let text = format!(
-            "{}{}Success: this node is the first member of cluster {id}, with everything in the backup; next, {next}\n",
+            "{}{}{}Success: this node is the first member of cluster {id}, with everything in the backup; next, {next}\n",
             shown.place_line(),
-            shown.text()
+            shown.text(),
+            ca.map(Outcome::line).unwrap_or_default()
         );
         Answer::of(output, &shown, || text)
     }

@@ -2,8 +2,12 @@
 
 use bytesize::ByteSize;
 use serde::Serialize;
+use xmpp_files::pem;
+use xmpp_node::tls::fingerprint;
 use xmpp_node_api::backup::{Contents, Label, StoreContents};
 use xmpp_node_api::status::StoreBackend;
+
+use super::restore::ca::Outcome;
 
 /// Names a file for the line of [`Shown::report`]. It is no option, since the operator sets it for images of all releases.
 const REPORT: &str = "XMPP_BACKUP_REPORT";
@@ -18,6 +22,9 @@ pub(super) struct Shown {
     /// Where the backup is.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) place: Option<String>,
+    /// What a restore has done with the domain CA.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) ca: Option<Outcome>,
     /// Older backups that were removed.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) removed: Vec<String>,
@@ -33,6 +40,9 @@ struct Inside {
     waiting: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
     store: Option<StoreContents>,
+    /// The SHA-256 of the domain CA.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    ca_fingerprint: Option<String>,
 }
 
 /// Something that an administrator must know, although the command has done its work.
@@ -49,13 +59,18 @@ impl Shown {
             label,
             inside: None,
             place: None,
+            ca: None,
             removed: Vec::new(),
             warnings: Vec::new(),
         }
     }
 
     pub(super) fn of(contents: Contents) -> Self {
+        let ca = contents
+            .domain_ca
+            .and_then(|it| pem::certificates(it.certificate.as_bytes()).ok());
         let inside = Inside {
+            ca_fingerprint: ca.and_then(|it| Some(fingerprint(it.first()?))),
             cluster: contents.cluster,
             bridges: contents.bridges,
             users: contents.users,
@@ -97,6 +112,13 @@ impl Shown {
         }
         if let Some(store) = self.store() {
             text += &format!("Store  : {store}\n");
+        }
+        if let Some(ca) = self
+            .inside
+            .as_ref()
+            .and_then(|it| it.ca_fingerprint.as_ref())
+        {
+            text += &format!("CA     : {ca}\n");
         }
         for name in &self.removed {
             text += &format!("Removed: {name}\n");

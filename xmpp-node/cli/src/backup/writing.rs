@@ -7,6 +7,8 @@
 //! Once the backup is stored, the command has succeeded. What fails after that is a warning, since a job that fails is run
 //! again, and would store the same backup several times.
 
+mod space;
+
 use std::fs::{self, File};
 use std::io::{self, BufWriter, IsTerminal as _, Write};
 use std::os::unix::ffi::OsStrExt as _;
@@ -17,12 +19,13 @@ use xmpp_backup::{age, write_label};
 use xmpp_node_api::backup::{Contents, MAX_LINE_BYTES};
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::admin::AdminClient;
-use xmpp_node_client::progress::told;
+use xmpp_node_client::progress::{say, told};
 
+use self::space::{Folder, Unwritten, making_space};
 use super::bucket::{Bucket, StoreOptions};
-use super::place::{Place, in_folder, names, scratch};
+use super::place::{Place, in_folder, scratch};
 use super::secrets::SealWith;
-use super::{Shown, Warning, dated, local};
+use super::{Shown, Warning, ca, dated, local};
 use crate::{Answer, Failure, Output};
 
 /// How the names of incomplete backups begin.
@@ -49,11 +52,12 @@ impl Written {
             fix: "set the clock that is wrong; a time service such as chrony keeps it right"
                 .to_owned(),
         });
+        let lacks_ca = ca::given().err().filter(|_| contents.domain_ca.is_none());
         Self {
             place,
             contents,
             removed: Vec::new(),
-            warnings: ahead.into_iter().collect(),
+            warnings: ahead.into_iter().chain(lacks_ca).collect(),
         }
     }
 
@@ -151,7 +155,9 @@ async fn into_file(client: &AdminClient, path: &Path, seal: SealWith) -> Result<
         Some(folder) if !folder.as_os_str().is_empty() => folder,
         _ => Path::new("."),
     };
-    let (contents, _) = on_disk(client, folder, |_| file.clone(), seal).await?;
+    // Before anybody types a passphrase. An interrupt at that question must leave no file.
+    drop(new_part(folder).map_err(|error| local(folder, &error))?);
+    let (contents, _) = on_disk(client, folder, |_| file.clone(), &seal.lock()?).await?;
     Ok(Written::new(path.display().to_string(), contents))
 }
 
@@ -188,18 +194,43 @@ async fn into_folder(
     seal: SealWith,
 ) -> Result<Written, Failure> {
     let name = |contents: &Contents| folder.join(dated::name(contents));
-    let (contents, path) = on_disk(client, folder, name, seal).await?;
+    // Before anybody types a passphrase. An interrupt at that question must leave no file.
+    if let Err(error) = new_part(folder) {
+        let unwritten = Unwritten::of(&error, local(folder, &error));
+        if !unwritten.is_full {
+            return Err(unwritten.failure);
+        }
+    }
+    let lock = seal.lock()?;
+    let attempt = async || on_disk(client, folder, name, &lock).await;
+    let mut removed = Vec::new();
+    let cluster = match keep {
+        Some(_) => client.status().await?.cluster_id,
+        None => None,
+    };
+    let (contents, path) = match keep.zip(cluster.as_deref()) {
+        Some((keep, cluster)) => {
+            let folder = Folder {
+                path: folder,
+                cluster,
+                keep,
+            };
+            let made = making_space(&folder, &mut removed, attempt).await;
+            if made.is_err() && !removed.is_empty() {
+                say(format_args!("Removed: {}\n", removed.join(", ")));
+            }
+            made?
+        }
+        None => attempt().await?,
+    };
     let mut written = Written::new(path.display().to_string(), contents);
+    written.removed = removed;
     let remove = async |name: &str| {
         let old = folder.join(name);
         fs::remove_file(&old).map_err(|error| local(&old, &error))
     };
-    match names(folder) {
-        Ok(mut names) => {
-            // Anything else with such a name is no backup, and must not count as one of those that are kept.
-            names.retain(|name| folder.join(name).is_file());
-            written.prune(&names, keep, remove).await;
-        }
+    match space::files(folder) {
+        Ok(names) => written.prune(&names, keep, remove).await,
         Err(error) => written.not_pruned(&local(folder, &error)),
     }
     Ok(written)
@@ -233,16 +264,13 @@ async fn on_disk(
     client: &AdminClient,
     folder: &Path,
     name: impl FnOnce(&Contents) -> PathBuf,
-    seal: SealWith,
-) -> Result<(Contents, PathBuf), Failure> {
-    // Before anybody types a passphrase. An interrupt at that question must leave no file.
-    drop(new_part(folder).map_err(|error| local(folder, &error))?);
-    let lock = seal.lock()?;
-    let part = new_part(folder).map_err(|error| local(folder, &error))?;
-    let (contents, part) = sealed(client, BufWriter::new(part), &lock).await?;
+    lock: &age::Lock,
+) -> Result<(Contents, PathBuf), Unwritten> {
+    let part = new_part(folder).map_err(|error| Unwritten::of(&error, local(folder, &error)))?;
+    let (contents, part) = sealed(client, BufWriter::new(part), lock).await?;
     let path = name(&contents);
     if fs::symlink_metadata(&path).is_ok_and(|found| !found.is_file()) {
-        return Err(no_regular_file(&path));
+        return Err(no_regular_file(&path).into());
     }
     let keep = || -> io::Result<()> {
         let part = part.into_inner().map_err(io::IntoInnerError::into_error)?;
@@ -250,7 +278,7 @@ async fn on_disk(
         part.persist(&path)?;
         File::open(folder)?.sync_all()
     };
-    keep().map_err(|error| local(&path, &error))?;
+    keep().map_err(|error| Unwritten::of(&error, local(&path, &error)))?;
     Ok((contents, path))
 }
 
@@ -277,16 +305,20 @@ async fn sealed<W: Write>(
     client: &AdminClient,
     out: W,
     lock: &age::Lock,
-) -> Result<(Contents, W), Failure> {
+) -> Result<(Contents, W), Unwritten> {
     enum Now<W: Write> {
         First(W, Vec<u8>),
         Rest(Contents, Box<age::Sealer<W>>),
         Failed,
     }
-    let failed =
-        |error: io::Error| Failure::Local(format!("the backup cannot be written: {error}"));
+    let failed = |error: io::Error| {
+        Unwritten::of(
+            &error,
+            Failure::Local(format!("the backup cannot be written: {error}")),
+        )
+    };
     let mut now = Now::First(out, Vec::new());
-    let take = |piece: &[u8]| -> Result<(), Failure> {
+    let take = |piece: &[u8]| -> Result<(), Unwritten> {
         now = match std::mem::replace(&mut now, Now::Failed) {
             Now::Rest(contents, mut out) => {
                 out.write_all(piece).map_err(failed)?;
@@ -301,8 +333,13 @@ async fn sealed<W: Write>(
                     now = Now::First(out, begun);
                     return Ok(());
                 };
-                let contents: Contents =
+                let mut contents: Contents =
                     serde_json::from_slice(&begun[..end]).map_err(|_| odd())?;
+                if let (None, Ok(Some(given))) = (&contents.domain_ca, ca::given()) {
+                    let line = ca::replaced(&begun[..end], Some(&given)).map_err(failed)?;
+                    begun = [&line, &begun[end + 1..]].concat();
+                    contents.domain_ca = Some(given);
+                }
                 write_label(&mut out, &contents.label).map_err(failed)?;
                 let mut out = age::seal(out, lock).map_err(failed)?;
                 out.write_all(&begun).map_err(failed)?;
@@ -319,8 +356,9 @@ async fn sealed<W: Write>(
     }
 }
 
-fn odd() -> Failure {
+fn odd() -> Unwritten {
     Failure::Local(
         "what the node sent is no backup: use the `xmpp` command of its release".to_owned(),
     )
+    .into()
 }

@@ -228,14 +228,23 @@ impl Made {
             true => "Bridges",
             false => "Clients and bridges",
         };
+        let trust = match self.cluster {
+            Some(_) => format!(
+                "{who} must trust {}, whose SHA-256 is\n{}",
+                self.ca_file.display(),
+                self.ca_fingerprint
+            ),
+            None => format!(
+                "The restore replaces {} with the CA in the backup, if that has one.",
+                self.ca_file.display()
+            ),
+        };
         // Writing to a string cannot fail.
         let _ = write!(
             text,
-            "{who} must trust {}, whose SHA-256 is\n{}\n\n\
+            "{trust}\n\n\
              The web pages are at {} of this host. Note the password, which is shown only now:\n\
              User     : {}\nPassword : {}\n",
-            self.ca_file.display(),
-            self.ca_fingerprint,
             self.web_pages,
             self.web_user,
             self.web_password.expose(),

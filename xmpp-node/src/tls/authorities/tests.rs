@@ -97,3 +97,42 @@ fn a_certificate_of_another_ca_is_never_replaced() -> Result<()> {
     assert!(!renew(dir.path(), DOMAIN, then)?);
     Ok(())
 }
+
+#[test]
+fn a_restored_ca_issues_the_certificate_and_the_replaced_one_is_kept() -> Result<()> {
+    let ((lost, trusted), (dir, fresh)) = (installed()?, installed()?);
+    let (ca, file) = (backup::export(lost.path())?, |name| read(dir.path(), name));
+    let internal = file(INTERNAL_CA.certificate)?;
+    for has_crashed in [false, true] {
+        if has_crashed {
+            write(dir.path(), DOMAIN_CA.certificate, &fresh.domain.certificate)?;
+        }
+        backup::adopt(dir.path(), DOMAIN, &ca, Timestamp::now())?;
+        assert!(is_issued_by(
+            &file(DOMAIN_NODE.certificate)?,
+            trusted.domain()?
+        )?);
+        assert_eq!(backup::export(dir.path())?, ca);
+    }
+    assert_eq!(file(INTERNAL_CA.certificate)?, internal);
+    let files = std::fs::read_dir(dir.path())?.map(|it| std::fs::read_to_string(it?.path()));
+    let files = files.collect::<Result<Vec<_>, _>>()?;
+    assert!(files.contains(&fresh.domain.certificate));
+    assert!(files.iter().any(|it| it == fresh.domain.key.expose()));
+    Ok(())
+}
+
+#[test]
+fn a_restore_keeps_a_certificate_of_a_third_ca_and_refuses_a_ca_with_a_wrong_key() -> Result<()> {
+    let ((lost, _), (dir, _), (_, other)) = (installed()?, installed()?, installed()?);
+    let foreign = other
+        .domain
+        .serve(DOMAIN, &KeyPair::generate()?, Timestamp::now())?;
+    write(dir.path(), DOMAIN_NODE.certificate, &foreign)?;
+    let mut ca = backup::export(lost.path())?;
+    backup::adopt(dir.path(), DOMAIN, &ca, Timestamp::now())?;
+    assert_eq!(read(dir.path(), DOMAIN_NODE.certificate)?, foreign);
+    ca.key = other.domain.key;
+    assert!(backup::adopt(dir.path(), DOMAIN, &ca, Timestamp::now()).is_err());
+    Ok(())
+}

@@ -1,0 +1,99 @@
+//! The domain CA in a backup, where no node has it: the operator gives it to `xmpp backup`, and `xmpp backup ca` writes it out again.
+
+use std::fs::{self, File};
+use std::io::{self, Write as _};
+use std::os::unix::fs::OpenOptionsExt as _;
+use std::path::{Path, PathBuf};
+
+use serde_json::{Map, Value, json};
+use xmpp_node::tls::authorities::{DOMAIN_CA, backup};
+use xmpp_node_api::backup::DomainCa;
+
+use super::place::Source;
+use super::secrets::OpenWith;
+use super::{Warning, local, open};
+use crate::{Answer, Failure, Output};
+
+/// They name the files of a CA. They are no options, since the operator sets them for images of all releases.
+const VARIABLES: [&str; 2] = ["XMPP_BACKUP_CA_CERTIFICATE", "XMPP_BACKUP_CA_KEY"];
+
+/// The CA that the environment names, if it names one.
+pub(super) fn given() -> Result<Option<DomainCa>, Warning> {
+    let file = |name| {
+        std::env::var_os(name)
+            .filter(|it| !it.is_empty())
+            .map(PathBuf::from)
+    };
+    let read = match VARIABLES.map(file) {
+        [None, None] => return Ok(None),
+        [Some(certificate), Some(key)] => backup::export_files(&certificate, &key),
+        _ => Err(anyhow::anyhow!("only one of its two files is named")),
+    };
+    read.map(Some).map_err(|error| Warning {
+        problem: format!("the backup lacks the domain CA: {error:#}"),
+        fix: format!(
+            "let {} name its certificate and its key, in PEM",
+            VARIABLES.join(" and ")
+        ),
+    })
+}
+
+/// The first line of a backup, with this CA or without any. Fields of later releases stay.
+pub(super) fn replaced(line: &[u8], ca: Option<&DomainCa>) -> io::Result<Vec<u8>> {
+    let mut fields: Map<String, Value> = serde_json::from_slice(line)?;
+    match ca {
+        Some(ca) => fields.insert("domain_ca".to_owned(), serde_json::to_value(ca)?),
+        None => fields.remove("domain_ca"),
+    };
+    Ok([serde_json::to_vec(&fields)?, vec![b'\n']].concat())
+}
+
+/// Runs `xmpp backup ca`.
+pub(super) async fn extract(
+    source: &Source,
+    with: &OpenWith,
+    folder: &Path,
+    output: Output,
+) -> Result<Answer, Failure> {
+    let chosen = source.choose().await?;
+    if let Some(doubt) = chosen.doubts.first() {
+        return Err(Failure::refused(
+            format!("{}: {}", source.place, doubt.problem),
+            &doubt.fix,
+        ));
+    }
+    let Some(ca) = open(chosen.fetch().await?, with)?.contents.domain_ca else {
+        return Err(Failure::refused(
+            format!("{}: this backup has no domain CA", chosen.place),
+            "backups have it from release 0.4.0 on, if the cluster has a CA of its own",
+        ));
+    };
+    let [certificate, key] = [DOMAIN_CA.certificate, DOMAIN_CA.key].map(|name| folder.join(name));
+    if let Some(taken) = [&certificate, &key].into_iter().find(|it| it.exists()) {
+        return Err(Failure::refused(
+            format!(
+                "{}: this file exists, and is never overwritten",
+                taken.display()
+            ),
+            "name another folder",
+        ));
+    }
+    fs::create_dir_all(folder).map_err(|error| local(folder, &error))?;
+    for (path, text) in [(&key, ca.key.expose()), (&certificate, &*ca.certificate)] {
+        let file = File::options()
+            .write(true)
+            .create_new(true)
+            .mode(0o600)
+            .open(path);
+        file.and_then(|mut file| file.write_all(text.as_bytes()))
+            .map_err(|error| local(path, &error))?;
+    }
+    let files = json!({ "certificate_file": certificate.to_string_lossy(), "key_file": key.to_string_lossy() });
+    Answer::of(output, &files, || {
+        format!(
+            "Success: wrote {} and {}\n",
+            certificate.display(),
+            key.display()
+        )
+    })
+}

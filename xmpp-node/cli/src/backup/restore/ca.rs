@@ -1,0 +1,85 @@
+//! What a restore has done with the CA that clients and bridges trust. It is judged by the certificate that the node then presents.
+
+use serde::Serialize;
+use xmpp_files::{pem, watched};
+use xmpp_node_api::backup::DomainCa;
+use xmpp_node_client::admin::AdminClient;
+use xmpp_node_client::issue::Facts;
+
+use crate::backup::Warning;
+
+/// The CA of the restored node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(in crate::backup) enum Outcome {
+    /// The node's certificate is from the CA in the backup.
+    Restored,
+    /// `--new-ca` has left the CA of the backup out.
+    Declined,
+    /// The node has a CA of `xmpp init`, and the backup has none.
+    NotInBackup,
+    /// The backup has a CA, and the node's certificate is from another one.
+    Unused,
+    /// The backup has a CA, and this command cannot read the node's certificate.
+    Unknown,
+}
+
+impl Outcome {
+    pub(super) async fn of(ca: Option<&DomainCa>, client: &AdminClient) -> Self {
+        let Some(ca) = ca else {
+            return Self::NotInBackup;
+        };
+        let Ok(presented) = client.status().await.map(|it| it.certificate) else {
+            return Self::Unknown;
+        };
+        let chain = watched::read(presented.certificate_file.as_ref(), watched::MAX_BYTES).ok();
+        let chain = chain.map(|it| String::from_utf8_lossy(&it).into_owned());
+        // The node may run on another host, where the path names another file.
+        let chain =
+            chain.filter(|it| Facts::read(it).is_some_and(|it| it.serial == presented.serial));
+        let certificates = |text: &str| pem::certificates(text.as_bytes()).unwrap_or_default();
+        let root = certificates(&ca.certificate).into_iter().next();
+        match chain {
+            Some(chain) if root.is_some_and(|it| certificates(&chain).contains(&it)) => {
+                Self::Restored
+            }
+            Some(_) => Self::Unused,
+            None => Self::Unknown,
+        }
+    }
+
+    /// The line for people, if the outcome is what they have asked for.
+    pub(super) const fn line(self) -> &'static str {
+        match self {
+            Self::Restored => {
+                "The domain CA is restored, so clients and bridges trust this cluster as before. The internal CA is new.\n"
+            }
+            Self::Declined => {
+                "The domain CA of the backup was left out: give clients and bridges the CA of this node.\n"
+            }
+            Self::NotInBackup | Self::Unused | Self::Unknown => "",
+        }
+    }
+
+    pub(super) fn warning(self) -> Option<Warning> {
+        let (problem, fix) = match self {
+            Self::Restored | Self::Declined => return None,
+            Self::NotInBackup => (
+                "the backup has no domain CA, so this cluster has a new one; clients and bridges that trust only a former CA will refuse it",
+                "before you invite other hosts, copy the four files domain-* of a former member into this node's directory; or give clients and bridges the new domain-ca.crt",
+            ),
+            Self::Unused => (
+                "this node's certificate is not from the domain CA in the backup; clients and bridges that trust only that CA will refuse it",
+                "to use that CA, restore on a node prepared by `xmpp init <domain> --for-restore`; if this node is one, its log has the cause",
+            ),
+            Self::Unknown => (
+                "the backup has a domain CA, and this command cannot read the node's certificate to see whether it is from that CA",
+                "`xmpp backup ca <place> <folder>` writes that CA out; only a node prepared by `xmpp init <domain> --for-restore` takes it by itself",
+            ),
+        };
+        Some(Warning {
+            problem: problem.to_owned(),
+            fix: fix.to_owned(),
+        })
+    }
+}
