@@ -21,6 +21,8 @@ impl Release {
     pub const LONGER_WAIT: Self = Self::new(0, 3, 0);
     /// The first release that knows trusted proxies, plain HTTP and Jitsi, and every key that this operator accepts in `spec.config`.
     pub const PROXIES: Self = Self::new(0, 3, 0);
+    /// The first release whose `[clients.token]` has all settings of the tokens of a domain.
+    pub const TOKEN_RULES: Self = Self::new(0, 4, 0);
 
     const fn new(major: u32, minor: u32, patch: u32) -> Self {
         Self {

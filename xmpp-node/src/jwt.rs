@@ -112,19 +112,28 @@ impl Tokens {
     /// # Errors
     /// The file cannot be used.
     pub fn load(config: &config::Token, base: &Path) -> Result<Self, Fault> {
-        let (name, path, parse): (_, _, Parse<Keys>) = match (&config.key, &config.jwks) {
-            (Some(path), _) => ("clients.token.key", path, keys::single),
-            (None, Some(path)) => ("clients.token.jwks", path, keys::set),
+        let open = |name, path: &Path, parse: Parse<Keys>| {
+            let keys = KeyFile::open(base.join(path), parse);
+            keys.map(Source::File)
+                .map_err(|reason| Fault::new(name, reason))
+        };
+        let rules = config.rules();
+        let mut tokens = match (&config.key, &config.jwks) {
+            (Some(path), _) => {
+                Self::with_keys(&rules, open("clients.token.key", path, keys::single)?)
+            }
+            (None, Some(path)) => {
+                Self::with_keys(&rules, open("clients.token.jwks", path, keys::set)?)
+            }
+            (None, None) if config.jwks_url.is_some() || config.key_server.is_some() => {
+                Self::new(&rules)?
+            }
             (None, None) => return Err(Fault::new("clients.token", "names no key")),
         };
-        let keys = KeyFile::open(base.join(path), parse);
-        Ok(Self {
-            keys: Source::File(keys.map_err(|reason| Fault::new(name, reason))?),
-            algorithm: None,
-            audiences: config.audience.iter().cloned().collect(),
-            issuers: config.issuer.iter().cloned().collect(),
-            room_optional: false,
-        })
+        // In these two, `*` is a value like any other.
+        tokens.audiences.extend(config.audience.clone());
+        tokens.issuers.extend(config.issuer.clone());
+        Ok(tokens)
     }
 
     /// The rules of a domain.
@@ -133,6 +142,16 @@ impl Tokens {
             keys.map(|it| Source::Fixed(Arc::new(it)))
                 .map_err(|reason| Fault::new("tokens.keys", reason))
         };
+        let keys = match &rules.keys {
+            TokenKeys::Key(key) => fixed(keys::single(key.expose().as_bytes()))?,
+            TokenKeys::Jwks(set) => fixed(keys::set(set.expose().as_bytes()))?,
+            TokenKeys::JwksUrl(url) => Source::Remote(Remote::new(url, false)),
+            TokenKeys::KeyServer(url) => Source::Remote(Remote::new(url, true)),
+        };
+        Ok(Self::with_keys(rules, keys))
+    }
+
+    fn with_keys(rules: &admin::Tokens, keys: Source) -> Self {
         let listed = |values: &Vec<String>| {
             if values.iter().any(|it| it == "*") {
                 Vec::new()
@@ -140,18 +159,13 @@ impl Tokens {
                 values.clone()
             }
         };
-        Ok(Self {
-            keys: match &rules.keys {
-                TokenKeys::Key(key) => fixed(keys::single(key.expose().as_bytes()))?,
-                TokenKeys::Jwks(set) => fixed(keys::set(set.expose().as_bytes()))?,
-                TokenKeys::JwksUrl(url) => Source::Remote(Remote::new(url, false)),
-                TokenKeys::KeyServer(url) => Source::Remote(Remote::new(url, true)),
-            },
+        Self {
+            keys,
             algorithm: rules.algorithm.clone(),
             audiences: listed(&rules.audiences),
             issuers: listed(&rules.issuers),
             room_optional: rules.room_optional,
-        })
+        }
     }
 
     /// The rules for an issuer of OpenID Connect, whose keys are at this URL.

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 use toml::{Table, Value};
-use xmpp_node_api::config::{Clients, Config};
+use xmpp_node_api::config::{Clients, Config, Token};
 
 use super::pods::CLIENT_KEYS_DIR;
 use crate::cluster::Cluster;
@@ -53,7 +53,11 @@ pub(super) fn written(
         let users = asked.unwrap_or(JITSI_PARTICIPANTS);
         clients.insert("anonymous_users".to_owned(), users.into());
     }
-    if let Some(asked) = spec.anonymous() {
+    // A member that cannot check tokens as the spec asks must not admit anybody without one.
+    let knows_token = spec
+        .token()
+        .is_none_or(|it| release.is_none_or(|release| release >= it.first_release()));
+    if let Some(asked) = spec.anonymous().filter(|_| knows_token) {
         clients.insert("anonymous".to_owned(), true.into());
         if let Some(users) = asked.users {
             clients.insert("anonymous_users".to_owned(), users.into());
@@ -66,8 +70,8 @@ pub(super) fn written(
             clients.insert("anonymous_per_address".to_owned(), users.into());
         }
     }
-    if let Some(asked) = spec.token() {
-        clients.insert("token".to_owned(), token(asked)?);
+    if let Some(asked) = spec.token().filter(|_| knows_token) {
+        clients.insert("token".to_owned(), Value::try_from(token(asked))?);
     }
     let relays = spec.relays().iter().map(relay);
     let relays = relays.collect::<Result<Vec<_>, _>>()?;
@@ -84,17 +88,23 @@ pub(super) fn written(
     Ok(toml::to_string(&all)?)
 }
 
-fn token(asked: &TokenSpec) -> Result<Value, toml::ser::Error> {
-    let is_set = asked.jwks.is_some();
-    let file = format!("{CLIENT_KEYS_DIR}/{}", token_file(is_set));
-    let key = if is_set { "jwks" } else { "key" };
-    let mut token = json!({ key: file });
-    for (key, value) in [("audience", &asked.audience), ("issuer", &asked.issuer)] {
-        if let Some(value) = value {
-            token[key] = value.as_str().into();
-        }
+fn token(asked: &TokenSpec) -> Token {
+    let file = |is_set| {
+        let place = asked.key_place().filter(|it| it.is_set == is_set);
+        place.map(|_| format!("{CLIENT_KEYS_DIR}/{}", token_file(is_set)).into())
+    };
+    Token {
+        key: file(false),
+        jwks: file(true),
+        jwks_url: asked.jwks_url.clone(),
+        key_server: asked.key_server.clone(),
+        algorithm: asked.algorithm.clone(),
+        issuers: asked.issuers.clone(),
+        audiences: asked.audiences.clone(),
+        room_optional: asked.room_optional,
+        audience: asked.audience.clone(),
+        issuer: asked.issuer.clone(),
     }
-    Value::try_from(token)
 }
 
 fn relay(asked: &RelaySpec) -> Result<Value, toml::ser::Error> {

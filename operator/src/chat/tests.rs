@@ -170,3 +170,36 @@ fn each_port_of_a_connection_url_is_found() {
         assert_eq!(Vec::from_iter(database_ports(url)), ports, "{url}");
     }
 }
+
+#[test]
+fn the_bucket_for_files_has_the_fields_of_that_for_backups() {
+    let bucket = json!({
+        "bucket": "files", "region": "eu-north-1", "prefix": "chat/files",
+        "credentialsRef": { "name": "given" }, "ca": { "secretRef": { "name": "given" } },
+    });
+    let spec = with(&json!({ "chat": { "upload": { "s3": bucket } } })).spec;
+    let ca = Authority::create("test", jiff::Timestamp::now(), 1)
+        .expect("a CA")
+        .certificate;
+    let given = [
+        ("AWS_ACCESS_KEY_ID", "id"),
+        ("AWS_SECRET_ACCESS_KEY", "s3cr3t"),
+        ("ca.crt", &ca),
+    ];
+    let asked = wanted(&spec, &secret(&given))
+        .expect("valid")
+        .expect("asked for");
+    let bucket = asked
+        .chat
+        .upload
+        .and_then(|it| it.bucket)
+        .expect("a bucket");
+    assert_eq!(bucket.endpoint, "https://s3.eu-north-1.amazonaws.com");
+    assert_eq!(bucket.prefix.as_deref(), Some("chat/files"));
+    assert_eq!(bucket.ca.as_deref().map(str::trim), Some(ca.trim()));
+    let (_, message) = wanted(&spec, &secret(&given[..2])).expect_err("no CA");
+    assert!(
+        message.starts_with("spec.chat.upload.s3.ca: Secret given"),
+        "{message}"
+    );
+}

@@ -6,7 +6,7 @@ use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{ClientsSpec, XmppClusterSpec};
+use super::{ClientsSpec, TokensSpec, XmppClusterSpec};
 
 /// The port for browsers (RFC 7395), and what leads to it from outside.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
@@ -122,34 +122,8 @@ pub struct AnonymousSpec {
     pub users: Option<i64>,
 }
 
-/// JSON Web Tokens that clients without a password must have. They are checked with exactly one of `key` and `jwks`.
-#[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-#[x_kube(validation = Rule::new("has(self.key) != has(self.jwks)").message("token must have exactly one of key and jwks"))]
-pub struct TokenSpec {
-    /// Name of the Secret with the key or the key set. The operator never changes it.
-    #[schemars(
-        length(min = 1, max = 253),
-        regex(pattern = r"^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$")
-    )]
-    pub secret_name: String,
-    /// Key in the Secret whose value is a secret for HMAC, or a public key in PEM.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 1, max = 253), regex(pattern = r"^[-._a-zA-Z0-9]+$"))]
-    pub key: Option<String>,
-    /// Key in the Secret whose value is a JSON Web Key Set.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 1, max = 253), regex(pattern = r"^[-._a-zA-Z0-9]+$"))]
-    pub jwks: Option<String>,
-    /// Audience (`aud`) that tokens must have. Default: any.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 1, max = 256))]
-    pub audience: Option<String>,
-    /// Issuer (`iss`) that tokens must have. Default: any.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 1, max = 256))]
-    pub issuer: Option<String>,
-}
+/// The former name of the settings of `clients.token`.
+pub type TokenSpec = TokensSpec;
 
 /// A STUN or TURN server of which clients are told (XEP-0215), so that calls get through firewalls.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
@@ -297,7 +271,9 @@ impl XmppClusterSpec {
     pub(super) fn given_for_browsers(&self) -> impl Iterator<Item = &str> {
         let relays = self.relays().iter();
         let relays = relays.filter_map(|relay| relay.secret_name.as_deref());
-        let token = self.token().map(|token| token.secret_name.as_str());
+        let token = self
+            .token()
+            .and_then(|token| Some(token.key_place()?.secret));
         relays.chain(token)
     }
 }

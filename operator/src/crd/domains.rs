@@ -5,6 +5,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{DirectorySpec, SecretRef, UsersFrom, XmppClusterSpec};
+use crate::release::Release;
 
 /// A DNS name in lower case.
 pub(super) const DOMAIN: &str =
@@ -58,7 +59,10 @@ pub struct DomainTls {
 /// The JSON Web Tokens that are accepted. Their keys come from exactly one of `keyRef`, `jwksRef`, `jwksUrl` and `keyServer`.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-#[x_kube(validation = Rule::new("[has(self.keyRef), has(self.jwksRef), has(self.jwksUrl), has(self.keyServer)].exists_one(given, given)").message("tokens must have exactly one of keyRef, jwksRef, jwksUrl and keyServer"))]
+#[x_kube(
+    validation = Rule::new("[has(self.keyRef), has(self.jwksRef), has(self.jwksUrl), has(self.keyServer), has(self.secretName)].exists_one(given, given)").message("tokens must have exactly one of keyRef, jwksRef, jwksUrl and keyServer, or else secretName"),
+    validation = Rule::new("has(self.secretName) ? has(self.key) != has(self.jwks) : !has(self.key) && !has(self.jwks)").message("secretName needs exactly one of key and jwks, and they need secretName")
+)]
 pub struct TokensSpec {
     /// A secret for HMAC, or a public key in PEM.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -93,6 +97,76 @@ pub struct TokensSpec {
     /// A token without the claim `room` is valid, for all rooms. Default false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub room_optional: bool,
+    /// With `key` or `jwks`, the older form of `keyRef.name` or `jwksRef.name`.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    #[schemars(length(min = 1, max = 253), regex(pattern = OBJECT))]
+    pub secret_name: String,
+    /// The older form of `keyRef.key`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 253), regex(pattern = r"^[-._a-zA-Z0-9]+$"))]
+    pub key: Option<String>,
+    /// The older form of `jwksRef.key`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 253), regex(pattern = r"^[-._a-zA-Z0-9]+$"))]
+    pub jwks: Option<String>,
+    /// One more value for `audiences`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 256))]
+    pub audience: Option<String>,
+    /// One more value for `issuers`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 256))]
+    pub issuer: Option<String>,
+}
+
+/// The key of a Secret that holds what tokens are checked with.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct TokenKeyPlace<'a> {
+    /// The field that names the Secret.
+    pub field: &'static str,
+    /// Name of the Secret.
+    pub secret: &'a str,
+    /// Key in the Secret.
+    pub key: &'a str,
+    /// Its value is a JSON Web Key Set.
+    pub is_set: bool,
+}
+
+impl TokensSpec {
+    /// The first release whose members know all these settings as those of `clients.token`.
+    #[must_use]
+    pub fn first_release(&self) -> Release {
+        let has_lists = !self.issuers.is_empty() || !self.audiences.is_empty();
+        match self.key_place().is_none()
+            || self.algorithm.is_some()
+            || self.room_optional
+            || has_lists
+        {
+            true => Release::TOKEN_RULES,
+            false => Release::BROWSERS,
+        }
+    }
+
+    /// Where the keys are, unless they come from a URL.
+    #[must_use]
+    pub fn key_place(&self) -> Option<TokenKeyPlace<'_>> {
+        let (field, secret, key) = match (&self.key_ref, &self.jwks_ref) {
+            (Some(place), _) => ("keyRef", &place.name, &place.key),
+            (None, Some(place)) => ("jwksRef", &place.name, &place.key),
+            (None, None) => (
+                "secretName",
+                &self.secret_name,
+                self.jwks.as_ref().or(self.key.as_ref())?,
+            ),
+        };
+        let is_set = self.jwks_ref.is_some() || self.jwks.is_some();
+        Some(TokenKeyPlace {
+            field,
+            secret,
+            key,
+            is_set,
+        })
+    }
 }
 
 /// A key of a Secret in the same namespace. The operator reads it and never changes it.
@@ -218,7 +292,7 @@ impl XmppClusterSpec {
 
     /// The URLs from which members get the keys of tokens.
     pub fn key_urls(&self) -> impl Iterator<Item = &str> {
-        let urls = self.all_tokens();
+        let urls = self.all_tokens().chain(self.token());
         urls.filter_map(|it| it.jwks_url.as_deref().or(it.key_server.as_deref()))
     }
 
@@ -239,12 +313,14 @@ impl XmppClusterSpec {
 
     /// The Secrets with users, with keys of tokens, for directories, and with certificates of domains.
     pub(super) fn given_for_domains(&self) -> impl Iterator<Item = &str> {
-        let keys = self.all_tokens();
-        let keys = keys.flat_map(|it| it.key_ref.iter().chain(&it.jwks_ref));
-        let keys = keys.chain(self.all_directories().flat_map(DirectorySpec::references));
+        let of_tokens = self
+            .all_tokens()
+            .filter_map(|it| Some(it.key_place()?.secret));
+        let keys = self.all_directories().flat_map(DirectorySpec::references);
         let certificates = self.domains.iter().filter_map(|it| it.tls.as_ref());
         let users = self.user_sources().into_iter().map(|it| it.secret);
         users
+            .chain(of_tokens)
             .chain(keys.map(|it| it.name.as_str()))
             .chain(certificates.map(|it| it.secret_ref.name.as_str()))
     }

@@ -40,20 +40,19 @@ pub fn relay_file(secret: &str) -> String {
 /// *Pure.* Gathers the files that members need for clients.
 #[must_use]
 pub fn client_keys(cluster: &Cluster, secrets: &Secrets) -> ClientKeys {
-    let token = cluster.spec.token().map(|token| {
-        let key = token.jwks.as_deref().or(token.key.as_deref());
-        let file = token_file(token.jwks.is_some()).to_owned();
-        let field = "spec.clients.token.secretName";
-        (
+    let token = cluster.spec.token().and_then(|token| {
+        let place = token.key_place()?;
+        let field = format!("spec.clients.token.{}", place.field);
+        Some((
             field,
-            token.secret_name.as_str(),
-            key.unwrap_or("key"),
-            file,
-        )
+            place.secret,
+            place.key,
+            token_file(place.is_set).to_owned(),
+        ))
     });
     let relays = cluster.spec.relays().iter().filter_map(|relay| {
         let name = relay.secret_name.as_deref()?;
-        let field = "spec.clients.relays.secretName";
+        let field = "spec.clients.relays.secretName".to_owned();
         Some((field, name, "secret", relay_file(name)))
     });
     let own = secrets.own.get(&cluster.names.client_keys());

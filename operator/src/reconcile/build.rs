@@ -11,7 +11,7 @@ use super::{ReconcileContext, Reconciler};
 use crate::api::Object;
 use crate::build::{self, Inputs};
 use crate::cluster::Cluster;
-use crate::crd::UpdatePolicy;
+use crate::crd::{TokensSpec, UpdatePolicy};
 use crate::keyring;
 use crate::model::{Plan, Record, Step};
 use crate::names::{CONTAINER, OPERATOR, RETRIED};
@@ -188,6 +188,18 @@ fn too_new(
     let image = update::image(&set["spec"]["template"]);
     let run = releases.get(image).copied();
     let release = run.or_else(|| Release::of_image(image))?;
+    if let Some(needed) = cluster
+        .spec
+        .token()
+        .map(TokensSpec::first_release)
+        .filter(|it| release < *it && release >= Release::BROWSERS)
+    {
+        let message = format!(
+            "spec.clients.token: members of release {release} know only keyRef, jwksRef, issuer and audience, so they admit no client \
+             without a password: let them run release {needed} or later, see the condition UpdateAvailable"
+        );
+        return Some(("NeedsUpdate".to_owned(), message));
+    }
     let (field, needed) = build::newer_field(cluster, Some(release))?;
     let message = format!(
         "{field}: members of release {release} do not know it, so it has no effect yet: let them run release {needed} or later, \

@@ -105,7 +105,8 @@ fn the_page_has_every_key_and_no_other() -> Result<()> {
         anonymous_per_address: Some(5),
         websocket_origins: vec!["https://a.test".to_owned()],
         token: Some(toml::from_str(
-            "key = 'k'\njwks = 'j'\naudience = 'a'\nissuer = 'i'",
+            "key = 'k'\njwks = 'j'\naudience = 'a'\nissuer = 'i'\njwks_url = 'u'\nkey_server = 's'\n\
+             algorithm = 'HS256'\nissuers = ['i']\naudiences = ['a']\nroom_optional = true",
         )?),
         stanzas_per_second: Some(100),
         bytes_per_second: Some(65_536),

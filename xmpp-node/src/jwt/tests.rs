@@ -309,3 +309,38 @@ fn rfc_9864_both_names_of_ed25519_are_taken() {
         );
     }
 }
+
+#[test]
+fn the_file_takes_the_rules_of_a_domain_beside_its_single_values() {
+    for (rules, claims, expected) in [
+        (
+            "issuers = ['a', 'b']",
+            json!({"room": "*", "iss": "b"}),
+            None,
+        ),
+        (
+            "issuers = ['a']\nissuer = 'b'",
+            json!({"room": "*", "iss": "b"}),
+            None,
+        ),
+        (
+            "issuers = ['a']",
+            json!({"room": "*", "iss": "b"}),
+            Some(TokenError::Issuer),
+        ),
+        (
+            "issuer = '*'",
+            json!({"room": "*", "iss": "b"}),
+            Some(TokenError::Issuer),
+        ),
+        (
+            "audiences = ['a']",
+            json!({"room": "*"}),
+            Some(TokenError::Audience),
+        ),
+        ("room_optional = true", json!({}), None),
+    ] {
+        assert_eq!(checked(rules, &token(&claims)).err(), expected, "{rules}");
+    }
+    assert!(checked("algorithm = 'HS512'", &token(&json!({"room": "*"}))).is_err());
+}

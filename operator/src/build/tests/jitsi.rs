@@ -144,3 +144,39 @@ fn members_may_connect_to_the_ports_of_a_directory() {
         [389, 636, 3269]
     );
 }
+
+#[test]
+fn clients_take_the_token_settings_of_domains_and_older_members_never_go_without_them() {
+    let clients = |release: &str, token: Value| {
+        let clients = json!({ "enabled": true, "webSocket": { "enabled": true }, "anonymous": { "enabled": true }, "token": token });
+        let cluster = with(
+            &json!({ "image": format!("xmpp-node:{release}"), "jitsi": null, "clients": clients }),
+        );
+        let map = of_kind(&cluster, "ConfigMap").remove(0);
+        let text = map["data"]["xmpp-0.toml"].as_str().expect("text");
+        let table: toml::Table = toml::from_str(text).expect("TOML");
+        json!(table)["clients"].clone()
+    };
+    let older = clients(
+        "0.3.0",
+        json!({ "secretName": "keys", "jwks": "set", "issuer": "app" }),
+    );
+    assert_eq!(older["token"]["issuer"], "app");
+    assert_eq!(
+        older,
+        clients(
+            "0.3.0",
+            json!({ "jwksRef": { "name": "keys", "key": "set" }, "issuer": "app" })
+        )
+    );
+    let by_url = json!({ "jwksUrl": "https://keys.test", "issuers": ["a", "b"] });
+    assert_eq!(
+        clients("0.4.0", by_url.clone())["token"],
+        json!({ "jwks_url": "https://keys.test", "issuers": ["a", "b"] })
+    );
+    let unknown = clients("0.3.0", by_url);
+    assert!(
+        unknown["token"].is_null() && unknown["anonymous"] != true,
+        "{unknown}"
+    );
+}

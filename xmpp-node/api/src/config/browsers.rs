@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::check::Range;
 use super::{Clients, domain_fault};
+use crate::admin::{Secret, TokenKeys, Tokens};
 use crate::time::duration_text;
 
 /// `[clients.token]`: the tokens (JWT) that clients without a password need. They give it as `token` in the URL of the
@@ -16,16 +17,34 @@ use crate::time::duration_text;
 #[serde(default, deny_unknown_fields)]
 pub struct Token {
     /// File with the key that the tokens are signed with: a secret for HS256, HS384 or HS512, or a public key in PEM. Default
-    /// none; this or `jwks` must be given. Read again when it changes.
+    /// none; exactly one of `key`, `jwks`, `jwks_url` and `key_server` must be given. Read again when it changes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub key: Option<PathBuf>,
     /// File with a set of keys (JWKS, RFC 7517). Default none. Read again when it changes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub jwks: Option<PathBuf>,
-    /// The recipient that a token must name (`aud`). Default none: all are accepted.
+    /// URL of such a set. Default none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub jwks_url: Option<String>,
+    /// URL of a key server, which has each public key at `<URL>/<SHA-256 of its kid>.pem`. Default none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub key_server: Option<String>,
+    /// The only algorithm that is accepted, such as `RS256`. Default none: all that fit the key.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub algorithm: Option<String>,
+    /// The accepted values of `iss`. Default none: all are accepted.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub issuers: Vec<String>,
+    /// The accepted values of `aud`. Default none: all are accepted.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub audiences: Vec<String>,
+    /// Whether a token without the claim `room` is valid, for all rooms. Default false.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub room_optional: bool,
+    /// One more value for `audiences`. Default none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub audience: Option<String>,
-    /// The issuer that a token must name (`iss`). Default none: all are accepted.
+    /// One more value for `issuers`. Default none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub issuer: Option<String>,
 }
@@ -170,7 +189,7 @@ impl Clients {
             faults.push(("websocket_origins", reason));
         }
         if let Some(token) = &self.token {
-            let reason = token.fault().map(str::to_owned);
+            let reason = token.fault();
             faults.extend(reason.map(|reason| ("token", reason)));
             if !self.anonymous {
                 let reason = "needs clients.anonymous = true: it admits clients without a password";
@@ -182,12 +201,32 @@ impl Clients {
 }
 
 impl Token {
+    /// The same settings as those of a domain, but for `issuer` and `audience`. Keys in a file are left empty.
+    #[must_use]
+    pub fn rules(&self) -> Tokens {
+        let keys = match (&self.jwks_url, &self.key_server) {
+            (Some(url), _) => TokenKeys::JwksUrl(url.clone()),
+            (None, Some(url)) => TokenKeys::KeyServer(url.clone()),
+            (None, None) => TokenKeys::Key(Secret::new(String::new())),
+        };
+        Tokens {
+            keys,
+            algorithm: self.algorithm.clone(),
+            issuers: self.issuers.clone(),
+            audiences: self.audiences.clone(),
+            room_optional: self.room_optional,
+        }
+    }
+
     /// What is wrong with it.
-    fn fault(&self) -> Option<&'static str> {
-        match (&self.key, &self.jwks) {
-            (None, None) => Some("must name a key or a set of keys: key or jwks"),
-            (Some(_), Some(_)) => Some("cannot have both key and jwks"),
-            _ => None,
+    fn fault(&self) -> Option<String> {
+        let files = self.key.iter().chain(&self.jwks).count();
+        match files + self.jwks_url.iter().chain(&self.key_server).count() {
+            0 => Some(
+                "must name a key or a set of keys: key, jwks, jwks_url or key_server".to_owned(),
+            ),
+            1 => self.rules().fault().map(|fault| fault.to_string()),
+            _ => Some("can have only one of key, jwks, jwks_url and key_server".to_owned()),
         }
     }
 }

@@ -92,6 +92,14 @@ pub(super) fn domain(domain: &Domain, keeps_login: bool) -> Result<(), Fault> {
     relays(&domain.relays)
 }
 
+impl Tokens {
+    /// What is wrong with these settings, with the name of the field.
+    pub(crate) fn fault(&self) -> Option<Fault> {
+        let fault = tokens("", self).err()?;
+        Some(Fault::new(fault.key.trim_start_matches('.'), fault.reason))
+    }
+}
+
 fn tokens(field: &str, tokens: &Tokens) -> Result<(), Fault> {
     if let TokenKeys::JwksUrl(url) | TokenKeys::KeyServer(url) = &tokens.keys {
         let rest = url
