@@ -34,7 +34,8 @@ pub use self::chat::{ChatSpec, PostgresqlSpec, UploadS3Spec, UploadSpec};
 pub use self::clients::{CaKeyRef, CaRef, ClientsSpec, UsersFrom};
 pub use self::directory::{DirectorySpec, HookSpec, LdapSpec, LdapTlsKind, OidcSpec};
 pub use self::domains::{
-    DomainSpec, DomainTls, RoomDefaults, RoomServiceSpec, TokenKeyRef, TokensSpec, UserSource,
+    DomainSpec, DomainTls, RoomDefaults, RoomServiceSpec, TokenKeyPlace, TokenKeyRef, TokensSpec,
+    UserSource,
 };
 pub use self::expose::{Expose, ExposeSpec, ExposedMember};
 pub use self::jitsi::{
@@ -325,9 +326,14 @@ impl XmppClusterSpec {
 
     fn given_cas(&self, wanted: &'static str) -> impl Iterator<Item = &str> {
         let of_database = self.postgresql().and_then(|it| it.ca.as_ref());
-        let places = [self.bridge_ca(), self.client_ca(), of_database]
-            .into_iter()
-            .flatten();
+        let places = [
+            self.bridge_ca(),
+            self.client_ca(),
+            of_database,
+            self.upload_ca(),
+        ]
+        .into_iter()
+        .flatten();
         places
             .map(CaRef::place)
             .filter_map(move |(kind, name, _)| (kind == wanted).then_some(name))

@@ -144,8 +144,7 @@ impl XmppClusterSpec {
     }
 
     /// The CA of the bucket for files.
-    #[must_use]
-    pub fn upload_ca(&self) -> Option<&CaRef> {
+    pub(super) fn upload_ca(&self) -> Option<&CaRef> {
         let upload = self.chat.as_ref()?.upload.as_ref();
         upload
             .filter(|it| it.enabled != Some(false))?

@@ -89,12 +89,12 @@ async fn what_is_left_of_a_killed_backup_is_removed_by_the_next() {
 async fn a_backup_that_fails_leaves_the_former_one() {
     let dir = tempfile::tempdir().expect("a directory");
     let file = dir.path().join("b");
-    fs::write(&file, "the former one").expect("written");
+    fs::write(&file, "xmpp-backup 1\nformer").expect("written");
     let key = xmpp_backup::age::Identity::generate().expect("random numbers");
     let line = format!("backup --recipient {} {}", key.recipient(), file.display());
     let failed = xmpp(&dir, &line).await.expect_err("no node runs");
     assert_eq!(failed.exit_code(), 3);
-    assert_eq!(fs::read(&file).expect("there"), b"the former one");
+    assert_eq!(fs::read(&file).expect("there"), b"xmpp-backup 1\nformer");
     let left = fs::read_dir(dir.path()).expect("there").count();
     assert_eq!(left, 1, "nothing else stays");
 }
@@ -107,6 +107,13 @@ async fn a_file_that_is_no_backup_and_a_node_with_data_are_refused() {
     let refused = xmpp(&dir, &named("backup show AT/text")).await;
     let refused = refused.expect_err("is refused").print(crate::Output::Text);
     assert!(refused.contains("this is no backup"), "{refused}");
+    let key = xmpp_backup::age::Identity::generate().expect("random numbers");
+    let line = format!("backup --recipient {} AT/text", key.recipient());
+    xmpp(&dir, &named(&line)).await.expect_err("is refused");
+    assert_eq!(
+        fs::read(dir.path().join("text")).expect("there"),
+        b"Dear diary"
+    );
     let refused = xmpp(&dir, &named("restore AT/text")).await;
     let refused = refused.expect_err("is refused").print(crate::Output::Text);
     assert!(refused.contains("never overwritten"), "{refused}");
@@ -224,7 +231,7 @@ async fn a_link_is_written_through_and_nothing_but_a_regular_file_is_replaced() 
     let (dir, _) = node().await;
     let at = |name: &str| dir.path().join(name);
     fs::create_dir(at("nas")).expect("created");
-    fs::write(at("nas/b"), "old").expect("written");
+    fs::write(at("nas/b"), "xmpp-backup 1\nold").expect("written");
     for (target, link) in [
         ("nas/b", "link"),
         ("link", "chain"),

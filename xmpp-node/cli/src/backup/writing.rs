@@ -10,12 +10,12 @@
 mod space;
 
 use std::fs::{self, File};
-use std::io::{self, BufWriter, IsTerminal as _, Write};
+use std::io::{self, BufReader, BufWriter, IsTerminal as _, Write};
 use std::os::unix::ffi::OsStrExt as _;
 use std::path::{Path, PathBuf};
 
 use tempfile::NamedTempFile;
-use xmpp_backup::{age, write_label};
+use xmpp_backup::{Fault, age, read_label, write_label};
 use xmpp_node_api::backup::{Contents, MAX_LINE_BYTES};
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::admin::AdminClient;
@@ -165,6 +165,13 @@ async fn into_file(client: &AdminClient, path: &Path, seal: SealWith) -> Result<
 fn followed(path: &Path) -> Result<PathBuf, Failure> {
     match fs::metadata(path) {
         Ok(found) if !found.is_file() => Err(no_regular_file(path)),
+        Ok(found) if found.len() > 0 && is_other_file(path) => Err(Failure::refused(
+            format!(
+                "{}: this file exists and is not a backup, so it is not replaced",
+                path.display()
+            ),
+            "choose another name",
+        )),
         Ok(_) if path.is_symlink() => fs::canonicalize(path).map_err(|error| local(path, &error)),
         Ok(_) => Ok(path.to_owned()),
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(local(path, &error)),
@@ -175,6 +182,15 @@ fn followed(path: &Path) -> Result<PathBuf, Failure> {
         )),
         Err(_) => Ok(path.to_owned()),
     }
+}
+
+fn is_other_file(path: &Path) -> bool {
+    File::open(path).is_ok_and(|file| {
+        matches!(
+            read_label(&mut BufReader::new(file)),
+            Err(Fault::NotOne | Fault::Text)
+        )
+    })
 }
 
 fn no_regular_file(path: &Path) -> Failure {
