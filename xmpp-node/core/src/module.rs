@@ -264,6 +264,8 @@ pub(crate) enum Outcome {
     Reply(RoutedStanza),
     /// It is answered by an error, unless it is an error or a result itself.
     Error(StanzaCondition),
+    /// The same, with a text for the sender.
+    Explained(StanzaCondition, &'static str),
     /// It is answered by this error.
     Bounce(RoutedStanza),
     /// It has no effect, and an error would help nobody.

@@ -143,16 +143,20 @@ impl Router {
                     context,
                 ),
             },
-            Outcome::Error(condition) => {
+            Outcome::Error(condition) | Outcome::Explained(condition, _) => {
+                let text = match outcome {
+                    Outcome::Explained(_, text) => Some(text),
+                    _ => None,
+                };
                 let error = match stanza.to() {
-                    Some(_) => stanza.error_reply(condition, None),
+                    Some(_) => stanza.error_reply(condition, text),
                     // The stanza was not sent to a valid JID, so the error comes from the server.
                     None => {
                         let client = self.sessions.get(&sender).filter(|it| it.is_client());
                         stanza.error_reply_from(
                             client.map_or(&self.domain, |it| it.name.domain()),
                             condition,
-                            None,
+                            text,
                         )
                     }
                 };

@@ -10,7 +10,7 @@ use crate::jid::BareJid;
 use crate::module::{Envelope, Outcome};
 use crate::modules::store::{self, Change, Collection, Content, Data, Row, RowId};
 use crate::ns;
-use crate::router::{Effects, Router, Session};
+use crate::router::{Effects, Level, Router, Session};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::Xml;
 
@@ -75,6 +75,15 @@ impl Entry {
         entry.id.time = (last + 1).clamp(now, now + MOST_LEAD).max(last);
         note_room(cx, room, collection, entry.id.time);
         Ok(Some(entry))
+    }
+
+    /// The outcome of a message that has got no entry, with this condition, because the journal is full.
+    pub(in crate::modules) fn refusal(router: &Router, condition: StanzaCondition) -> Outcome {
+        let text = "The server cannot archive this message, because its storage is full or unavailable. Tell its administrator";
+        match router.level() >= Level::V0_4 {
+            true => Outcome::Explained(condition, text),
+            false => Outcome::Error(condition),
+        }
     }
 
     /// The element that tells the id.
@@ -162,7 +171,7 @@ pub(in crate::modules) fn receive(
             outcome
         }
         Ok(None) => deliver(cx, message),
-        Err(condition) => Outcome::Error(condition),
+        Err(condition) => Entry::refusal(cx, condition),
     }
 }
 
@@ -229,7 +238,7 @@ pub(super) fn keep_sent(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option
     }
     match Entry::of_user(cx, client.entity()?, &to, message) {
         Ok(entry) => entry?.keep(cx, &to, message, &Xml::default()),
-        Err(condition) => return Some(Outcome::Error(condition)),
+        Err(condition) => return Some(Entry::refusal(cx, condition)),
     }
     None
 }

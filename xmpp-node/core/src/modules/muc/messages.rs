@@ -128,7 +128,10 @@ fn handle_groupchat(
         return Err(StanzaCondition::NotAcceptable);
     }
     let (nick, shows_addresses) = (nick.to_owned(), room.settings.shows_addresses);
-    let entry = archive::Entry::of_room(cx, request.room, request.stanza)?;
+    let entry = match archive::Entry::of_room(cx, request.room, request.stanza) {
+        Ok(entry) => entry,
+        Err(condition) => return Ok(archive::Entry::refusal(cx, condition)),
+    };
     let room = request.existing_room(cx)?;
     let id = entry.map_or_else(
         || id_of_position(cx, request.room),
@@ -277,8 +280,10 @@ pub(super) fn pass_on(
         Some(user) => archive::receive(cx, user, &passed, queue),
         None => queue(cx, &passed),
     };
-    if let Outcome::Error(condition) = outcome {
-        return Err(condition);
+    match outcome {
+        Outcome::Error(condition) => return Err(condition),
+        Outcome::Explained(..) => return Ok(outcome),
+        _ => {}
     }
     if let Some(user) = user {
         push::notify(cx, user, &passed);

@@ -112,6 +112,7 @@ fn send(cx: &mut Effects<'_>, session: SessionId, request: &RoutedStanza, outcom
         _ if is_for_last(request) => None,
         Outcome::Result(payload) => request.result_reply(&payload),
         Outcome::Error(condition) => request.error_reply(condition, None),
+        Outcome::Explained(condition, text) => request.error_reply(condition, Some(text)),
         Outcome::Reply(stanza) | Outcome::Bounce(stanza) => Some(stanza),
         Outcome::Queued | Outcome::Handled | Outcome::Discarded => None,
     };

@@ -3,6 +3,40 @@
 use super::*;
 
 #[test]
+fn from_level_6_on_a_full_journal_tells_the_sender_why() {
+    use crate::router::Level;
+
+    for (level, has_text) in [(Level::V0_3, false), (Level::V0_4, true)] {
+        let mut chat = Chat::new();
+        chat.harness.router.level = level;
+        let change = LimitChange {
+            budgets: vec![("store".to_owned(), Some(1))],
+            ..LimitChange::default()
+        };
+        chat.harness
+            .propose(1, &Command::SetLimits(Box::new(change)));
+        chat.take("ann");
+        for (to, kind) in [
+            (full("bob"), "chat"),
+            (ANN.to_owned(), "chat"),
+            (ROOM.to_owned(), "groupchat"),
+        ] {
+            chat.say(
+                "ann",
+                "message",
+                &format!("to='{to}' type='{kind}'><body>b</body>"),
+            );
+            let [error] = &chat.take("ann")[..] else {
+                panic!("one error for {to}");
+            };
+            let error = String::from_utf8_lossy(&error.bytes);
+            assert!(error.contains("<resource-constraint"), "{error}");
+            assert_eq!(error.contains("storage is full"), has_text, "{error}");
+        }
+    }
+}
+
+#[test]
 fn a_full_journal_refuses_what_it_cannot_archive_and_stops_no_bridge() {
     let mut chat = Chat::new();
     chat.harness.propose(
