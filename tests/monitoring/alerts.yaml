@@ -175,6 +175,38 @@ tests:
               summary: The module roster of the XMPP cluster xmpp has used most of its budget.
               runbook_url: monitoring.md#xmppbudgetfills
 
+  # One disk fills. The budget of pep grows quickly; that of roster and the journal have alerts of their own.
+  - interval: 1m
+    input_series:
+      - {series: 'xmpp_capacity_pressure{instance="a", resource="disk", namespace="calls", xmpp_cluster="xmpp"}', values: 0x10 1x20 2x20}
+      - {series: 'xmpp_capacity_pressure{instance="b", resource="disk", namespace="calls", xmpp_cluster="xmpp"}', values: 0x50}
+      - {series: 'xmpp_capacity_pressure{instance="a", resource="journal", namespace="calls", xmpp_cluster="xmpp"}', values: 2x50}
+      - {series: 'xmpp_capacity_pressure{instance="a", resource="budget", name="pep", namespace="calls", xmpp_cluster="xmpp"}', values: 0x10 1x40}
+      - {series: 'xmpp_capacity_pressure{instance="a", resource="budget", name="roster", namespace="calls", xmpp_cluster="xmpp"}', values: 1x50}
+      - {series: 'xmpp_module_bytes{instance="a", name="roster", namespace="calls", xmpp_cluster="xmpp"}', values: 90x50}
+      - {series: 'xmpp_module_budget_bytes{instance="a", name="roster", namespace="calls", xmpp_cluster="xmpp"}', values: 100x50}
+    alert_rule_test:
+      - {eval_time: 20m, alertname: XmppCapacityLow}
+      - {eval_time: 30m, alertname: XmppCapacityCritical}
+      - eval_time: 30m
+        alertname: XmppCapacityLow
+        exp_alerts:
+          - exp_labels: {resource: disk, namespace: calls, xmpp_cluster: xmpp, severity: warning}
+            exp_annotations:
+              summary: The resource disk of the XMPP cluster xmpp is mostly used, or will be full within 30 days.
+              runbook_url: monitoring.md#xmppcapacitylow
+          - exp_labels: {resource: budget, name: pep, namespace: calls, xmpp_cluster: xmpp, severity: warning}
+            exp_annotations:
+              summary: The resource budget (pep) of the XMPP cluster xmpp is mostly used, or will be full within 30 days.
+              runbook_url: monitoring.md#xmppcapacitylow
+      - eval_time: 40m
+        alertname: XmppCapacityCritical
+        exp_alerts:
+          - exp_labels: {resource: disk, namespace: calls, xmpp_cluster: xmpp, severity: critical}
+            exp_annotations:
+              summary: The resource disk of the XMPP cluster xmpp is nearly full, or will be full within 7 days.
+              runbook_url: monitoring.md#xmppcapacitycritical
+
   # Time begins at 0 here: the certificate ends after 14 days and one hour.
   - interval: 1m
     input_series:

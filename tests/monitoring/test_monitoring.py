@@ -27,8 +27,8 @@ FILES = ROOT / "charts/xmpp-operator/files"
 DASHBOARD = json.loads((FILES / "dashboard.json").read_text())
 #: What stands for the variables of the dashboard while "All" is chosen.
 ALL = {"$__rate_interval": "10s", "$namespace": ".*", "$cluster": ".*", "$operator": ".*"}
-#: Series that a cluster has only after a fault: their queries must be right, but may find nothing.
-RARE = {"xmpp_rejects_total"}
+#: Series that a cluster has only after a fault, or after days: their queries must be right, but may find nothing.
+RARE = {"xmpp_rejects_total", "xmpp_capacity_days_left"}
 #: Jitsi is set up in the demo, and none of its programs runs.
 FIRING = {"XmppJicofoMissing"}
 #: Ceiling of the start of demo and Prometheus, seconds.

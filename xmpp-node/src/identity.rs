@@ -228,6 +228,8 @@ pub(crate) const DIVERGENCE: &str = "divergence.json";
 
 /// Directory of the embedded store, or a link to it; see [`crate::store`].
 pub const STORE: &str = "store";
+/// The file with the recent growth of resources.
+pub(crate) const CAPACITY: &str = "capacity.json";
 /// The name of a directory to which such a link leads begins with this.
 pub(crate) const STORE_PREFIX: &str = "store-";
 
@@ -314,7 +316,16 @@ fn tombstone(id: &str) -> String {
 /// Deletes everything that a member has. The id is deleted last: as long as it is there, the next start goes on
 /// deleting.
 fn forget(dir: &Path) -> Result<(), IdentityError> {
-    for name in ["log", "snapshots", STORE, MEMBERS, RUNS, TERMS, DIVERGENCE] {
+    for name in [
+        "log",
+        "snapshots",
+        STORE,
+        MEMBERS,
+        RUNS,
+        TERMS,
+        DIVERGENCE,
+        CAPACITY,
+    ] {
         remove(&dir.join(name))?;
     }
     File::open(dir)

@@ -6,6 +6,7 @@
 //!
 //! Length: one field for each metric.
 
+mod capacity;
 mod directory;
 mod health;
 mod jitsi;
@@ -102,6 +103,7 @@ pub struct Metrics {
     ledger: LedgerMetrics,
     raft: RaftMetrics,
     health: HealthMetrics,
+    capacities: capacity::CapacityMetrics,
     jitsi: JitsiMetrics,
     directories: DirectoryMetrics,
     pub(crate) upload: upload::UploadMetrics,
@@ -195,6 +197,7 @@ impl Metrics {
             ledger: LedgerMetrics::default(),
             raft: RaftMetrics::default(),
             health: HealthMetrics::default(),
+            capacities: capacity::CapacityMetrics::default(),
             jitsi: JitsiMetrics::default(),
             directories: DirectoryMetrics::default(),
             upload: upload::UploadMetrics::default(),
@@ -229,6 +232,7 @@ impl Metrics {
         self.observe_group(status);
         self.health.observe(status);
         self.store.observe(status);
+        self.capacities.observe(&status.capacities);
         self.jitsi.observe(status.jitsi.as_ref());
         self.directories.observe(&status.domains);
         self.observe_sessions(status);

@@ -55,7 +55,7 @@ use crate::proposals::Proposals;
 use crate::proxies::Proxies;
 use crate::refusals::Refusals;
 use crate::settings::Settings;
-use crate::status::Since;
+use crate::status::{Capacities, Since};
 use crate::store::Store;
 use crate::store::embedded::Embedded;
 use crate::throttle::Throttle;
@@ -80,6 +80,7 @@ pub struct Node {
     pub(crate) started: Instant,
     pub(crate) draining: watch::Sender<bool>,
     pub(crate) since: Since,
+    pub(crate) capacities: Capacities,
     pub(crate) metrics: Arc<Metrics>,
     pub(crate) admission: Arc<Admission>,
     joining: tokio::sync::Mutex<()>,
@@ -265,6 +266,7 @@ impl Node {
             started: Instant::now(),
             draining: watch::Sender::new(false),
             since: Since::default(),
+            capacities: Capacities::default(),
             admission,
             metrics,
             joining: tokio::sync::Mutex::new(()),
@@ -344,6 +346,7 @@ impl Node {
         self.spawn(tasks, async |node| node.admission.displace_slow().await);
         self.spawn(tasks, async move |_| bosh.displace_slow().await);
         self.spawn(tasks, |_| files.run());
+        self.spawn(tasks, Self::watch_capacities);
         self.spawn(tasks, |node| {
             crate::directory::run(Arc::clone(&node.streams), Arc::clone(&node.consensus))
         });

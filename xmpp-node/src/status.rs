@@ -1,6 +1,7 @@
 //! The status of a node and of the cluster as this node sees it. The command line, the metrics and the operator all
 //! take it from here.
 
+mod capacity;
 mod health;
 
 use std::collections::HashMap;
@@ -16,6 +17,7 @@ use xmpp_node_api::status::{
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_api::version::VERSION;
 
+pub(crate) use self::capacity::Capacities;
 use crate::consensus::types::Member;
 use crate::node::Node;
 
@@ -257,6 +259,7 @@ impl Node {
                 .filter(|it| it.replicated)
                 .collect(),
             jitsi: self.jitsi_status(),
+            capacities: self.capacities(health.store.as_ref()),
             store: health.store,
             erasures: self.erasure_status(),
         }

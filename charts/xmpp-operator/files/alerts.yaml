@@ -74,6 +74,21 @@ groups:
         annotations:
           summary: The module {{ $labels.name }} of the XMPP cluster {{ $labels.xmpp_cluster }} has used most of its budget.
           runbook_url: monitoring.md#xmppbudgetfills
+      # XmppJournalFills and XmppBudgetFills cover what these two leave out.
+      - alert: XmppCapacityLow
+        expr: max by (namespace, xmpp_cluster, resource, name) (xmpp_capacity_pressure{resource!="journal"}) >= 1 unless on (namespace, xmpp_cluster, name) xmpp_module_bytes / xmpp_module_budget_bytes > 0.8
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The resource {{ $labels.resource }}{{ with $labels.name }} ({{ . }}){{ end }} of the XMPP cluster {{ $labels.xmpp_cluster }} is mostly used, or will be full within 30 days.
+          runbook_url: monitoring.md#xmppcapacitylow
+      - alert: XmppCapacityCritical
+        expr: max by (namespace, xmpp_cluster, resource, name) (xmpp_capacity_pressure{resource!="journal"}) == 2
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: The resource {{ $labels.resource }}{{ with $labels.name }} ({{ . }}){{ end }} of the XMPP cluster {{ $labels.xmpp_cluster }} is nearly full, or will be full within 7 days.
+          runbook_url: monitoring.md#xmppcapacitycritical
       - alert: XmppStoreUnhealthy
         expr: xmpp_store_healthy == 0
         for: 5m

@@ -11,12 +11,13 @@ use crate::model::{Step, Waiting};
 use crate::plan::state_differs;
 use crate::view::Group;
 
+mod capacity;
 mod spread;
 mod updates;
 mod users;
 
 /// The types that stay as they are after a failed reconciliation.
-const KEPT: [&str; 9] = [
+const KEPT: [&str; 10] = [
     "Conflict",
     "Degraded",
     "CertificatesReady",
@@ -25,6 +26,7 @@ const KEPT: [&str; 9] = [
     "VolumesReady",
     "DnsPublished",
     "MembersSpread",
+    "CapacityAvailable",
     "UpdateAvailable",
 ];
 
@@ -92,6 +94,7 @@ pub(super) fn all(
     volumes(found, &mut conditions);
     dns(found, &mut conditions);
     spread::told(found, &mut conditions);
+    capacity::told(found, &mut conditions);
     updates::told(found, &mut conditions);
     for told in &found.backup_findings.told {
         conditions.set(told.kind, told.holds, &told.reason, &told.message);

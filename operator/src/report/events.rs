@@ -8,18 +8,21 @@ use crate::crd::status::XmppClusterStatus;
 
 /// Conditions with the status that means a fault. A change to it is an event. `Progressing` is not among them, as each step writes an
 /// event itself.
-const FAULTS: [(&str, &str); 20] = [
+const FAULTS: [(&str, &str); 23] = [
     ("Available", "False"),
     ("BackupsReady", "False"),
+    ("CapacityAvailable", "False"),
     ("CertificatesReady", "False"),
     ("ChatReady", "False"),
     ("Conflict", "True"),
     ("Degraded", "True"),
     ("DnsPublished", "False"),
     ("DomainsReady", "False"),
+    ("ErasurePending", "True"),
     ("JitsiConnected", "False"),
     ("JitsiProxyReady", "False"),
     ("JitsiReady", "False"),
+    ("LimitsReady", "False"),
     ("MembersSpread", "False"),
     ("Reconciled", "False"),
     ("Restored", "False"),

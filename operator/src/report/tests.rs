@@ -488,6 +488,45 @@ fn a_machine_whose_loss_would_stop_the_cluster_is_named() {
 }
 
 #[test]
+fn a_resource_that_fills_up_is_one_warning_and_leaves_the_cluster_ready() {
+    use xmpp_node_api::status::{Capacity, Resource};
+
+    const KIND: &str = "CapacityAvailable";
+    let with = |days| {
+        let mut world = World::good();
+        let member = world.view.pods[1].node.as_mut().expect("it answers");
+        member.capacities = vec![Capacity {
+            days_left: Some(days),
+            ..Capacity::new(Resource::Disk, 5 << 30, 10 << 30)
+        }];
+        world
+    };
+    is(&with(90).status(None), KIND, "True", "Sufficient");
+    assert_eq!(with(20).told(), ["CapacityLow "]);
+    let low = with(20).status(None);
+    is(&low, "Ready", "True", "AllMembersReady");
+    let message = &low
+        .conditions
+        .iter()
+        .find(|it| it.type_ == KIND)
+        .expect("set")
+        .message;
+    assert!(message.contains("xmpp-1 is filling up, raise spec.storage.size"));
+    assert_eq!(with(19).status(Some(&low)), low);
+    is(
+        &with(5).status(Some(&low)),
+        KIND,
+        "False",
+        "CapacityCritical",
+    );
+    is(&with(90).status(Some(&low)), KIND, "True", "Sufficient");
+
+    let mut restarting = with(20);
+    restarting.view.pods[1].node = None;
+    is(&restarting.status(Some(&low)), KIND, "False", "CapacityLow");
+}
+
+#[test]
 fn a_member_whose_state_differs_degrades_the_cluster() {
     let mut world = World::good();
     let node = world.view.pods[1].node.as_mut().expect("it answers");

@@ -336,6 +336,13 @@ pub enum Request {
     ShowChat {},
     /// Shows how much the cluster stores. Answers [`Response::Storage`].
     ShowStorage {},
+    /// Tells how full the volume of the backups is, so that the members can warn of it. Answers [`Response::Done`].
+    ReportBackupVolume {
+        /// The bytes of the backups to keep and of the next one.
+        needed_bytes: u64,
+        /// The bytes that the cluster's backups take now, plus the free space.
+        available_bytes: u64,
+    },
     /// Moves the store to a database while the cluster runs, or starts it there. Answers [`Response::Done`] once the database is
     /// checked; the status shows the progress. Naming the present database ends a move, and replaces its password and CA.
     MoveStore {
@@ -456,6 +463,7 @@ names! {
     SetChat = "set_chat",
     ShowChat = "show_chat",
     ShowStorage = "show_storage",
+    ReportBackupVolume = "report_backup_volume",
     MoveStore = "move_store",
     AcceptStoreGap = "accept_store_gap",
     ScheduleErasure = "schedule_erasure",
@@ -568,6 +576,7 @@ impl Request {
             | Self::SetChat(_)
             | Self::MoveStore { .. }
             | Self::AcceptStoreGap {}
+            | Self::ReportBackupVolume { .. }
             | Self::ScheduleErasure { .. }
             | Self::CancelErasure { .. }
             | Self::EraseNow { .. }

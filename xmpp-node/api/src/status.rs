@@ -3,6 +3,7 @@
 //! It holds what this node knows. When the cluster has lost its quorum, it names the missing members and since when
 //! they are missing.
 
+mod capacity;
 mod disk;
 mod divergence;
 mod domains;
@@ -28,6 +29,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use crate::address::HostPort;
 use crate::time::Timestamp;
 
+pub use self::capacity::{BackupVolume, Capacity, NODE_RESERVE_BYTES, Pressure, Resource};
 pub use self::disk::{DiskFile, DiskStatus, PendingWrite};
 pub use self::divergence::{DIFFERS, Divergence};
 pub use self::health::Health;
@@ -182,6 +184,9 @@ pub struct NodeStatus {
     /// The erasures that wait for the end of their grace period, if there are any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub erasures: Option<crate::admin::ErasureStatus>,
+    /// How full the resources are that fill up: disks, budgets, quotas and the backup volume.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub capacities: Vec<Capacity>,
 }
 
 /// The domain that a node serves, and the addresses that it listens on; an absent address is switched off.

@@ -93,5 +93,6 @@ pub fn sample(number: u64) -> NodeStatus {
         jitsi: None,
         store: None,
         erasures: None,
+        capacities: Vec::new(),
     }
 }

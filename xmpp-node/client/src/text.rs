@@ -1,5 +1,6 @@
 //! The text form of a status, for `xmpp status`, `xmpp cluster status`, support bundles and the demo.
 
+mod capacity;
 mod duration;
 mod store;
 
@@ -12,6 +13,7 @@ use xmpp_node_api::status::{
     RefusalStatus,
 };
 
+pub use self::capacity::capacity_text;
 pub use self::duration::{age, milliseconds};
 pub use self::store::store_text;
 

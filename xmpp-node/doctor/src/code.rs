@@ -87,7 +87,12 @@ codes! {
     LearnerIdle = "learner_idle", "A member has caught up, and was not made a voter.";
     FewMembers = "few_members", "The cluster does not survive the loss of a node, or survives no more than a smaller one.";
     WebAppsDiffer = "web_apps_differ", "Nodes offer different things to web apps, which move from one to another.";
-    BudgetNearlyFull = "budget_nearly_full", "A module, such as that of rosters, has used four fifths of its budget.";
+    BudgetNearlyFull = "budget_nearly_full", "A module, such as that of rosters, has used four fifths of its budget, or will use it up within 30 days.";
+    StateNearlyFull = "state_nearly_full", "The stanzas in all queues take four fifths of `state_bytes`, or will reach it within 30 days.";
+    OfflineNearlyFull = "offline_nearly_full", "Offline storage is four fifths full, or will be full within 30 days.";
+    UsersNearlyFull = "users_nearly_full", "The cluster has four fifths of `clients.users`, or will reach it within 30 days.";
+    FilesNearlyFull = "files_nearly_full", "Uploaded files take four fifths of their quota, or will use it up within 30 days.";
+    BackupVolumeNearlyFull = "backup_volume_nearly_full", "The backups to keep need four fifths of their volume, or will not fit within 30 days.";
     ConferencesNearlyFull =  "conferences_nearly_full", "Chat rooms or guests have used four fifths of a limit, at which newcomers are refused.";
     LevelTooLow = "level_too_low", "The level of the cluster does not allow yet what the configuration asks for.";
     RelayUnreachable = "relay_unreachable", "A STUN or TURN server that clients are told of does not answer.";
@@ -109,7 +114,8 @@ codes! {
     Ledger = "ledger", "Accepted stanzas are unaccounted for.";
     SlowDisk = "slow_disk", "A disk takes longer to sync than a heartbeat.";
     DiskHangs = "disk_hangs", "A write or sync of a member does not end, so the member counts as missing.";
-    DiskNearlyFull = "disk_nearly_full", "A node's disk has less than 512 MiB left.";
+    DiskNearlyFull = "disk_nearly_full", "A node's disk is four fifths full, has less than 256 MiB above its reserve, or will be full within 30 days.";
+    StoreDiskNearlyFull = "store_disk_nearly_full", "The same for the disk of `store.dir`.";
     StoreFilling = "store_filling", "The store of a node copies what it lacks from another member.";
     StoreSlow = "store_slow", "A store falls behind the journal, or does not answer.";
     StoreFull = "store_full", "A store has stopped writing, because its disk has too little space.";

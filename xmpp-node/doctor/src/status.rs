@@ -1,7 +1,7 @@
 //! Findings from the status of a single node.
 
 mod bridges;
-mod budgets;
+mod capacity;
 mod clients;
 pub(crate) mod directory;
 mod disk;
@@ -28,7 +28,7 @@ pub fn findings(status: &NodeStatus, now: Timestamp) -> Vec<Finding> {
     found.extend(divergence::findings(status));
     found.extend(unreachable(status));
     found.extend(bridges::findings(status, now));
-    found.extend(budgets::findings(status));
+    found.extend(capacity::findings(status));
     found.extend(clients::findings(status));
     found.extend(domains::keys(status));
     found.extend(domains::certificates(status));

@@ -199,6 +199,12 @@ impl Node {
             Request::SetJitsi(wanted) => self.set_jitsi(&wanted).await?,
             Request::SetChat(wanted) => self.set_chat(&wanted).await?,
             Request::MoveStore { postgresql, ca } => self.move_store(postgresql, ca).await?,
+            Request::ReportBackupVolume {
+                needed_bytes,
+                available_bytes,
+            } => self
+                .capacities
+                .report_backup_volume(needed_bytes, available_bytes),
             Request::AcceptStoreGap {} => self.accept_store_gap()?,
             Request::ScheduleErasure {
                 targets,

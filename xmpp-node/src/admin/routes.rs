@@ -84,7 +84,7 @@ pub(crate) async fn fulfil(
     let work = tokio::spawn(async move {
         let only_reads = request.only_reads();
         let (object, change) = (audit::object(&request), audit::change(&request));
-        let outcome = match only_reads || may_change(&caller) {
+        let outcome = match only_reads || may_change(&caller, &request) {
             true => control.call(request).await,
             false => Err(forbidden(
                 &caller,
@@ -113,8 +113,11 @@ pub(crate) async fn fulfil(
     }
 }
 
-fn may_change(caller: &Caller) -> bool {
+fn may_change(caller: &Caller, request: &Request) -> bool {
     match caller {
+        Caller::Peer(peer) if matches!(request, Request::ReportBackupVolume { .. }) => {
+            peer.role.may_back_up()
+        }
         Caller::Peer(peer) => peer.role.may_change(),
         Caller::Web(_, role) => *role == Role::Admin,
         Caller::Socket => true,

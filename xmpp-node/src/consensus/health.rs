@@ -148,6 +148,7 @@ fn silent() -> Health {
         draining: false,
         pending: None,
         store: None,
+        backup_volume: None,
     }
 }
 

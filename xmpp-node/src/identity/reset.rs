@@ -4,7 +4,9 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use super::{DIVERGENCE, Identity, IdentityError, MEMBERS, RUNS, STORE, TERMS, at, locked, remove};
+use super::{
+    CAPACITY, DIVERGENCE, Identity, IdentityError, MEMBERS, RUNS, STORE, TERMS, at, locked, remove,
+};
 
 impl Identity {
     /// Removes everything that a node keeps in the directory, and nothing else.
@@ -80,7 +82,7 @@ fn belongings(dir: &Path) -> Result<Vec<PathBuf>, IdentityError> {
             matches!(
                 name,
                 "log" | "snapshots" | "identity.json" | "sealing.key" | MEMBERS | RUNS
-            ) || matches!(name, TERMS | DIVERGENCE | STORE)
+            ) || matches!(name, TERMS | DIVERGENCE | STORE | CAPACITY)
                 || name.starts_with("removed-")
         })
     };

@@ -113,6 +113,7 @@ impl Metrics {
         r.register_collector(Box::new(self.directories.clone()));
         r.register_collector(Box::new(self.upload.clone()));
         r.register_collector(Box::new(self.store.clone()));
+        r.register_collector(Box::new(self.capacities.clone()));
         r.register(
             "limit",
             "Bounds of the configuration (handshake_timeout in ms); 0: none",

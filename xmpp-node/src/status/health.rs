@@ -18,6 +18,7 @@ impl Node {
             draining: *self.draining.borrow(),
             pending: self.consensus.pending_write(),
             store: self.streams.store.status(),
+            backup_volume: self.capacities.backup_volume(),
         }
     }
 

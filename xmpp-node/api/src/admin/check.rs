@@ -166,6 +166,7 @@ impl Request {
             | Self::ShowJitsi {}
             | Self::ShowChat {}
             | Self::ShowStorage {}
+            | Self::ReportBackupVolume { .. }
             | Self::RemoveJitsi {}
             | Self::AcceptStoreGap {}
             | Self::Import(_)

@@ -137,6 +137,10 @@ fn the_tag_of_every_request_is_its_name() {
         Request::SetChat(Box::default()),
         Request::ShowChat {},
         Request::ShowStorage {},
+        Request::ReportBackupVolume {
+            needed_bytes: 1,
+            available_bytes: 2,
+        },
         Request::MoveStore {
             postgresql: None,
             ca: None,

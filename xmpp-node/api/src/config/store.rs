@@ -25,6 +25,19 @@ impl Default for Store {
 }
 
 impl Store {
+    /// The bytes that the store leaves free on its disk, if the last snapshot has so many bytes.
+    #[must_use]
+    pub const fn reserve(&self, snapshot_bytes: u64) -> u64 {
+        // The default reserve has space for snapshots of this size. A full store lets the journal in them grow to it, and must not
+        // need more space for that before it goes on.
+        const COVERED: u64 = 64 << 20;
+        let snapshots = match self.dir {
+            Some(_) => 0,
+            None => 2 * snapshot_bytes.saturating_sub(COVERED),
+        };
+        self.reserve_bytes.saturating_add(snapshots)
+    }
+
     /// Releases up to 0.2 refuse a file with this section.
     pub(super) fn is_default(&self) -> bool {
         *self == Self::default()

@@ -20,6 +20,9 @@ pub struct Health {
     /// Its store, if the cluster has one. A member whose store fails still serves.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub store: Option<super::StoreStatus>,
+    /// The newest report on the backup volume that it has. A status has it among its capacities instead.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub backup_volume: Option<super::BackupVolume>,
 }
 
 impl Health {
@@ -48,6 +51,7 @@ impl NodeStatus {
             draining: self.draining,
             pending: self.disk.and_then(|disk| disk.pending),
             store: self.store.clone(),
+            backup_volume: None,
         }
     }
 }

@@ -70,6 +70,24 @@ impl Router {
             .collect()
     }
 
+    /// The accepted stanzas in all queues, and the point at which every further one bounces.
+    #[must_use]
+    pub fn state_budget(&self) -> Budget {
+        Budget {
+            used: self.personal_bytes(),
+            limit: self.limits.state_bytes,
+        }
+    }
+
+    /// The same, with the point at which an offline user has no more than the least share. With many users that is a few messages.
+    #[must_use]
+    pub fn offline_budget(&self) -> Budget {
+        Budget {
+            used: self.personal_bytes(),
+            limit: self.limits.state_bytes / 2,
+        }
+    }
+
     pub(crate) fn budget<M: Listed>(&self, _: M) -> Budget {
         self.budget_of::<M>()
     }

@@ -1,4 +1,4 @@
-//! Findings about disks that hang, are slow, or are full.
+//! Findings about disks that hang or are slow.
 
 use xmpp_node_api::status::NodeStatus;
 
@@ -7,11 +7,9 @@ use crate::finding::{Finding, Severity};
 
 /// The least number of syncs for a useful 99th percentile.
 const ENOUGH_SYNCS: u32 = 20;
-/// Enough for some snapshots of a full state and the log between them.
-const ROOM: u64 = 512 << 20;
 
 pub(super) fn findings(status: &NodeStatus) -> impl Iterator<Item = Finding> {
-    hanging(status).chain(slow(status)).chain(full(status))
+    hanging(status).chain(slow(status))
 }
 
 /// The disk of this node, and those of the other members by their own word.
@@ -80,26 +78,5 @@ fn timing(sync_us: u64, grace_ms: u64) -> String {
         election * 2,
         election * 2,
         (election * 10).max(5_000).max(grace_ms)
-    )
-}
-
-fn full(status: &NodeStatus) -> Option<Finding> {
-    let free = status.disk.as_ref()?.free_bytes?;
-    if free >= ROOM {
-        return None;
-    }
-    let finding = Finding::new(
-        Code::DiskNearlyFull,
-        Severity::Warning,
-        format!("node {}", status.name),
-        format!(
-            "the disk of {} is nearly full; a node that cannot write ends",
-            status.name
-        ),
-    );
-    Some(
-        finding
-            .seen(format!("{} MiB are free where node.dir is", free >> 20))
-            .mended_by("make room on that disk or enlarge it; the node needs some times limits.snapshot_log_bytes"),
     )
 }

@@ -122,7 +122,7 @@ impl Effects<'_> {
             user.offline.len() as u64 + own.stanzas < u64::from(limits.queue_stanzas)
                 && user.offline.cost() + own.bytes + cost <= limits.queue_bytes
                 && self.personal_bytes() + cost <= limits.state_bytes
-                && self.has_share(jid, own.bytes + cost, limits.state_bytes / 2)
+                && self.has_share(jid, own.bytes + cost, self.offline_budget().limit)
         });
         if !fits {
             return Outcome::Error(StanzaCondition::ResourceConstraint);
@@ -145,7 +145,7 @@ impl Effects<'_> {
         let fits = self.users.get(jid).is_some_and(|user| {
             (user.offline.len() as u64) < u64::from(limits.queue_stanzas)
                 && user.offline.cost() + cost <= limits.queue_bytes
-                && self.personal_bytes() + cost <= limits.state_bytes / 2
+                && self.personal_bytes() + cost <= self.offline_budget().limit
         });
         if fits {
             let item = Item::new(stanza, self.reserve(1), stamp, true);

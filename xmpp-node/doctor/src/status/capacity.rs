@@ -1,0 +1,124 @@
+//! Findings about resources that are nearly full, or will be within weeks.
+
+use xmpp_node_api::status::{Capacity, NodeStatus, Pressure, Resource};
+use xmpp_node_client::text::capacity_text;
+
+use crate::code::Code;
+use crate::finding::{Finding, Severity};
+
+pub(super) fn findings(status: &NodeStatus) -> impl Iterator<Item = Finding> {
+    let low = status.low_capacities().into_iter();
+    low.filter_map(|it| finding(&status.name, &it))
+}
+
+fn finding(node: &str, capacity: &Capacity) -> Option<Finding> {
+    let module = &capacity.name;
+    let (code, object, subject, effect, fix) = match capacity.resource {
+        Resource::Disk => (
+            Code::DiskNearlyFull,
+            format!("node {node}"),
+            format!("the disk of {node}"),
+            "a store on it stops at the reserve, and a node that cannot write exits",
+            format!("free space on the disk of node.dir, or enlarge it; {SMALLER_STORE}"),
+        ),
+        Resource::StoreDisk => (
+            Code::StoreDiskNearlyFull,
+            format!("node {node}"),
+            format!("the disk of the store of {node}"),
+            "the store stops at the reserve",
+            format!("free space on the disk of store.dir, or enlarge it; {SMALLER_STORE}"),
+        ),
+        Resource::Budget => (
+            Code::BudgetNearlyFull,
+            format!("module {module}"),
+            format!("the budget of {module}"),
+            "beyond it, clients get resource-constraint",
+            format!("{IF_MEMORY} --budget {module}=SIZE"),
+        ),
+        Resource::State => (
+            Code::StateNearlyFull,
+            "limit state_bytes".to_owned(),
+            "the memory for waiting stanzas".to_owned(),
+            "beyond it, all stanzas bounce",
+            format!("reconnect the bridges whose queues `xmpp status` shows; {IF_MEMORY} --state-bytes SIZE"),
+        ),
+        Resource::Offline => (
+            Code::OfflineNearlyFull,
+            "limit state_bytes".to_owned(),
+            "offline storage, which is half of state_bytes,".to_owned(),
+            "beyond it, messages for offline users bounce",
+            format!("{IF_MEMORY} --state-bytes SIZE"),
+        ),
+        Resource::Users => (
+            Code::UsersNearlyFull,
+            "limit clients.users".to_owned(),
+            "the list of users".to_owned(),
+            "beyond the limit, no user can be added",
+            "raise clients.users in node.toml of all nodes, and restart them one at a time".to_owned(),
+        ),
+        Resource::Files => (
+            Code::FilesNearlyFull,
+            "module upload".to_owned(),
+            "the quota of all files".to_owned(),
+            "beyond it, nobody can upload a file",
+            "if the disks or the bucket have the space: xmpp chat enable --total-bytes SIZE".to_owned(),
+        ),
+        Resource::Backups => (
+            Code::BackupVolumeNearlyFull,
+            "backup volume".to_owned(),
+            "the backup volume".to_owned(),
+            "without space for the backups to keep and the next one, backups fail",
+            "enlarge the volume, or lower --keep, which deletes the oldest backups; the next backup updates this finding".to_owned(),
+        ),
+        // The findings about stores include the journal.
+        Resource::Journal | Resource::Other => return None,
+    };
+    let state = match capacity.pressure() {
+        _ if capacity.free() == 0 && capacity.resource != Resource::Backups => "is full",
+        Pressure::Critical => "is nearly full",
+        Pressure::Warning | Pressure::Normal => "is filling up",
+    };
+    let what = format!("{subject} {state}; {effect}");
+    let finding = Finding::new(code, Severity::Warning, object, what);
+    Some(finding.seen(capacity_text(capacity)).mended_by(fix))
+}
+
+const IF_MEMORY: &str = "if the nodes have the memory: xmpp cluster limits";
+const SMALLER_STORE: &str =
+    "for a store, \"All disks are full\" in docs/capacity.md has further options";
+
+#[cfg(test)]
+mod tests {
+    use xmpp_node_api::testing::sample;
+
+    use super::*;
+
+    #[test]
+    fn each_resource_has_a_finding_with_its_fix_weeks_ahead() {
+        for (resource, code, fix) in [
+            (Resource::Disk, "disk_nearly_full", "node.dir"),
+            (Resource::StoreDisk, "store_disk_nearly_full", "store.dir"),
+            (Resource::Budget, "budget_nearly_full", "--budget pep="),
+            (Resource::State, "state_nearly_full", "--state-bytes"),
+            (Resource::Offline, "offline_nearly_full", "--state-bytes"),
+            (Resource::Users, "users_nearly_full", "clients.users"),
+            (Resource::Files, "files_nearly_full", "--total-bytes"),
+            (Resource::Backups, "backup_volume_nearly_full", "--keep"),
+        ] {
+            let found = |days| {
+                let mut status = sample(2);
+                status.capacities = vec![Capacity {
+                    name: "pep".to_owned(),
+                    days_left: Some(days),
+                    ..Capacity::new(resource, 1 << 30, 4 << 30)
+                }];
+                findings(&status).next()
+            };
+            assert_eq!(found(31), None);
+            let finding = found(21).expect("a finding");
+            assert_eq!(finding.code, code);
+            assert!(finding.fix.contains(fix), "{finding:?}");
+            assert!(finding.evidence[0].contains("21 days"), "{finding:?}");
+        }
+    }
+}
