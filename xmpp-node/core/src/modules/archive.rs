@@ -350,3 +350,12 @@ fn read_jid(text: &str) -> Result<Jid, StanzaCondition> {
     Jid::from_normalized(&(bare.to_ascii_lowercase() + resource))
         .map_err(|_| StanzaCondition::JidMalformed)
 }
+
+/// The numbers of the collections of all users and rooms.
+pub(super) fn owned_collections(router: &Router) -> impl Iterator<Item = u64> {
+    let users = router.users_after("");
+    let rooms = router.state(THIS).rooms.iter();
+    users
+        .filter_map(|(user, _)| Some(of_user(router, user)?.number))
+        .chain(rooms.map(|(_, it)| it.collection))
+}

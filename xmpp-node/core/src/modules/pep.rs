@@ -105,6 +105,15 @@ pub fn is_on(router: &Router) -> bool {
     router.state(THIS).is_on
 }
 
+/// The numbers of the collections of all users and rooms.
+pub(super) fn owned_collections(router: &Router) -> impl Iterator<Item = u64> {
+    let users = router.users_after("");
+    let rooms = router.state(THIS).rooms.iter();
+    users
+        .filter_map(|(user, _)| Some(router.user_state(THIS, user)?.collection()?.number))
+        .chain(rooms.map(|(_, it)| it.collection.number))
+}
+
 impl Module for Pep {
     const SINCE: Level = Level::V0_3;
     const XEPS: &[(u16, &str)] = &[

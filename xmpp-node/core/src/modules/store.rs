@@ -10,6 +10,7 @@
 
 mod access;
 mod model;
+mod owners;
 mod query;
 mod record;
 
@@ -22,6 +23,7 @@ pub(super) use self::access::{
     append, has_space, is_on, last_row, look_up, new_collection, reply, row_id, secret,
 };
 pub use self::model::Model;
+pub use self::owners::Owners;
 pub use self::query::{Answer, Failure, PAGE_BYTES, PAGE_ROWS, Page, Query};
 pub use self::record::{Change, Collection, Content, Data, Record, Row, RowId};
 use crate::module::{Event, Module, Stored};
@@ -183,6 +185,14 @@ impl Journal {
                 Change::Put(of, _) => of != collection,
                 Change::Erase(..) | Change::EraseAll(_) | Change::Expire(..) => it.number <= erased,
             })
+    }
+
+    /// The records after `from` that affect a collection: its rows, and the erasures that can hide some.
+    pub fn affecting(&self, collection: Collection, from: u64) -> impl Iterator<Item = &Record> {
+        self.after(from).filter(move |it| match it.change {
+            Change::Put(of, _) | Change::Erase(of, ..) | Change::EraseAll(of) => of == collection,
+            Change::Expire(content, _) => content == collection.content,
+        })
     }
 
     /// The lookups that wait, with their numbers.

@@ -104,6 +104,17 @@ pub fn uploads(router: &Router) -> &Uploads {
     router.state(THIS)
 }
 
+/// The numbers of the collections of all users.
+pub(super) fn owned_collections(router: &Router) -> impl Iterator<Item = u64> {
+    let users = router.users_after("");
+    users.filter_map(|(user, _)| Some(router.user_state(THIS, user)?.collection()))
+}
+
+/// The time before which all files are erased.
+pub(super) fn expired_before(router: &Router) -> u64 {
+    u64::from(uploads(router).first_day) * DAY
+}
+
 /// Whether a file is beyond a pending retention at the time `now`, and so out of service.
 #[must_use]
 pub fn is_hidden(router: &Router, file: FileId, now: u64) -> bool {

@@ -22,7 +22,7 @@ use crate::xml::{Xml, element};
 /// The vCard of a room, which is the one row of its collection.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Card {
-    collection: Collection,
+    pub(super) collection: Collection,
     payload: Payload,
     /// The hash of its photo; empty if it has none.
     hash: String,

@@ -13,6 +13,13 @@ impl Harness {
     pub(super) fn serve_store(&mut self, model: &mut Model) {
         loop {
             let journal = store::journal(&self.router);
+            // A gap would erase the rows of an owner that is not listed.
+            let owners = store::Owners::of(&self.router);
+            for record in journal.after(0) {
+                if let store::Change::Put(of, _) = record.change {
+                    assert!(!owners.is_orphan(of), "{of:?} has no owner");
+                }
+            }
             journal
                 .after(model.cursor)
                 .for_each(|record| model.write(record));

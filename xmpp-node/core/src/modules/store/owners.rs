@@ -1,0 +1,57 @@
+//! Derives from the state which erasures a store has missed, when it goes on without some records.
+
+use std::collections::BTreeSet;
+
+use super::{Change, Collection, Content, journal};
+use crate::modules::{archive, pep, upload};
+use crate::router::Router;
+
+/// The collections that have an owner. **Each module that makes collections must be listed in [`Self::of`]**, or a gap erases its rows.
+#[derive(Debug, Clone, Default)]
+pub struct Owners {
+    /// Their numbers, and those of the collections whose erasure is still in the journal.
+    numbers: BTreeSet<u64>,
+    /// The highest number that was given out.
+    last: u64,
+    /// Earlier files have expired.
+    files_since: u64,
+}
+
+impl Owners {
+    /// The owners in this state. It visits all users.
+    #[must_use]
+    pub fn of(router: &Router) -> Self {
+        let erased = journal(router).after(0).filter_map(|it| match it.change {
+            Change::EraseAll(of) => Some(of.number),
+            Change::Put(..) | Change::Erase(..) | Change::Expire(..) => None,
+        });
+        let numbers = archive::owned_collections(router)
+            .chain(pep::owned_collections(router))
+            .chain(upload::owned_collections(router));
+        Self {
+            numbers: numbers.chain(erased).collect(),
+            last: journal(router).counters.0,
+            files_since: upload::expired_before(router),
+        }
+    }
+
+    /// Whether the erasure of this collection has left the journal.
+    #[must_use]
+    pub fn is_orphan(&self, collection: Collection) -> bool {
+        collection.number <= self.last && !self.numbers.contains(&collection.number)
+    }
+
+    /// The erasures to repeat in a store that has rows of these collections. Messages expire again within an hour by themselves. The state
+    /// has no trace of the erasure of single rows.
+    #[must_use]
+    pub fn erasures(&self, stored: &[Collection]) -> Vec<Change> {
+        let orphans = stored.iter().filter(|it| self.is_orphan(**it));
+        let has_files = stored.iter().any(|it| it.content == Content::Files);
+        let expiry = (has_files && self.files_since > 0)
+            .then_some(Change::Expire(Content::Files, self.files_since));
+        orphans
+            .map(|it| Change::EraseAll(*it))
+            .chain(expiry)
+            .collect()
+    }
+}
