@@ -6,6 +6,7 @@
 //! used, without session resumption, so that a replaced CA is effective at once.
 
 mod judge;
+mod leaf;
 
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
@@ -21,6 +22,7 @@ use thiserror::Error;
 use xmpp_files::pem;
 
 pub use self::judge::{Judge, Shown, Verifier};
+pub use self::leaf::Leaf;
 use crate::identity::{IdentityError, PeerIdentity, Role};
 use crate::issue::Pair;
 
