@@ -10,6 +10,7 @@ mod place;
 pub(super) mod restore;
 mod secrets;
 mod shown;
+mod volume;
 mod writing;
 
 use std::fs::File;
@@ -92,7 +93,15 @@ impl BackupCommand {
             (None, Some(place)) => {
                 let keep = self.keep.map(|keep| usize::from(keep.get()));
                 let client = target.client()?;
-                writing::write(&client, &place, keep, &self.store, self.seal, output).await
+                let written =
+                    writing::write(&client, &place, keep, &self.store, self.seal, output).await;
+                // Also after a failure, whose cause may be the volume, unless that was the node's.
+                if let (Place::Path(folder), Some(keep)) = (&place, keep)
+                    && !matches!(written, Err(Failure::Client(_)))
+                {
+                    volume::report(&client, folder, keep).await;
+                }
+                written
             }
             (None, None) => Err(Failure::Usage("a backup needs a PLACE".to_owned())),
         }
