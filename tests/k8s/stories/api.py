@@ -27,6 +27,14 @@ def get(path: str, timeout: float) -> dict:
         return json.load(answer)
 
 
+def send(method: str, path: str, body: dict, timeout: float) -> tuple[int, str]:
+    """The status and the text of the answer to a request that changes something."""
+    with closing(connect(timeout)) as connection:
+        connection.request(method, path, json.dumps(body), {"Content-Type": "application/json"})
+        answer = connection.getresponse()
+        return answer.status, answer.read().decode()
+
+
 def versions(path: str, since: dict, seconds: int) -> Iterator[dict]:
     """Each later version of an object of the list at this path, also those that are past, for so many seconds."""
     name, version = since["metadata"]["name"], since["metadata"]["resourceVersion"]

@@ -59,6 +59,8 @@ def names_the_cause(cluster, kind, status, reason, *words):
 def test_a_storage_class_that_is_not_there(make):
     cluster = make("classless", storage={"storageClassName": "nowhere"})
     names_the_cause(cluster, "VolumesReady", "False", "VolumePending", "data-classless-0", "nowhere", "storageClassName")
+    cluster.change(storage=None)
+    cluster.becomes_whole(1)
 
 
 def test_an_image_that_cannot_be_pulled(make):

@@ -135,8 +135,6 @@ def test_a_resource_that_cannot_be_fulfilled_is_not_ready(bed: Bed, cluster: Clu
     assert cluster.condition("Available")["status"] == "True"
     cluster.change(podTemplate=None)
     cluster.becomes_whole(3)
-    with pytest.raises(ValueError, match="cannot be added later"):
-        cluster.change(storage={"storageClassName": "other"})
 
 
 def test_a_cluster_that_is_created_anew_has_its_data_and_its_secrets(bed: Bed, cluster: Cluster) -> None:

@@ -85,8 +85,6 @@ REFUSED = [
 #: The same for what may not change once it is there.
 FIXED = [
     ("domain", "other.test", "domain is immutable"),
-    ("storage.size", "512Mi", "storage.size must not shrink"),
-    ("storage.storageClassName", "other", "storage.storageClassName is immutable"),
 ]
 #: Names of the resource, and words of the refusal.
 NAMES = [
