@@ -1,13 +1,15 @@
 //! The domains of users as this node serves them: their ways to log in, their certificates and their relays.
 //!
 //! The replicated state has the settings of a domain as sealed JSON. A node opens them when a client first needs them, and again
-//! after each change. The first domain has the settings of the node's file, unless the state has some.
+//! after each change. The first domain has the settings of the node's file, unless the state has some. Even then, anonymous
+//! login and its tokens stay with the file until a request names them.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use arc_swap::ArcSwapOption;
 use secrecy::ExposeSecret as _;
+use serde::{Deserialize, Serialize};
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::{accounts, erasure};
 use xmpp_core::router::{self, Router};
@@ -42,6 +44,8 @@ pub(crate) struct Served {
     pub(crate) settings: Domain,
     /// Whether the settings are those of the replicated state.
     pub(crate) is_replicated: bool,
+    /// Whether `settings.anonymous` and `tokens` are those of this node's file.
+    pub(crate) anonymous_from_file: bool,
     pub(crate) tokens: Option<Arc<Tokens>>,
     pub(crate) directory: Option<Arc<Directory>>,
     /// Its own certificate, and when that expires.
@@ -66,6 +70,7 @@ impl Domains {
                 ..Domain::default()
             },
             tokens,
+            anonymous_from_file: true,
             ..Served::default()
         };
         Self {
@@ -112,13 +117,35 @@ impl Domains {
         let opened = key
             .as_ref()
             .and_then(|key| key.open(&label(name), &settings.sealed).ok());
-        let settings = opened.and_then(|it| serde_json::from_slice(it.expose_secret()).ok());
-        Served::new(
-            settings.ok_or_else(|| {
-                Fault::new("settings", "do not open with this node's sealing key")
-            })?,
-        )
+        let sealed = opened.and_then(|it| serde_json::from_slice(it.expose_secret()).ok());
+        let sealed: Sealed = sealed
+            .ok_or_else(|| Fault::new("settings", "do not open with this node's sealing key"))?;
+        match sealed {
+            Sealed::Whole(settings) => Served::new(settings),
+            Sealed::Partial { without_anonymous } => {
+                Served::new(without_anonymous).map(|it| self.with_anonymous_of_file(it))
+            }
+        }
     }
+
+    /// Gives a domain the anonymous login and the tokens of this node's file.
+    pub(crate) fn with_anonymous_of_file(&self, mut served: Served) -> Served {
+        served.settings.anonymous = self.first.settings.anonymous;
+        served.tokens.clone_from(&self.first.tokens);
+        served.anonymous_from_file = true;
+        served
+    }
+}
+
+/// The settings of a domain in the replicated state.
+#[derive(Deserialize, Serialize)]
+#[serde(untagged)]
+enum Sealed {
+    /// From level 6 on: each node takes anonymous login and its tokens from its file.
+    Partial {
+        without_anonymous: Domain,
+    },
+    Whole(Domain),
 }
 
 impl Served {
@@ -134,6 +161,7 @@ impl Served {
             .map(|it| Directory::new(&settings.name, it));
         Ok(Self {
             is_replicated: true,
+            anonymous_from_file: false,
             directory: directory.transpose()?.map(Arc::new),
             tokens: settings
                 .tokens
@@ -152,7 +180,13 @@ impl Served {
 
     /// The settings for the replicated state.
     pub(crate) fn seal(&self, key: &SealingKey) -> Result<router::Domain, SealingError> {
-        let text = Zeroizing::new(serde_json::to_vec(&self.settings).unwrap_or_default());
+        let sealed = match self.anonymous_from_file {
+            true => Sealed::Partial {
+                without_anonymous: self.settings.clone(),
+            },
+            false => Sealed::Whole(self.settings.clone()),
+        };
+        let text = Zeroizing::new(serde_json::to_vec(&sealed).unwrap_or_default());
         Ok(router::Domain {
             sealed: key.seal(&label(&self.settings.name), &text)?,
         })
@@ -200,6 +234,7 @@ impl Served {
             name: name.clone(),
             first: name == router.domain(),
             replicated: self.is_replicated,
+            anonymous_from_file: self.anonymous_from_file,
             passwords: *passwords,
             anonymous: *anonymous,
             tokens: self.tokens.as_ref().map(|it| it.origin()),

@@ -12,6 +12,7 @@
 
 mod health;
 mod membership;
+mod overridden;
 mod pages;
 pub(crate) mod parts;
 mod recovery;
@@ -80,6 +81,8 @@ pub struct Node {
     pub(crate) started: Instant,
     pub(crate) draining: watch::Sender<bool>,
     pub(crate) since: Since,
+    /// The configuration file as it was at the start, parsed when it is first needed.
+    file_keys: OnceLock<Option<overridden::FileKeys>>,
     pub(crate) capacities: Capacities,
     pub(crate) metrics: Arc<Metrics>,
     pub(crate) admission: Arc<Admission>,
@@ -266,6 +269,7 @@ impl Node {
             started: Instant::now(),
             draining: watch::Sender::new(false),
             since: Since::default(),
+            file_keys: OnceLock::new(),
             capacities: Capacities::default(),
             admission,
             metrics,
@@ -312,6 +316,7 @@ impl Node {
         self.spawn(tasks, Self::look_for_members);
         self.spawn(tasks, Self::welcome);
         self.spawn(tasks, Self::compare);
+        self.spawn(tasks, Self::log_overridden_keys);
         self.spawn(tasks, Self::tell_changes);
         Ok(())
     }

@@ -262,6 +262,7 @@ impl Node {
             capacities: self.capacities(health.store.as_ref()),
             store: health.store,
             erasures: self.erasure_status(),
+            overridden: self.overridden_keys(),
         }
     }
 

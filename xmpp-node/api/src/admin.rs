@@ -13,18 +13,19 @@ mod cluster;
 mod directory;
 mod domains;
 mod erasure;
+mod erasure_size;
 mod error;
 mod invitation;
 mod jitsi;
 mod rooms;
 mod search;
+mod secret;
 mod storage;
 mod survivors;
 pub mod transfer;
 mod users;
 
 use std::collections::BTreeSet;
-use std::fmt;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize};
@@ -37,6 +38,7 @@ pub use self::domains::*;
 pub use self::erasure::{
     ErasureStatus, ErasureTarget, MAX_ERASURE_TARGETS, MAX_GRACE_SECONDS, PendingErasure,
 };
+pub use self::erasure_size::{ErasureScope, ErasureSize};
 pub use self::error::{AdminError, ErrorCode};
 pub use self::invitation::*;
 pub use self::jitsi::{
@@ -48,13 +50,14 @@ pub use self::rooms::{
     RoomSettings, Rooms,
 };
 pub use self::search::{DEFAULT_PAGE, MAX_PAGE, Only, RoomPage, Search, UserPage};
-pub use self::storage::{FileUsage, Storage};
+pub use self::secret::{Redacted, Secret};
+pub use self::storage::{FileUsage, Storage, UploadState};
 pub use self::survivors::{Place, Survivor, Survivors};
 use self::transfer::{Exported, Import, Imported};
 pub use self::users::{Device, DisabledBy, UserDetails};
 use crate::address::HostPort;
 use crate::dns_name;
-use crate::status::{NodeId, NodeStatus};
+use crate::status::{NodeId, NodeStatus, OverriddenKey};
 
 /// A request to a node. Externally tagged: the tag is the last part of the path.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -334,6 +337,8 @@ pub enum Request {
     SetChat(Box<Chat>),
     /// Shows the services for chat, without secrets. Answers [`Response::Chat`].
     ShowChat {},
+    /// Shows the settings of uploads without secrets, also while uploads are disabled. Answers [`Response::Upload`].
+    ShowUpload {},
     /// Shows how much the cluster stores. Answers [`Response::Storage`].
     ShowStorage {},
     /// Tells how full the volume of the backups is, so that the members can warn of it. Answers [`Response::Done`].
@@ -375,6 +380,8 @@ pub enum Request {
     },
     /// Lists the pending erasures. Answers [`Response::Erasures`].
     ListErasures {},
+    /// Measures how much data an erasure would remove, and changes nothing. Answers [`Response::ErasureSize`].
+    MeasureErasure(ErasureScope),
     /// Takes over users and rooms from another server. Answers [`Response::Imported`].
     Import(Box<Import>),
     /// Reads a page of all that a user or a room has, with the keys of its password. Answers [`Response::Exported`].
@@ -390,7 +397,7 @@ pub enum Request {
     /// Makes an invitation, by which further hosts join. Answers [`Response::Invitation`].
     Invite(Box<Invite>),
     /// Reads certificates and keys again. Answers [`Response::Done`] if all are good, or [`Response::Reloaded`] if
-    /// the configuration file has changed too.
+    /// the configuration file has changed too, or has keys that the cluster overrides.
     Reload {},
 }
 
@@ -462,6 +469,7 @@ names! {
     ShowJitsi = "show_jitsi",
     SetChat = "set_chat",
     ShowChat = "show_chat",
+    ShowUpload = "show_upload",
     ShowStorage = "show_storage",
     ReportBackupVolume = "report_backup_volume",
     MoveStore = "move_store",
@@ -470,6 +478,7 @@ names! {
     CancelErasure = "cancel_erasure",
     EraseNow = "erase_now",
     ListErasures = "list_erasures",
+    MeasureErasure = "measure_erasure",
     Import = "import",
     Export = "export",
     TryDirectory = "try_directory",
@@ -499,7 +508,9 @@ impl Request {
                 | Self::ListDomains {}
                 | Self::ShowJitsi {}
                 | Self::ShowChat {}
+                | Self::ShowUpload {}
                 | Self::ListErasures {}
+                | Self::MeasureErasure(_)
         )
     }
 
@@ -538,6 +549,8 @@ impl Request {
             Self::ShowJitsi {} => Box::deserialize(answer).map(Response::Jitsi),
             Self::ShowChat {} => Box::deserialize(answer).map(Response::Chat),
             Self::ListErasures {} => Vec::deserialize(answer).map(Response::Erasures),
+            Self::ShowUpload {} => Box::deserialize(answer).map(Response::Upload),
+            Self::MeasureErasure(_) => ErasureSize::deserialize(answer).map(Response::ErasureSize),
             Self::Import(_) => Box::deserialize(answer).map(Response::Imported),
             Self::Export { .. } => Box::deserialize(answer).map(Response::Exported),
             Self::TryDirectory(_) => Box::deserialize(answer).map(Response::DirectoryReport),
@@ -639,6 +652,10 @@ pub enum Response {
     Chat(Box<Chat>),
     /// The pending erasures, by their deadlines.
     Erasures(Vec<PendingErasure>),
+    /// What an erasure would remove.
+    ErasureSize(ErasureSize),
+    /// The settings of uploads.
+    Upload(Box<UploadState>),
     /// What has become of an import.
     Imported(Box<Imported>),
     /// A page of an export.
@@ -660,11 +677,14 @@ pub struct Reloaded {
     /// A key or value in the file that this release does not know, and with which it would not start.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unknown: Option<String>,
+    /// The keys of the file that the cluster overrides. A restart does not put them into force.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub overridden: Vec<OverriddenKey>,
 }
 
 impl From<Reloaded> for Response {
     fn from(reloaded: Reloaded) -> Self {
-        match reloaded.need_restart.is_empty() {
+        match reloaded.need_restart.is_empty() && reloaded.overridden.is_empty() {
             true => Self::Done {},
             false => Self::Reloaded(reloaded),
         }
@@ -755,31 +775,6 @@ pub struct BridgeSecret {
     /// The secret, if it was asked for.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secret: Option<Secret>,
-}
-
-/// A secret in plain text, for a caller that may know it. `Debug` never prints it.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(transparent)]
-pub struct Secret(String);
-
-impl Secret {
-    /// Wraps a secret.
-    #[must_use]
-    pub const fn new(secret: String) -> Self {
-        Self(secret)
-    }
-
-    /// The secret in plain text. The caller must show it to nobody but its owner.
-    #[must_use]
-    pub fn expose(&self) -> &str {
-        &self.0
-    }
-}
-
-impl fmt::Debug for Secret {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Secret(REDACTED)")
-    }
 }
 
 #[derive(Deserialize)]

@@ -9,6 +9,7 @@ mod divergence;
 mod domains;
 mod health;
 mod level;
+mod overridden;
 mod peer;
 mod quorum;
 pub mod reason;
@@ -34,6 +35,7 @@ pub use self::disk::{DiskFile, DiskStatus, PendingWrite};
 pub use self::divergence::{DIFFERS, Divergence};
 pub use self::health::Health;
 pub use self::level::{BuildStatus, LevelStatus};
+pub use self::overridden::OverriddenKey;
 pub use self::peer::{LinkCause, LinkFailure, MemberRole, PeerStatus};
 pub use self::refusals::{
     ClientRefusal, ClientRefusalCause, RefusalReason, RefusalStatus, StrangerStatus,
@@ -184,6 +186,9 @@ pub struct NodeStatus {
     /// The erasures that wait for the end of their grace period, if there are any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub erasures: Option<crate::admin::ErasureStatus>,
+    /// The keys of its configuration file that the cluster overrides.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub overridden: Vec<OverriddenKey>,
     /// How full the resources are that fill up: disks, budgets, quotas and the backup volume.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub capacities: Vec<Capacity>,

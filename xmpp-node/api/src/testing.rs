@@ -93,6 +93,7 @@ pub fn sample(number: u64) -> NodeStatus {
         jitsi: None,
         store: None,
         erasures: None,
+        overridden: Vec::new(),
         capacities: Vec::new(),
     }
 }

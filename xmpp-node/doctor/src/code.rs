@@ -106,6 +106,7 @@ codes! {
     VideobridgeMissing = "videobridge_missing", "Jitsi Meet is set up, and no videobridge is connected.";
     VideobridgeUnseen = "videobridge_unseen", "A videobridge announces itself in a room in which jicofo is not.";
     ErasurePending = "erasure_pending", "Users, rooms, history or files are out of service, and will be erased when their grace period ends.";
+    KeyOverridden = "key_overridden", "A key of a node's configuration file has no effect, because the cluster has another value.";
     TwoClusters = "two_clusters", "Nodes of different clusters serve one domain.";
     VersionSkew = "version_skew", "Nodes run different versions.";
     ClockSkew = "clock_skew", "Clocks differ by more than two seconds.";

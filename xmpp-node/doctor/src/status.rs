@@ -10,6 +10,7 @@ pub(crate) mod divergence;
 mod domains;
 mod erasures;
 mod jitsi;
+mod overridden;
 mod readiness;
 mod store;
 
@@ -35,6 +36,7 @@ pub fn findings(status: &NodeStatus, now: Timestamp) -> Vec<Finding> {
     found.extend(directory::findings(status));
     found.extend(erasures::finding(status));
     found.extend(jitsi::findings(status));
+    found.extend(overridden::findings(status));
     found.extend(disk::findings(status));
     found.extend(store::findings(status));
     found.extend(distance::findings(status));

@@ -12,6 +12,7 @@ mod database;
 mod directory;
 mod domains;
 mod erasure;
+mod erasure_size;
 mod export;
 pub(crate) mod forwarding;
 mod import;
@@ -23,6 +24,7 @@ mod rooms;
 mod storage;
 mod stores;
 mod upload;
+mod upload_state;
 mod users;
 
 use futures::future::BoxFuture;
@@ -98,6 +100,8 @@ const fn reads_state(request: &Request) -> bool {
             | Request::CancelErasure { .. }
             | Request::EraseNow { .. }
             | Request::ListErasures {}
+            | Request::MeasureErasure(_)
+            | Request::ShowUpload {}
             | Request::Import(_)
             | Request::Export { .. }
             | Request::TryDirectory(_)
@@ -213,6 +217,10 @@ impl Node {
             Request::CancelErasure { targets } => self.cancel_erasure(&targets).await?,
             Request::EraseNow { targets } => self.erase_now(&targets).await?,
             Request::ListErasures {} => return Ok(Response::Erasures(self.list_erasures())),
+            Request::MeasureErasure(scope) => {
+                return Ok(Response::ErasureSize(self.measure_erasure(&scope).await?));
+            }
+            Request::ShowUpload {} => return Ok(Response::Upload(Box::new(self.upload_state()))),
             Request::ShowChat {} => return Ok(Response::Chat(Box::new(self.chat()))),
             Request::Import(import) => {
                 return self
@@ -346,7 +354,7 @@ impl Node {
                     AdminError::new(ErrorCode::Invalid, text)
                         .with_fix("mend the configuration file; what was in force stays in force")
                 })?;
-                return Ok(reloaded.into());
+                return Ok(self.with_overridden_keys(reloaded).into());
             }
         }
         Ok(Response::Done {})

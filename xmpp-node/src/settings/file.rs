@@ -59,6 +59,7 @@ pub(super) fn changed_keys(old: &str, new: &str) -> Result<Reloaded, Vec<Fault>>
     Ok(Reloaded {
         need_restart: differences("", table(old).as_ref(), table(new).as_ref()),
         unknown,
+        overridden: Vec::new(),
     })
 }
 

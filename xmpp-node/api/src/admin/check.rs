@@ -61,7 +61,13 @@ impl Request {
             }
             Self::PutDomain { domain, keep } => domains::domain(
                 domain,
-                keep.contains(&DomainPart::Tokens) || keep.contains(&DomainPart::Directory),
+                [
+                    DomainPart::Tokens,
+                    DomainPart::Directory,
+                    DomainPart::Anonymous,
+                ]
+                .iter()
+                .any(|it| keep.contains(it)),
             )
             .err(),
             Self::TryDirectory(wanted) => domains::name("domain", &wanted.domain)
@@ -147,7 +153,16 @@ impl Request {
                 .or_else(|| targets_fault(targets))
             }
             Self::CancelErasure { targets } | Self::EraseNow { targets } => targets_fault(targets),
+            Self::MeasureErasure(scope) => targets_fault(&scope.targets).or_else(|| {
+                let many = scope.rooms.len() > MAX_ERASURE_TARGETS;
+                let rule = many.then_some("must not be more than 1000");
+                fault(
+                    "rooms",
+                    rule.or_else(|| scope.rooms.iter().find_map(|it| address_fault(it))),
+                )
+            }),
             Self::Status {}
+            | Self::ShowUpload {}
             | Self::ListErasures {}
             | Self::ShowLimits {}
             | Self::ShowContacts {}

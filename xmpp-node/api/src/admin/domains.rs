@@ -7,7 +7,8 @@ use super::{Directory, DirectoryStatus, RoomSettings, Secret};
 use crate::config::{RelayKind, Transport};
 use crate::time::Timestamp;
 
-/// A domain of users. Settings for the first domain replace `clients.anonymous` and `[clients.token]` of the nodes' files.
+/// A domain of users. Settings for the first domain replace `clients.anonymous` and `[clients.token]` of the nodes' files, unless
+/// the request keeps [`DomainPart::Anonymous`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Domain {
@@ -34,7 +35,7 @@ pub struct Domain {
     pub resources: Option<u32>,
 }
 
-/// A part of a [`Domain`] that has secrets, which no answer shows.
+/// A part of a [`Domain`] that a request can leave as it is, without knowing its secrets or its value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum DomainPart {
@@ -46,6 +47,9 @@ pub enum DomainPart {
     Relays,
     /// [`Domain::directory`].
     Directory,
+    /// [`Domain::anonymous`]. If the request names no tokens either, a first domain that takes both from the nodes' files continues to
+    /// do so. Below level 6, it gets the value of the answering node's file.
+    Anonymous,
 }
 
 /// The JSON Web Tokens that a domain accepts.
@@ -140,6 +144,8 @@ pub struct DomainStatus {
     pub first: bool,
     /// Whether the cluster has its settings. If not, it is the first domain, and these are of the answering node's file.
     pub replicated: bool,
+    /// Whether `anonymous` and `tokens` are those of the answering node's file, even if the cluster has the other settings.
+    pub anonymous_from_file: bool,
     /// See [`Domain::passwords`].
     pub passwords: bool,
     /// See [`Domain::anonymous`].

@@ -42,3 +42,14 @@ pub struct FileUsage {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limit: Option<u64>,
 }
+
+/// Whether uploads are enabled, and their settings, which stay while they are disabled.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct UploadState {
+    /// Whether clients can upload files.
+    pub enabled: bool,
+    /// The last settings; absent if there never were any. If uploads with a bucket were disabled before level 6 and the bucket has no
+    /// files, only `days` is left, and `url` is empty.
+    pub settings: Option<super::Upload>,
+}

@@ -136,6 +136,7 @@ fn the_tag_of_every_request_is_its_name() {
         Request::ShowJitsi {},
         Request::SetChat(Box::default()),
         Request::ShowChat {},
+        Request::ShowUpload {},
         Request::ShowStorage {},
         Request::ReportBackupVolume {
             needed_bytes: 1,
@@ -157,6 +158,7 @@ fn the_tag_of_every_request_is_its_name() {
             targets: Vec::new(),
         },
         Request::ListErasures {},
+        Request::MeasureErasure(ErasureScope::room("hall")),
         Request::Import(Box::default()),
         Request::Export {
             owner: name(),

@@ -18,8 +18,8 @@ use serde::{Deserialize, Serialize};
 pub use self::file::{FileId, Head, Keys, PART_BYTES};
 pub(super) use self::service::listed;
 pub use self::slots::{ATTEMPTS, SLOT_SECONDS, Slot};
-pub use self::usage::Deletion;
 use self::usage::{DAY, Day, Usage};
+pub use self::usage::{Deletion, erased_bytes};
 use super::erasure::{self, Step, Target};
 use super::store::{self, Content, Data};
 use crate::jid::BareJid;
@@ -60,7 +60,7 @@ pub struct Settings {
 pub enum Command {
     /// Grants slots with these settings, if the cluster has a store. The first such command also sets the [`Keys`].
     Set(Settings, Keys),
-    /// Grants no more slots. The files stay until they expire.
+    /// Grants no more slots. The files stay until they expire. Below level 6, it drops [`Settings::sealed`].
     Stop,
     /// Begins the attempt with this number to fill a slot, if it is the next one. It ends the attempt before.
     Begin(FileId, u8),
@@ -133,6 +133,12 @@ impl Uploads {
     #[must_use]
     pub fn settings(&self) -> Option<&Settings> {
         self.settings.as_ref().filter(|_| self.is_on)
+    }
+
+    /// The last settings, also while no slots are granted.
+    #[must_use]
+    pub const fn last_settings(&self) -> Option<&Settings> {
+        self.settings.as_ref()
     }
 
     /// The keys, if upload was ever switched on.
@@ -258,11 +264,16 @@ impl Module for Upload {
                 (it.is_on, it.settings) = (true, Some(settings));
                 it.forget_unused_bucket();
             }),
-            Command::Stop => cx.change_state(THIS, |it| {
-                it.is_on = false;
-                it.settings.iter_mut().for_each(|it| it.sealed.clear());
-                it.forget_unused_bucket();
-            }),
+            Command::Stop => {
+                let keeps_settings = cx.level() >= Level::V0_4;
+                cx.change_state(THIS, |it| {
+                    it.is_on = false;
+                    if let Some(settings) = it.settings.as_mut().filter(|_| !keeps_settings) {
+                        settings.sealed.clear();
+                    }
+                    it.forget_unused_bucket();
+                });
+            }
             Command::Begin(file, attempt) => slots::begin(cx, file, attempt)?,
             Command::Part(file, attempt, index, data) => {
                 slots::take_part(cx, file, (attempt, index), data)?;

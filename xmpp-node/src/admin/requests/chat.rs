@@ -8,6 +8,7 @@ use crate::sealing;
 
 impl Node {
     pub(super) fn chat(&self) -> Chat {
+        let upload = self.upload_state();
         let router = self.streams.applied.router();
         Chat {
             archive: archive::settings(&router).is_on,
@@ -15,7 +16,7 @@ impl Node {
                 .or_else(|| archive::settings(&router).days),
             archive_daily_bytes: archive::settings(&router).daily_bytes,
             pep: pep::is_on(&router),
-            upload: self.upload(&router),
+            upload: upload.settings.filter(|_| upload.enabled),
             push: push::is_on(&router),
             password_change: password::is_on(&router),
         }

@@ -55,28 +55,37 @@ impl Node {
             .as_ref()
             .map(|it| it.settings.clone())
             .unwrap_or_default();
+        let from_file = present.as_ref().filter(|it| it.anonymous_from_file);
+        let has_file_tokens = from_file.is_some_and(|it| it.tokens.is_some());
+        let keeps_tokens =
+            keep.contains(&DomainPart::Tokens) || (new.tokens.is_none() && !has_file_tokens);
+        // Members of earlier releases cannot read such settings.
+        let stays_with_file = from_file.is_some()
+            && keep.contains(&DomainPart::Anonymous)
+            && keeps_tokens
+            && self.streams.applied.router().level() >= Level::V0_4;
         for part in keep {
             match part {
-                DomainPart::Tokens
-                    if present
-                        .as_ref()
-                        .is_some_and(|it| !it.is_replicated && it.tokens.is_some()) =>
-                {
+                DomainPart::Tokens if has_file_tokens && !stays_with_file => {
                     return Err(invalid("tokens: these settings replace [clients.token] of the nodes' files, whose keys cannot be kept".to_owned()).with_fix("name the keys of the tokens again, or remove the tokens"));
                 }
                 DomainPart::Tokens => new.tokens.clone_from(&old.tokens),
                 DomainPart::Certificate => new.certificate.clone_from(&old.certificate),
                 DomainPart::Relays => new.relays.clone_from(&old.relays),
                 DomainPart::Directory => new.directory.clone_from(&old.directory),
+                DomainPart::Anonymous => new.anonymous = old.anonymous,
             }
         }
-        if !new.passwords && !new.anonymous && new.tokens.is_none() && new.directory.is_none() {
+        let has_tokens = new.tokens.is_some() || (stays_with_file && has_file_tokens);
+        if !new.passwords && !new.anonymous && !has_tokens && new.directory.is_none() {
             return Err(invalid(
                 "passwords: nobody could log in: allow passwords, anonymous users, tokens or a directory"
                     .to_owned(),
             ));
         }
-        if present.is_some_and(|it| it.is_replicated) && new == old {
+        if present.is_some_and(|it| it.is_replicated && it.anonymous_from_file == stays_with_file)
+            && new == old
+        {
             return Ok(None);
         }
         let is_new = new.certificate != old.certificate;
@@ -85,6 +94,7 @@ impl Node {
             Some((_, expires)) if is_new && expires < Timestamp::now() => {
                 Err(invalid(format!("certificate.chain: expired at {expires}")))
             }
+            _ if stays_with_file => Ok(Some(self.streams.domains.with_anonymous_of_file(served))),
             _ => Ok(Some(served)),
         }
     }

@@ -133,7 +133,7 @@ impl Node {
         }
     }
 
-    fn targets(&self, named: &[ErasureTarget]) -> Result<Vec<Target>, AdminError> {
+    pub(super) fn targets(&self, named: &[ErasureTarget]) -> Result<Vec<Target>, AdminError> {
         let target = |named: &ErasureTarget| match named {
             ErasureTarget::User { name } => {
                 let jid = Jid::parse(&address(name, &self.settings.domain)).ok();

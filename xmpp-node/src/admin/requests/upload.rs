@@ -3,41 +3,22 @@
 use std::time::Duration;
 
 use tokio::time::timeout;
-use xmpp_core::modules::erasure;
-use xmpp_core::modules::store::Content;
 use xmpp_core::modules::upload::{Command, Keys, Settings, uploads};
-use xmpp_core::router::{ConfigureError, Level, Router};
-use xmpp_node_api::admin::{AdminError, ErrorCode, Secret, Upload, UploadBucket};
+use xmpp_core::router::{ConfigureError, Level};
+use xmpp_node_api::admin::{AdminError, ErrorCode, Upload, UploadBucket};
 use zeroize::Zeroizing;
 
 use super::bridges::not_initialized;
 use crate::consensus::ConsensusError;
 use crate::node::Node;
 use crate::sealing;
-use crate::upload::bucket::{Bucket, SEALED_FOR, unseal};
+use crate::upload::bucket::{Bucket, SEALED_FOR};
 
 /// The time for all requests that try a bucket.
 const PROBE: Duration = Duration::from_secs(20);
 
 impl Node {
-    pub(super) fn upload(&self, router: &Router) -> Option<Upload> {
-        let mut upload = self.upload_with_secret(router)?;
-        if let Some(bucket) = &mut upload.bucket {
-            bucket.secret_access_key = Secret::new(String::new());
-        }
-        Some(upload)
-    }
-
-    fn upload_with_secret(&self, router: &Router) -> Option<Upload> {
-        let settings = uploads(router).settings()?;
-        Some(Upload {
-            // An erasure changes the retention without the sealed settings.
-            days: erasure::pending_retention(router, Content::Files).unwrap_or(settings.days),
-            ..unseal(&self.streams, &settings.sealed)?
-        })
-    }
-
-    /// The command that makes these the settings, unless they are that already. A new bucket is tried first. An empty key stands for the one in force.
+    /// The command that makes these the settings, unless they are that already. A bucket that is not in use is tried first. An empty key stands for the last one.
     pub(super) async fn upload_command(
         &self,
         wanted: Option<&Upload>,
@@ -45,7 +26,7 @@ impl Node {
         let (old, is_on) = {
             let router = self.streams.applied.router();
             (
-                self.upload_with_secret(&router),
+                self.last_upload_settings(&router),
                 uploads(&router).settings().is_some(),
             )
         };
@@ -64,11 +45,11 @@ impl Node {
                 return Err(error);
             }
             keep_secret(bucket, old_bucket)?;
-            if old_bucket != Some(bucket) {
+            if !is_on || old_bucket != Some(bucket) {
                 probe(bucket).await?;
             }
         }
-        if old.as_ref() == Some(&new) {
+        if is_on && old.as_ref() == Some(&new) {
             return Ok(None);
         }
         let key = self

@@ -8,7 +8,7 @@ use super::{DAY_BYTES, FileId, Head, THIS, uploads};
 use crate::jid::BareJid;
 use crate::module::Stored;
 use crate::modules::store::{self, Change, Collection, Content};
-use crate::router::{Effects, checksum_numbers};
+use crate::router::{Effects, Router, checksum_numbers};
 
 /// In milliseconds.
 pub(super) const DAY: u64 = 86_400_000;
@@ -71,6 +71,24 @@ impl Stored for Usage {
             ])
         })
     }
+}
+
+/// The bytes of the files that would be erased at the time `now` with these users, and by a retention of so many `days`.
+#[must_use]
+pub fn erased_bytes<'a>(
+    router: &Router,
+    users: impl Iterator<Item = BareJid<'a>>,
+    days: Option<u32>,
+    now: u64,
+) -> u64 {
+    let state = uploads(router);
+    let first = days.map_or(0, |days| day_of(now).saturating_sub(days));
+    let expired = state.days.range(..first).flat_map(|(_, day)| day.bytes);
+    let of_users = users
+        .filter_map(|user| router.user_state(THIS, user))
+        .flat_map(|usage| usage.days.range(first.max(state.first_day)..))
+        .flat_map(|(_, bytes)| *bytes);
+    expired.chain(of_users).sum()
 }
 
 /// Counts a new file, and gives it an id.

@@ -1,0 +1,29 @@
+//! Keys of the configuration file that settings of the cluster override.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// A key of a node's configuration file that has no effect, because the cluster has another value.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct OverriddenKey {
+    /// The key, such as `clients.anonymous`.
+    pub key: String,
+    /// Its value in the file, for people.
+    pub file: String,
+    /// The value in force, for people.
+    pub cluster: String,
+    /// The command that changes the value in force.
+    pub fix: String,
+}
+
+impl std::fmt::Display for OverriddenKey {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let Self {
+            key, file, cluster, ..
+        } = self;
+        write!(
+            f,
+            "{key} has no effect: the file has {file}, but the cluster has {cluster}"
+        )
+    }
+}

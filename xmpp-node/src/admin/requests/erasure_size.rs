@@ -1,0 +1,103 @@
+//! The request `measure_erasure`. Any member fulfils it.
+//!
+//! The state knows users, rooms and the bytes of files. The store counts archived messages, one archive at a time so that clients keep
+//! a thread for their queries, and for at most [`COUNT_TIMEOUT`].
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use tokio::time::timeout;
+use xmpp_core::jid::BareJid;
+use xmpp_core::modules::erasure::Target;
+use xmpp_core::modules::store::{self, Collection, Content, Query};
+use xmpp_core::modules::{transfer, upload};
+use xmpp_core::router::Router;
+use xmpp_node_api::admin::{AdminError, ErasureScope, ErasureSize};
+use xmpp_node_api::time::Timestamp;
+
+use crate::node::Node;
+
+const COUNT_TIMEOUT: Duration = Duration::from_secs(10);
+/// In milliseconds.
+const DAY: u64 = 86_400_000;
+
+impl Node {
+    pub(super) async fn measure_erasure(
+        &self,
+        scope: &ErasureScope,
+    ) -> Result<ErasureSize, AdminError> {
+        let targets = self.targets(&scope.targets)?.into_iter().collect();
+        let ((mut size, archives), cursor) = {
+            let (router, now) = (self.streams.applied.router(), Timestamp::now().unix_ms());
+            let found = survey(&router, &targets, &scope.rooms, now);
+            (found, store::journal(&router).last())
+        };
+        let counting = async {
+            for (collection, last) in archives {
+                let query = Query {
+                    times: 0..=last,
+                    limit: 0,
+                    ..Query::of(collection)
+                };
+                size.messages += self.streams.store.query(cursor, query).await.ok()?.count?;
+            }
+            Some(())
+        };
+        size.incomplete = timeout(COUNT_TIMEOUT, counting).await != Ok(Some(()));
+        Ok(size)
+    }
+}
+
+/// All amounts but the archived messages, and the archives to count, each with the time of the last message that would be erased.
+fn survey(
+    router: &Router,
+    targets: &BTreeSet<Target>,
+    single_rooms: &[String],
+    now: u64,
+) -> (ErasureSize, Vec<(Collection, u64)>) {
+    let (mut users, mut domains, mut services) =
+        (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
+    let (mut archive_days, mut file_days) = (None, None);
+    // The shortest retention comes last, and replaces longer ones.
+    for target in targets.iter().rev() {
+        match target {
+            Target::User(user) => users.extend([user.as_str()]),
+            // The first domain never loses its users.
+            Target::Domain(name) if name == router.domain() => {}
+            Target::Domain(name) => domains.extend([name.as_str()]),
+            Target::RoomService(domain) => services.extend([domain.as_str()]),
+            Target::Retention(Content::Files, days) => file_days = Some(*days),
+            Target::Retention(_, days) => archive_days = Some(*days),
+        }
+    }
+    let single_rooms: BTreeSet<String> = single_rooms
+        .iter()
+        .filter_map(|name| Some(router.room_jid(name)?.to_string()))
+        .collect();
+    let last_expired = archive_days.map(|days| now.saturating_sub(u64::from(days) * DAY + 1));
+
+    let (mut size, mut archives, mut erased_users) =
+        (ErasureSize::default(), Vec::new(), Vec::new());
+    let mut add_archive = |owner: BareJid<'_>, is_erased: bool| {
+        let last = is_erased.then_some(u64::MAX).or(last_expired);
+        archives.extend(last.and_then(|last| Some((transfer::archive_of(router, owner)?, last))));
+    };
+    for (jid, user) in router.users_after("").filter(|(_, it)| !it.is_temporary()) {
+        let is_erased = users.contains(jid.as_str()) || domains.contains(jid.domain());
+        if is_erased {
+            size.users += 1;
+            size.waiting += user.offline.len() as u64;
+            erased_users.push(jid);
+        }
+        add_archive(jid, is_erased);
+    }
+    for (jid, _) in router.rooms_after("") {
+        let service = router.room_service_at(jid.domain());
+        let is_erased = single_rooms.contains(jid.as_str())
+            || services.contains(service.map_or(jid.domain(), |it| &it.domain));
+        size.rooms += u64::from(is_erased);
+        add_archive(jid, is_erased);
+    }
+    size.file_bytes = upload::erased_bytes(router, erased_users.into_iter(), file_days, now);
+    (size, archives)
+}

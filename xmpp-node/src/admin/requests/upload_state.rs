@@ -1,0 +1,58 @@
+//! The settings of uploads as they were last given. They stay while uploads are disabled.
+
+use xmpp_core::modules::erasure;
+use xmpp_core::modules::store::Content;
+use xmpp_core::modules::upload::{Settings, uploads};
+use xmpp_core::router::Router;
+use xmpp_node_api::admin::{Secret, Upload, UploadState};
+
+use crate::node::Node;
+use crate::upload::bucket::unseal;
+
+impl Node {
+    pub(super) fn upload_state(&self) -> UploadState {
+        let router = self.streams.applied.router();
+        let mut settings = self.last_upload_settings(&router);
+        if let Some(bucket) = settings.as_mut().and_then(|it| it.bucket.as_mut()) {
+            bucket.secret_access_key = Secret::new(String::new());
+        }
+        UploadState {
+            enabled: uploads(&router).settings().is_some(),
+            settings,
+        }
+    }
+
+    /// With the key of the bucket.
+    pub(super) fn last_upload_settings(&self, router: &Router) -> Option<Upload> {
+        let state = uploads(router);
+        let settings = state.last_settings()?;
+        // Below level 6, disabling drops the sealed settings. Those of a bucket stay while it has files.
+        let given = match (
+            settings.sealed.is_empty(),
+            settings.has_bucket,
+            state.bucket(),
+        ) {
+            (false, ..) => unseal(&self.streams, &settings.sealed)?,
+            (true, true, Some(sealed)) => unseal(&self.streams, sealed)?,
+            (true, true, None) => Upload::default(),
+            (true, false, _) => without_bucket(settings),
+        };
+        Some(Upload {
+            // An erasure changes the retention without the sealed settings.
+            days: erasure::pending_retention(router, Content::Files).unwrap_or(settings.days),
+            ..given
+        })
+    }
+}
+
+/// The settings that lead to these limits. A limit that equals its default counts as not given.
+fn without_bucket(settings: &Settings) -> Upload {
+    let mut upload = Upload {
+        url: settings.url.clone(),
+        ..Upload::default()
+    };
+    upload.file_bytes = Some(settings.file_bytes).filter(|it| *it != upload.file_limit());
+    upload.daily_bytes = Some(settings.daily_bytes).filter(|it| *it != upload.daily_limit());
+    upload.total_bytes = Some(settings.total_bytes).filter(|it| Some(*it) != upload.total_limit());
+    upload
+}
