@@ -6,7 +6,7 @@
 //! Every process that can open the socket (mode 0600) may use the whole API. With TLS, the caller
 //! needs a certificate of the internal CA with a role. The certificate of a node allows only
 //! requests that change nothing and show no secret. So does a read-only account of the web pages, which make the same requests.
-//! Each change is logged with its caller and its object (`audit`).
+//! Each change is logged with its caller, its object and its values (`audit`).
 //!
 //! Connections, times and sizes are bounded, see [`http`].
 //!
@@ -38,7 +38,6 @@ use tokio::net::UnixListener;
 use tokio_util::sync::CancellationToken;
 use xmpp_node_api::admin::{AdminError, Request, Response};
 
-use self::http::{Caller, Plain};
 pub(crate) use self::routes::fulfil;
 pub use self::routes::parse;
 use crate::tls::Tls;
@@ -85,11 +84,5 @@ pub async fn serve_socket(
     control: Arc<dyn Control>,
     stop: CancellationToken,
 ) {
-    http::serve(
-        listener,
-        Plain(Caller::Socket),
-        routes::router(control),
-        stop,
-    )
-    .await;
+    http::serve(listener, http::LocalProcess, routes::router(control), stop).await;
 }

@@ -1,8 +1,17 @@
-//! What the log says of an admin request: on what it acts, and what it changes there. It never has a secret.
+//! What the log says of an admin request: on what it acts, what it changes there, and its values. It never has a secret.
+//!
+//! The values are those of the serialized request, so no field can be forgotten. The matches have no wildcard, so a new request does not
+//! compile until its object is decided.
+
+#[cfg(test)]
+mod tests;
+mod values;
 
 use xmpp_node_api::admin::{
     Affiliations, Directory, Domain, DomainPart, JitsiLogin, Member, Request, RoomSettings,
 };
+
+pub(super) use self::values::values;
 
 /// The member, bridge, user, room or domain on which a request acts; `None` if it acts on the node or on the whole cluster.
 pub(super) fn object(request: &Request) -> Option<String> {
@@ -44,12 +53,50 @@ pub(super) fn object(request: &Request) -> Option<String> {
             let (first, last) = import.records.first().zip(import.records.last())?;
             format!("{} to {}", first.owner, last.owner)
         }
-        _ => return None,
+        Request::TryDirectory(wanted) => wanted.domain.clone(),
+        Request::ScheduleErasure { targets, .. }
+        | Request::CancelErasure { targets }
+        | Request::EraseNow { targets } => {
+            let targets: Vec<String> = targets.iter().map(ToString::to_string).collect();
+            targets.join(" ")
+        }
+        Request::Status {}
+        | Request::Reach { .. }
+        | Request::Survivors {}
+        | Request::Recover {}
+        | Request::ChangeVoters { .. }
+        | Request::RaiseLevel { .. }
+        | Request::MayRestart { .. }
+        | Request::Drain { .. }
+        | Request::ListBridges { .. }
+        | Request::ListUsers {}
+        | Request::FindUsers(_)
+        | Request::StopRooms {}
+        | Request::ListRooms {}
+        | Request::FindRooms(_)
+        | Request::ShowLimits {}
+        | Request::SetLimits(_)
+        | Request::ShowContacts {}
+        | Request::SetContacts { .. }
+        | Request::ListDomains {}
+        | Request::RemoveJitsi {}
+        | Request::ShowJitsi {}
+        | Request::SetChat(_)
+        | Request::ShowChat {}
+        | Request::ShowUpload {}
+        | Request::ShowStorage {}
+        | Request::MoveStore { .. }
+        | Request::AcceptStoreGap { .. }
+        | Request::ListErasures {}
+        | Request::MeasureErasure(_)
+        | Request::Invite(_)
+        | Request::ReportBackupVolume { .. }
+        | Request::Reload {} => return None,
     };
     Some(bounded(&object))
 }
 
-/// What the name of a request does not say of its change.
+/// A summary for the requests whose name does not say what they change. [`values`] has the details of all requests.
 pub(super) fn change(request: &Request) -> Option<String> {
     let change = match request {
         Request::PutUser { replace: true, .. } => "password".to_owned(),
@@ -73,10 +120,12 @@ pub(super) fn change(request: &Request) -> Option<String> {
             ..
         } => of_room(settings, affiliations),
         Request::PutDomain { domain, keep } => of_domain(domain, keep),
-        Request::SetJitsi(jitsi) => match &jitsi.login {
-            JitsiLogin::Directory(it) => format!("directory={}", it.described()),
-            _ => return None,
-        },
+        Request::SetJitsi(jitsi) => {
+            let JitsiLogin::Directory(directory) = &jitsi.login else {
+                return None;
+            };
+            format!("directory={}", directory.described())
+        }
         Request::RemoveDomain { users: true, .. } => "with its users".to_owned(),
         Request::Import(import) => format!(
             "records={} dry_run={}",
@@ -91,7 +140,62 @@ pub(super) fn change(request: &Request) -> Option<String> {
             .collect::<Vec<_>>()
             .join(" "),
         Request::SetLimits(change) => serde_json::to_string(change).ok()?,
-        _ => return None,
+        Request::PutUser { replace: false, .. }
+        | Request::RemoveDomain { users: false, .. }
+        | Request::Status { .. }
+        | Request::Initialize { .. }
+        | Request::Join { .. }
+        | Request::Reach { .. }
+        | Request::Survivors { .. }
+        | Request::Recover { .. }
+        | Request::AddLearner { .. }
+        | Request::RemoveMember { .. }
+        | Request::TransferLeader { .. }
+        | Request::MayRestart { .. }
+        | Request::PutBridge { .. }
+        | Request::RotateBridge { .. }
+        | Request::RetireSecret { .. }
+        | Request::LimitBridge { .. }
+        | Request::ShareBridge { .. }
+        | Request::RemoveBridge { .. }
+        | Request::ListBridges { .. }
+        | Request::RemoveUser { .. }
+        | Request::ListUsers { .. }
+        | Request::FindUsers { .. }
+        | Request::ShowUser { .. }
+        | Request::DisableUser { .. }
+        | Request::EnableUser { .. }
+        | Request::EndSession { .. }
+        | Request::ServeRooms { .. }
+        | Request::StopRooms { .. }
+        | Request::ListRooms { .. }
+        | Request::FindRooms { .. }
+        | Request::ShowRoom { .. }
+        | Request::DestroyRoom { .. }
+        | Request::ShowLimits { .. }
+        | Request::ShowContacts { .. }
+        | Request::SetContacts { .. }
+        | Request::ListDomains { .. }
+        | Request::PutRoomService { .. }
+        | Request::RemoveRoomService { .. }
+        | Request::RemoveJitsi { .. }
+        | Request::ShowJitsi { .. }
+        | Request::SetChat { .. }
+        | Request::ShowChat { .. }
+        | Request::ShowUpload { .. }
+        | Request::ShowStorage { .. }
+        | Request::MoveStore { .. }
+        | Request::AcceptStoreGap { .. }
+        | Request::ScheduleErasure { .. }
+        | Request::CancelErasure { .. }
+        | Request::EraseNow { .. }
+        | Request::ListErasures { .. }
+        | Request::MeasureErasure { .. }
+        | Request::Export { .. }
+        | Request::TryDirectory { .. }
+        | Request::Invite { .. }
+        | Request::ReportBackupVolume { .. }
+        | Request::Reload { .. } => return None,
     };
     (!change.is_empty()).then(|| bounded(&change))
 }
@@ -105,7 +209,7 @@ fn of_domain(domain: &Domain, keep: &[DomainPart]) -> String {
     format!(
         "passwords={} anonymous={} tokens={} directory={}",
         domain.passwords,
-        domain.anonymous,
+        part(DomainPart::Anonymous, Some(domain.anonymous.to_string())),
         part(
             DomainPart::Tokens,
             domain.tokens.as_ref().map(|_| "set".to_owned())
@@ -136,73 +240,10 @@ fn of_room(settings: &RoomSettings, affiliations: &Affiliations) -> String {
     settings.chain(affiliations).collect::<Vec<_>>().join(" ")
 }
 
-/// The fields of a request have not been checked yet.
-fn bounded(text: &str) -> String {
+/// A text of a request, which has not been checked yet, as the log may have it.
+pub(super) fn bounded(text: &str) -> String {
+    let text = values::without_credentials(text);
     text.chars().take(MAX_CHARACTERS).collect()
 }
 
 const MAX_CHARACTERS: usize = 1024;
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::admin::parse;
-
-    #[test]
-    fn object_and_change_are_told_without_secrets() {
-        for (name, body, told) in [
-            (
-                "put_user",
-                r#"{"name":"ann","password":"s3cr3t"}"#,
-                (Some("ann"), None),
-            ),
-            (
-                "put_user",
-                r#"{"name":"ann","password":"s3cr3t","replace":true}"#,
-                (Some("ann"), Some("password")),
-            ),
-            (
-                "put_bridge",
-                r#"{"name":"cb1","secret":"s3cr3t"}"#,
-                (Some("cb1"), None),
-            ),
-            (
-                "end_session",
-                r#"{"name":"ann","resource":"phone"}"#,
-                (Some("ann/phone"), None),
-            ),
-            (
-                "set_user",
-                r#"{"name":"ann","groups":["a","b"]}"#,
-                (Some("ann"), Some("groups=a,b")),
-            ),
-            (
-                "set_room",
-                r#"{"name":"hall","settings":{"password":"s3cr3t"}}"#,
-                (Some("hall"), Some("password")),
-            ),
-            (
-                "set_room",
-                r#"{"name":"hall","settings":{"public":false},"affiliations":{"e@x.test":"outcast"}}"#,
-                (Some("hall"), Some("public=false e@x.test=outcast")),
-            ),
-            (
-                "remove_domain",
-                r#"{"name":"x.test","users":true}"#,
-                (Some("x.test"), Some("with its users")),
-            ),
-            (
-                "move_store",
-                r#"{"postgresql":"postgresql://a:s3cr3t@x/d"}"#,
-                (None, None),
-            ),
-        ] {
-            let request = parse(name, body.as_bytes()).expect("a request");
-            assert_eq!(
-                (object(&request).as_deref(), change(&request).as_deref()),
-                told,
-                "{body}"
-            );
-        }
-    }
-}

@@ -25,7 +25,7 @@ use xmpp_web::Role;
 
 use super::http::Caller;
 use super::routes::{answer, forbidden};
-use super::{Control, WriteBackup};
+use super::{Control, WriteBackup, audit};
 
 const PIECE_BYTES: usize = 64 * 1024;
 /// Pieces that wait for the network, or for the disk.
@@ -56,7 +56,7 @@ pub(crate) async fn begin(
 ) -> Result<WriteBackup, AdminError> {
     permitted("backup", caller)?;
     let write = control.backup().await?;
-    tracing::info!(%caller, "a backup is being made");
+    tracing::info!(%caller, uid = caller.uid(), "a backup is being made");
     Ok(write)
 }
 
@@ -102,7 +102,7 @@ pub(super) async fn restore(
         Ok(Query(options)) => options.id,
         Err(fault) => return answer(Err(AdminError::new(ErrorCode::Invalid, fault.body_text()))),
     };
-    tracing::info!(%caller, "a backup is to be restored");
+    tracing::info!(%caller, uid = caller.uid(), "a backup is to be restored");
     let (sender, pieces) = mpsc::channel(PIECES);
     let input = Incoming {
         pieces,
@@ -111,7 +111,10 @@ pub(super) async fn restore(
     // The request is finished, also if its caller no longer waits.
     let work = tokio::spawn(async move {
         let input = Box::new(BufReader::new(input));
-        control.restore(input, id).await
+        let object = id.as_deref().map(audit::bounded);
+        control.restore(input, id).await?;
+        tracing::info!(request = "restore", %caller, object, uid = caller.uid(), "admin request done");
+        Ok(())
     });
     let mut body = body.into_data_stream();
     loop {
@@ -141,7 +144,7 @@ fn permitted(name: &str, caller: &Caller) -> Result<(), AdminError> {
     let may = match caller {
         Caller::Peer(peer) => peer.role.may_back_up(),
         Caller::Web(_, role) => *role == Role::Admin,
-        Caller::Socket => true,
+        Caller::Socket(_) => true,
         Caller::Anyone => false,
     };
     if may {

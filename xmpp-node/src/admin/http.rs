@@ -17,6 +17,8 @@ use std::time::Duration;
 use axum::Router;
 use axum::serve::Listener;
 use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::UnixStream;
+use tokio::net::unix::UCred;
 use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
 use xmpp_web::Role;
@@ -41,8 +43,8 @@ pub use xmpp_node_client::admin::REQUEST_TIMEOUT;
 /// The caller of a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Caller {
-    /// A process that may open the unix socket.
-    Socket,
+    /// A process that may open the unix socket, with its credentials if the system reports them.
+    Socket(Option<UCred>),
     /// The holder of this certificate.
     Peer(PeerIdentity),
     /// Somebody who has logged in to the web pages with this name.
@@ -51,14 +53,37 @@ pub enum Caller {
     Anyone,
 }
 
+impl Caller {
+    /// The user id of a caller on the socket.
+    pub(super) fn uid(&self) -> Option<u32> {
+        match self {
+            Self::Socket(process) => process.map(|it| it.uid()),
+            Self::Peer(_) | Self::Web(..) | Self::Anyone => None,
+        }
+    }
+}
+
 impl fmt::Display for Caller {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Socket => f.write_str("socket"),
+            Self::Socket(_) => f.write_str("socket"),
             Self::Peer(identity) => f.write_str(&identity.uri()),
             Self::Web(name, _) => write!(f, "web:{name}"),
             Self::Anyone => f.write_str("anyone"),
         }
+    }
+}
+
+/// The unix socket, whose callers the kernel identifies.
+pub(super) struct LocalProcess;
+
+impl<Address: Send> Welcome<UnixStream, Address> for LocalProcess {
+    type Stream = UnixStream;
+    type Caller = Caller;
+
+    async fn welcome(&self, io: UnixStream, _: Address) -> io::Result<(UnixStream, Caller)> {
+        let caller = Caller::Socket(io.peer_cred().ok());
+        Ok((io, caller))
     }
 }
 

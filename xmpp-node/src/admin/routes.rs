@@ -79,11 +79,16 @@ pub(crate) async fn fulfil(
     caller: &Caller,
     request: Request,
 ) -> Result<Response, AdminError> {
-    let (name, caller) = (request.name(), caller.clone());
+    let (name, uid, shown) = (request.name(), caller.uid(), caller.to_string());
+    let caller = caller.clone();
     // The request is finished and logged, also if its caller no longer waits.
     let work = tokio::spawn(async move {
         let only_reads = request.only_reads();
         let (object, change) = (audit::object(&request), audit::change(&request));
+        let values = match only_reads {
+            true => Vec::new(),
+            false => audit::values(&request),
+        };
         let outcome = match only_reads || may_change(&caller, &request) {
             true => control.call(request).await,
             false => Err(forbidden(
@@ -92,12 +97,24 @@ pub(crate) async fn fulfil(
                 "use a certificate of the role admin or operator",
             )),
         };
+        // Other failures, such as a timeout, can leave a part of the change in force.
+        let is_rejected =
+            |it: &AdminError| matches!(it.code, ErrorCode::Invalid | ErrorCode::Forbidden);
+        let has_values = !outcome.as_ref().is_err_and(is_rejected);
+        let mut lines = values.into_iter().filter(|_| has_values);
+        let values = lines.next();
         match &outcome {
             Ok(_) if only_reads => {}
-            Ok(_) => tracing::info!(request = name, %caller, object, change, "admin request done"),
-            Err(AdminError { code, message, .. }) => {
-                tracing::info!(request = name, %caller, object, ?code, error = message, "admin request refused");
+            Ok(_) => {
+                tracing::info!(request = name, %caller, object, change, uid, values, "admin request done")
             }
+            Err(AdminError { code, message, .. }) => {
+                let error = audit::bounded(message);
+                tracing::info!(request = name, %caller, object, ?code, error, uid, values, "admin request refused");
+            }
+        }
+        for values in lines {
+            tracing::info!(request = name, %caller, uid, values, "admin request continued");
         }
         outcome
     });
@@ -106,7 +123,7 @@ pub(crate) async fn fulfil(
         Ok(Err(error)) => Err(AdminError::new(ErrorCode::Internal, error.to_string())),
         Err(_) => {
             let message = format!("{name} was not done within {} s", REQUEST_TIMEOUT.as_secs());
-            tracing::info!(request = name, "admin request not done in time");
+            tracing::info!(request = name, caller = %shown, uid, "admin request not done in time");
             Err(AdminError::new(ErrorCode::Timeout, message)
                 .with_fix("look at the status before asking again: it may still be done"))
         }
@@ -120,7 +137,7 @@ fn may_change(caller: &Caller, request: &Request) -> bool {
         }
         Caller::Peer(peer) => peer.role.may_change(),
         Caller::Web(_, role) => *role == Role::Admin,
-        Caller::Socket => true,
+        Caller::Socket(_) => true,
         Caller::Anyone => false,
     }
 }

@@ -255,7 +255,7 @@ async fn a_request_that_is_never_fulfilled_times_out() {
     let serving = hyper::server::conn::http1::Builder::new().serve_connection(
         hyper_util::rt::TokioIo::new(near),
         hyper_util::service::TowerToHyperService::new(
-            routes::router(control).layer(axum::Extension(Caller::Socket)),
+            routes::router(control).layer(axum::Extension(http::Caller::Socket(None))),
         ),
     );
     let asking = async {

@@ -1,0 +1,89 @@
+//! The values of a request as `field=value` pairs, without secrets.
+//!
+//! Each `Secret` is redacted by its type. Other texts can hide one too, so PEM is left out, and a URL loses its user and its query.
+//!
+//! Bounds: [`VALUE_CHARACTERS`] for a field or a value, [`LINE_BYTES`] for a line, and [`LINES`] for a request.
+
+use serde_json::Value;
+use xmpp_node_api::admin::{Redacted, Request};
+
+const VALUE_CHARACTERS: usize = 256;
+const LINE_BYTES: usize = 4096;
+/// Enough for the largest list of erasure targets.
+const LINES: usize = 32;
+
+/// The values in as few lines as possible; none for a request without fields.
+pub(in crate::admin) fn values(request: &Request) -> Vec<String> {
+    // The records of an import are the users' messages and keys.
+    if matches!(request, Request::Import(_)) {
+        return Vec::new();
+    }
+    let tagged = serde_json::to_value(Redacted(request)).unwrap_or_default();
+    let mut pairs = Vec::new();
+    for (field, value) in tagged[request.name()].as_object().into_iter().flatten() {
+        flatten(field, value, &mut pairs);
+    }
+    let mut lines: Vec<String> = Vec::new();
+    for pair in pairs {
+        match lines.last_mut() {
+            Some(line) if line.len() + pair.len() < LINE_BYTES => *line += &format!(" {pair}"),
+            Some(_) | None => lines.push(pair),
+        }
+    }
+    if lines.len() > LINES {
+        let omitted = lines.split_off(LINES - 1).len();
+        lines.push(format!("({omitted} more lines are omitted)"));
+    }
+    lines
+}
+
+fn flatten(path: &str, value: &Value, pairs: &mut Vec<String>) {
+    match value {
+        Value::Object(fields) if !fields.is_empty() => {
+            for (field, value) in fields {
+                flatten(&format!("{path}.{field}"), value, pairs);
+            }
+        }
+        Value::Array(items) if !items.is_empty() => {
+            for (index, value) in items.iter().enumerate() {
+                flatten(&format!("{path}[{index}]"), value, pairs);
+            }
+        }
+        Value::String(text) => pairs.push(format!("{}={}", word(path), word(text))),
+        Value::Object(_) | Value::Array(_) | Value::Null | Value::Bool(_) | Value::Number(_) => {
+            pairs.push(format!("{}={value}", word(path)));
+        }
+    }
+}
+
+/// A text that cannot be mistaken for further pairs: in single quotes if necessary, with each quote inside doubled.
+fn word(text: &str) -> String {
+    let mut text = without_credentials(text).replace(char::is_control, " ");
+    if let Some((end, _)) = text.char_indices().nth(VALUE_CHARACTERS) {
+        text.replace_range(end.., "...");
+    }
+    match text.is_empty() || text.contains(|it: char| it.is_whitespace() || it == '\'') {
+        true => format!("'{}'", text.replace('\'', "''")),
+        false => text,
+    }
+}
+
+/// The text without PEM, and without the users and the queries of its URLs.
+pub(super) fn without_credentials(text: &str) -> String {
+    if let Some((before, _)) = text.split_once("-----BEGIN") {
+        return format!("{}PEM", without_credentials(before));
+    }
+    let of_word = |word: &str| {
+        let Some((scheme, rest)) = word.split_once("://") else {
+            return word.to_owned();
+        };
+        let (rest, query) = rest
+            .split_once('?')
+            .map_or((rest, ""), |(it, _)| (it, "?REDACTED"));
+        let (user, rest) = rest
+            .rsplit_once('@')
+            .map_or(("", rest), |(_, it)| ("REDACTED@", it));
+        format!("{scheme}://{user}{rest}{query}")
+    };
+    text.split(' ').map(of_word).collect::<Vec<_>>().join(" ")
+}
