@@ -63,7 +63,7 @@ pub(super) enum CallbridgeCommand {
         #[arg(value_parser = typed_name)]
         name: String,
     },
-    /// Set the limits of one bridge. Limits that are not given are removed.
+    /// Change the limits of one bridge. Limits that are not named stay; without any option, all are removed.
     Limit {
         /// Name of the bridge.
         #[arg(value_parser = typed_name)]
@@ -166,12 +166,13 @@ impl CallbridgeCommand {
                 queue_stanzas,
                 queue_bytes,
             } => {
-                let limits = BridgeLimits {
+                let named = BridgeLimits {
                     stanzas_per_second,
                     bytes_per_second,
                     queue_stanzas,
                     queue_bytes,
                 };
+                let limits = limits_after(client, &name, named).await?;
                 let text = match limits.is_empty() {
                     true => format!("{name} has no bounds of its own"),
                     false => format!("{name} has these bounds: {}", bounds(&limits)),
@@ -264,6 +265,31 @@ impl CallbridgeCommand {
             }
         }
     }
+}
+
+/// The limits of a bridge with those that are `named` replaced; none if none is named.
+async fn limits_after(
+    client: &AdminClient,
+    name: &str,
+    named: BridgeLimits,
+) -> Result<BridgeLimits, Failure> {
+    if named.is_empty() {
+        return Ok(named);
+    }
+    let present = match client.call(&Request::ListBridges { reveal: false }).await? {
+        Response::Bridges(all) => all
+            .iter()
+            .find(|it| it.name == name)
+            .map(|it| it.limits)
+            .unwrap_or_default(),
+        other => return Err(odd(&other)),
+    };
+    Ok(BridgeLimits {
+        stanzas_per_second: named.stanzas_per_second.or(present.stanzas_per_second),
+        bytes_per_second: named.bytes_per_second.or(present.bytes_per_second),
+        queue_stanzas: named.queue_stanzas.or(present.queue_stanzas),
+        queue_bytes: named.queue_bytes.or(present.queue_bytes),
+    })
 }
 
 /// Reads or asks for the secret that a bridge has already.

@@ -8,16 +8,18 @@ use std::net::SocketAddr;
 use clap::Subcommand;
 use serde_json::json;
 use xmpp_core::router::Level;
-use xmpp_node_api::admin::{Chat, Request, Response};
+use xmpp_node_api::admin::{Chat, ErasureTarget, Request, Response, Upload};
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_client::admin::AdminClient;
 
 use self::options::Options;
 use self::shown::Shown;
+use super::confirm::{Erasure, InScripts};
 use super::home::Home;
 use super::home::node_file::NodeFile;
 use super::setup::success;
 use super::target::Target;
+use super::user::is_unknown;
 use super::{Answer, Failure, Output, managed, odd, room};
 
 #[derive(Debug, Subcommand)]
@@ -26,7 +28,7 @@ pub(super) enum ChatCommand {
     Enable(Box<Options>),
     /// Show which services are on, and what chat still lacks.
     Show,
-    /// Switch all services for chat off. What is stored stays.
+    /// Switch all services for chat off. Their settings and what is stored stay.
     Disable,
     /// Open the port for files and browsers, in the configuration of this node. Run it on every member.
     Listen {
@@ -52,13 +54,24 @@ impl ChatCommand {
         require_level(&client.status().await?, "chat")?;
         let before = settings(&client).await?;
         let (wanted, text) = match options {
-            Some(options) => (
-                options.applied_to(before)?,
-                "Success: the cluster has these services\n",
-            ),
+            Some(options) => {
+                let (upload, yes) = (last_upload(&client, &before).await?, options.yes);
+                let wanted = options.applied_to(before.clone(), upload.clone())?;
+                let targets = shortened(&before, upload.as_ref(), &wanted);
+                let what: Vec<String> = targets.iter().map(ErasureTarget::described).collect();
+                let erasure = Erasure {
+                    warning: format!("The shorter retention removes {}", what.join(" and ")),
+                    targets: &targets,
+                    rooms: &[],
+                    word: "erase",
+                    in_scripts: InScripts::Proceeds,
+                };
+                erasure.confirm(&client, yes).await?;
+                (wanted, "Success: the cluster has these services\n")
+            }
             None => (
                 options::all_off(&before),
-                "Success: chat is off; what is stored stays\n",
+                "Success: chat is off; what is stored stays, and so do the settings\n",
             ),
         };
         client.call(&Request::SetChat(Box::new(wanted))).await?;
@@ -108,11 +121,43 @@ async fn settings(client: &AdminClient) -> Result<Chat, Failure> {
     }
 }
 
+/// The settings of uploads, also if these are disabled. A node older than 0.4.0 knows them only while they are enabled.
+async fn last_upload(client: &AdminClient, chat: &Chat) -> Result<Option<Upload>, Failure> {
+    match client
+        .call(&Request::ShowUpload {})
+        .await
+        .map_err(Failure::from)
+    {
+        Ok(Response::Upload(state)) => Ok(state.settings),
+        Ok(other) => Err(odd(&other)),
+        Err(failure) if is_unknown(&failure) => Ok(chat.upload.clone()),
+        Err(failure) => Err(failure),
+    }
+}
+
+/// The retentions that become shorter.
+fn shortened(before: &Chat, upload: Option<&Upload>, wanted: &Chat) -> Vec<ErasureTarget> {
+    let archive = wanted
+        .archive_days
+        .filter(|days| before.archive_days.is_none_or(|old| *days < old));
+    let files = wanted.upload.as_ref().map(|it| it.days);
+    let files = files.filter(|days| upload.is_none_or(|old| *days < old.days));
+    let targets = [
+        archive.map(|days| ErasureTarget::Archive { days }),
+        files.map(|days| ErasureTarget::Files { days }),
+    ];
+    targets.into_iter().flatten().collect()
+}
+
 /// Prints what the node says, which may be less than was asked for.
 async fn show(client: &AdminClient, heading: &str, output: Output) -> Result<Answer, Failure> {
     let status = client.status().await?;
     require_level(&status, "chat")?;
-    let shown = Shown::new(settings(client).await?, &status, &room::list(client).await?);
+    let chat = settings(client).await?;
+    let disabled_upload = last_upload(client, &chat)
+        .await?
+        .filter(|_| chat.upload.is_none());
+    let shown = Shown::new(chat, disabled_upload, &status, &room::list(client).await?);
     Answer::of(output, &shown, || format!("{heading}{}", shown.text()))
 }
 

@@ -7,13 +7,15 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 use xmpp_node_api::admin::{
-    Certificate, Directory, Domain, DomainPart, DomainStatus, Request, Response, Secret,
+    Certificate, Directory, Domain, DomainPart, DomainStatus, ErasureTarget, Request, Response,
+    Secret,
 };
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::nearest::instead;
 
 use self::directory::DirectoryOptions;
 use self::tokens::{TokenOptions, described};
+use super::confirm::{self, Erasure, InScripts};
 use super::setup::FirstDomain;
 use super::target::Target;
 use super::terminal::inline;
@@ -50,10 +52,10 @@ enum Further {
         /// The domain.
         #[arg(value_parser = typed_name)]
         domain: String,
-        /// Remove its users too, with their contacts and waiting messages [default: refuse if it has any].
+        /// Remove its users too, with their contacts, archives and files [default: refuse if it has any].
         #[arg(long)]
         users: bool,
-        /// Do not ask for confirmation of --users.
+        /// Do not ask for confirmation.
         #[arg(long)]
         yes: bool,
     },
@@ -136,11 +138,30 @@ impl Further {
                     true => format!("{domain} has the settings of the nodes' files"),
                     false => format!("the domain {domain} is removed"),
                 };
-                if users && !yes {
+                if known(&domain)?.first {
                     let warning = format!(
-                        "All users of {domain} are removed, with their contacts and waiting messages"
+                        "{domain} loses the settings that the cluster has for it. Its users stay"
                     );
-                    prompt::confirmed(&warning, "remove", "--yes")?;
+                    match users && !yes {
+                        true => prompt::confirmed(&warning, "remove", "--yes")?,
+                        false => confirm::reset_of_settings(
+                            &warning,
+                            yes || !known(&domain)?.replicated,
+                        )?,
+                    }
+                } else if users {
+                    let erasure = Erasure {
+                        warning: format!(
+                            "All users of {domain} are removed, with their contacts, keys and history"
+                        ),
+                        targets: &[ErasureTarget::Domain {
+                            name: domain.clone(),
+                        }],
+                        rooms: &[],
+                        word: "remove",
+                        in_scripts: InScripts::NeedsYes,
+                    };
+                    erasure.confirm(client, yes).await?;
                 }
                 (
                     Request::RemoveDomain {
@@ -210,7 +231,10 @@ impl Change {
                         .to_owned(),
                 ));
             }
-            if keeps_tokens && before.tokens.is_some() && !before.replicated {
+            let stays_with_file =
+                before.anonymous_from_file && self.anonymous.is_none() && keeps_tokens;
+            let is_from_file = before.anonymous_from_file || !before.replicated;
+            if keeps_tokens && before.tokens.is_some() && is_from_file && !stays_with_file {
                 let message = format!(
                     "the tokens of {} are set in the nodes' files, which would no longer count",
                     before.name
@@ -223,6 +247,7 @@ impl Change {
             keep.extend((keeps_tokens && before.tokens.is_some()).then_some(DomainPart::Tokens));
             keep.extend(keeps_certificate.then_some(DomainPart::Certificate));
             keep.push(DomainPart::Relays);
+            keep.extend(stays_with_file.then_some(DomainPart::Anonymous));
             keep.extend(kept_directory.map(|_| DomainPart::Directory));
         }
         let anonymous = self
@@ -306,6 +331,9 @@ fn ways(
 fn render(domain: &DomainStatus) -> String {
     let kind = match (domain.first, domain.replicated) {
         (true, false) => " (the first, as this node's file sets it)",
+        (true, true) if domain.anonymous_from_file => {
+            " (the first; this node's file sets anonymous login and tokens)"
+        }
         (true, true) => " (the first)",
         (false, _) => "",
     };

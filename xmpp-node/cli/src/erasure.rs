@@ -5,6 +5,7 @@ use xmpp_node_api::admin::{ErasureTarget, MAX_ERASURE_TARGETS, PendingErasure, R
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::nearest::instead;
 
+use super::confirm::{Erasure, InScripts};
 use super::{Answer, Failure, Output, managed, odd};
 
 #[derive(Debug, Subcommand)]
@@ -15,6 +16,9 @@ pub(super) enum ErasureCommand {
     Now {
         #[command(flatten)]
         chosen: Chosen,
+        /// Do not ask for confirmation at a terminal.
+        #[arg(long)]
+        yes: bool,
     },
     /// Put a target back into service with all its data. On Kubernetes, revert the edit of the manifest instead.
     Cancel {
@@ -43,8 +47,16 @@ impl ErasureCommand {
         let pending = list(client).await?;
         match self {
             Self::List => Answer::of(output, &pending, || shown(&pending)),
-            Self::Now { chosen } => {
+            Self::Now { chosen, yes } => {
                 let targets = chosen.among(&pending)?;
+                let erasure = Erasure {
+                    warning: "The grace period ends now".to_owned(),
+                    targets: &targets,
+                    rooms: &[],
+                    word: "erase",
+                    in_scripts: InScripts::Proceeds,
+                };
+                erasure.confirm(client, yes).await?;
                 send(client, &targets, |targets| Request::EraseNow { targets }).await?;
                 Answer::of(output, &targets, || done(&targets, "erased"))
             }

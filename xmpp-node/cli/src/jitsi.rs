@@ -9,11 +9,14 @@ mod variables;
 use std::net::IpAddr;
 
 use clap::Subcommand;
-use xmpp_node_api::admin::{JitsiDetails, JitsiFeatures, Request, Response};
+use xmpp_node_api::admin::{
+    ErasureTarget, JitsiDetails, JitsiFeatures, JitsiStatus, Request, Response,
+};
 use xmpp_node_client::admin::AdminClient;
 
+use super::confirm::{Erasure, InScripts};
 use super::target::Target;
-use super::{Answer, Failure, Output, done, managed, odd, prompt};
+use super::{Answer, Failure, Output, done, managed, odd, room};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum JitsiCommand {
@@ -66,7 +69,14 @@ impl JitsiCommand {
                         "Jitsi at {} loses its domains and accounts. Conferences that end: {}, participants: {}",
                         status.domain, status.conferences, status.participants
                     );
-                    prompt::confirmed(&warning, "remove", "--yes")?;
+                    let erasure = Erasure {
+                        warning,
+                        targets: &owned(&client, status).await?,
+                        rooms: &[],
+                        word: "remove",
+                        in_scripts: InScripts::NeedsYes,
+                    };
+                    erasure.confirm(&client, yes).await?;
                 }
                 let text = match status {
                     Some(_) => "Jitsi Meet is removed; a domain with users of yours stays",
@@ -76,6 +86,17 @@ impl JitsiCommand {
             }
         }
     }
+}
+
+/// The accounts of jicofo and the videobridges, and the room services that jicofo owns.
+async fn owned(client: &AdminClient, status: &JitsiStatus) -> Result<Vec<ErasureTarget>, Failure> {
+    let services = room::list(client).await?.services.into_iter();
+    let services = services
+        .filter(|it| it.owners.contains(&status.focus))
+        .map(|it| ErasureTarget::RoomService { domain: it.domain });
+    let accounts = [&status.focus, &status.videobridge_user]
+        .map(|name| ErasureTarget::User { name: name.clone() });
+    Ok(services.chain(accounts).collect())
 }
 
 async fn details(client: &AdminClient) -> Result<JitsiDetails, Failure> {

@@ -23,6 +23,7 @@ mod backup;
 mod callbridge;
 mod chat;
 mod cluster;
+mod confirm;
 mod data;
 mod demo;
 mod doctor;

@@ -1,4 +1,4 @@
-//! `xmpp reload` makes a node read its certificates again, and says which changed settings need a restart.
+//! `xmpp reload` makes a node read its certificates again, and says which changed settings need a restart or have no effect.
 
 use xmpp_node_api::admin::{Reloaded, Request, Response};
 use xmpp_node_client::admin::AdminClient;
@@ -8,17 +8,39 @@ use crate::{Answer, Failure, Output};
 pub(crate) async fn reload(client: &AdminClient, output: Output) -> Result<Answer, Failure> {
     let response = client.call(&Request::Reload {}).await?;
     Answer::of(output, &response, || match &response {
-        Response::Reloaded(Reloaded {
-            unknown: Some(fault),
-            ..
-        }) => format!(
-            "Warning: certificates are up to date, but this release would not start again: {fault}\nFix: mend the configuration file before a restart\n"
-        ),
-        Response::Reloaded(reloaded) => format!(
-            "Warning: certificates are up to date, but these changed settings are not in force: {}\n\
-             Fix: restart the node, for example by `xmpp disable` and `xmpp enable`; restart one member at a time\n",
-            reloaded.need_restart.join(", ")
-        ),
+        Response::Reloaded(reloaded) => warnings(reloaded),
         _ => "Success: certificates are up to date\n".to_owned(),
     })
+}
+
+fn warnings(reloaded: &Reloaded) -> String {
+    if let Some(fault) = &reloaded.unknown {
+        return format!(
+            "Warning: certificates are up to date, but this release would not start again: {fault}\nFix: mend the configuration file before a restart\n"
+        );
+    }
+    let is_overridden = |key: &str| {
+        let mut below = reloaded
+            .overridden
+            .iter()
+            .filter_map(|it| key.strip_prefix(&it.key));
+        below.any(|rest| rest.is_empty() || rest.starts_with('.'))
+    };
+    let changed = reloaded.need_restart.iter().map(String::as_str);
+    let need_restart: Vec<&str> = changed.filter(|it| !is_overridden(it)).collect();
+    let first = match need_restart.is_empty() {
+        true => "Success: certificates are up to date\n".to_owned(),
+        false => format!(
+            "Warning: certificates are up to date, but these changed settings are not in force: {}\n\
+             Fix: restart the node, for example by `xmpp disable` and `xmpp enable`; restart one member at a time\n",
+            need_restart.join(", ")
+        ),
+    };
+    let overridden = reloaded.overridden.iter().map(|it| {
+        format!(
+            "Warning: {it}; a restart does not change that\nFix: {}\n",
+            it.fix
+        )
+    });
+    std::iter::once(first).chain(overridden).collect()
 }

@@ -1,5 +1,6 @@
 //! `xmpp reset` deletes everything of a node but its name, its keys and its certificates.
 
+use bytesize::ByteSize;
 use clap::Args;
 use serde_json::json;
 use xmpp_node::consensus::rescue;
@@ -48,7 +49,19 @@ impl ResetCommand {
             ));
         }
         if !self.yes {
-            let store = if has_store { " its store," } else { "" };
+            let files = std::fs::read_dir(home.state()?.join(STORE))
+                .into_iter()
+                .flatten();
+            let bytes: u64 = files
+                .filter_map(|it| Some(it.ok()?.metadata().ok()?.len()))
+                .sum();
+            let store = match has_store {
+                true => format!(
+                    " its store of {} with history, keys and files,",
+                    ByteSize(bytes)
+                ),
+                false => String::new(),
+            };
             let warning = format!(
                 "{shown} loses its configuration,{store} its bridges, its users and every stanza that waits only here (`xmpp rescue <file>` saves them)"
             );

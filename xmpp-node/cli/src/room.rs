@@ -7,24 +7,25 @@ use std::fmt::Write as _;
 
 use clap::Subcommand;
 use xmpp_node_api::admin::{
-    MAX_PAGE, Request, Response, Room, RoomDetails, RoomSettings, Rooms, Search,
+    ErasureTarget, MAX_PAGE, Request, Response, Room, RoomDetails, RoomSettings, Rooms, Search,
 };
 use xmpp_node_client::admin::AdminClient;
 
 use self::change::Change;
 use self::service::ServiceCommand;
+use super::confirm::{self, Erasure, InScripts};
 use super::terminal::inline;
 use super::user::{is_unknown, newer};
-use super::{Answer, Failure, Output, done, odd, prompt, typed_name};
+use super::{Answer, Failure, Output, done, odd, typed_name};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum RoomCommand {
-    /// Offer chat rooms, or change who may do what in them.
+    /// Offer chat rooms, or change who may do what in them. `--creator` and `--owner` change only their own list; without both, both lists are cleared.
     Serve {
-        /// Domain of the rooms [default: conference.DOMAIN]. If there are rooms at another one, these end.
+        /// Domain of the rooms [default: conference.DOMAIN, or the present one if a list is changed]. If there are rooms at another one, these end.
         #[arg(value_parser = typed_name, conflicts_with = "off")]
         domain: Option<String>,
-        /// Address that may create rooms; can be given several times [default: everybody may].
+        /// Address that may create rooms; can be given several times [new service: everybody may].
         #[arg(long, value_name = "ADDRESS", conflicts_with = "off")]
         creator: Vec<String>,
         /// Address that owns all rooms; can be given several times.
@@ -33,7 +34,7 @@ pub(super) enum RoomCommand {
         /// End the default service and all its rooms.
         #[arg(long)]
         off: bool,
-        /// Do not ask for confirmation if rooms end.
+        /// Do not ask for confirmation.
         #[arg(long)]
         yes: bool,
     },
@@ -43,7 +44,13 @@ pub(super) enum RoomCommand {
     /// Create a persistent room.
     Create(Box<Change>),
     /// Change the settings and affiliations of a room. What is not named stays; `--SWITCH=false` turns a switch off.
-    Set(Box<Change>),
+    Set {
+        #[command(flatten)]
+        change: Box<Change>,
+        /// Do not ask for confirmation of --persistent=false at a terminal.
+        #[arg(long)]
+        yes: bool,
+    },
     /// List the rooms of all services, or search for some.
     List {
         /// List only rooms whose address or title contains this text.
@@ -54,10 +61,13 @@ pub(super) enum RoomCommand {
         /// Name of the room, or its whole address if it is not in the default service.
         name: String,
     },
-    /// Destroy a room.
+    /// Destroy a room, and erase its archive.
     Destroy {
         /// Name of the room, or its whole address if it is not in the default service.
         name: String,
+        /// Do not ask for confirmation at a terminal.
+        #[arg(long)]
+        yes: bool,
     },
 }
 
@@ -70,7 +80,7 @@ impl RoomCommand {
         match self {
             Self::Serve { off: true, yes, .. } => {
                 let before = of_default_service(list(client).await?);
-                consent(&before, yes)?;
+                consent(client, &before, yes).await?;
                 let stays = before
                     .services
                     .iter()
@@ -91,13 +101,25 @@ impl RoomCommand {
                 yes,
             } => {
                 let before = of_default_service(list(client).await?);
+                let names_list = !(creator.is_empty() && owner.is_empty());
+                let domain = domain.or_else(|| before.domain.clone().filter(|_| names_list));
                 if moves(&before, domain.as_deref(), client).await? {
-                    consent(&before, yes)?;
+                    consent(client, &before, yes).await?;
                 }
+                let has_list = !(before.creators.is_empty() && before.owners.is_empty());
+                if has_list && !names_list {
+                    let warning = "Without --creator and --owner, everybody may create rooms, and nobody owns all of them";
+                    confirm::reset_of_settings(warning, yes)?;
+                }
+                let list_after = |named: Vec<String>, present| match named.is_empty() && names_list
+                {
+                    true => present,
+                    false => named,
+                };
                 let request = Request::ServeRooms {
                     domain,
-                    creators: creator,
-                    owners: owner,
+                    creators: list_after(creator, before.creators),
+                    owners: list_after(owner, before.owners),
                 };
                 client.call(&request).await?;
                 let rooms = list(client).await?;
@@ -122,13 +144,19 @@ impl RoomCommand {
                 )
                 .await
             }
-            Self::Set(change) => {
+            Self::Set { change, yes } => {
                 let (name, (settings, affiliations)) = (change.name.clone(), change.read()?);
                 if settings == RoomSettings::default() && affiliations.is_empty() {
                     return Err(Failure::Usage(
                         "nothing to change is named: `xmpp room set --help` lists the options"
                             .to_owned(),
                     ));
+                }
+                if settings.persistent == Some(false) {
+                    let warning = format!(
+                        "The room {name} ends as soon as it is empty, with its settings, members and history"
+                    );
+                    confirm_end(client, &name, warning, yes).await?;
                 }
                 let text = format!("the room {name} is changed");
                 done(
@@ -154,7 +182,10 @@ impl RoomCommand {
                 Response::Room(details) => Answer::of(output, &details, || render(&details)),
                 other => Err(odd(&other)),
             },
-            Self::Destroy { name } => {
+            Self::Destroy { name, yes } => {
+                let warning =
+                    format!("The room {name} ends, with its settings, members and history");
+                confirm_end(client, &name, warning, yes).await?;
                 let text = format!("the room {name} has ended");
                 done(client, output, &Request::DestroyRoom { name }, &text).await
             }
@@ -176,12 +207,36 @@ fn of_default_service(mut rooms: Rooms) -> Rooms {
     rooms
 }
 
-/// Asks before rooms end.
-fn consent(rooms: &Rooms, yes: bool) -> Result<(), Failure> {
-    match warning(rooms) {
-        Some(warning) if !yes => prompt::confirmed(&warning, "end", "--yes"),
-        Some(_) | None => Ok(()),
-    }
+/// Asks before all rooms of a service end.
+async fn consent(client: &AdminClient, rooms: &Rooms, yes: bool) -> Result<(), Failure> {
+    let Some((warning, domain)) = warning(rooms).zip(rooms.domain.clone()) else {
+        return Ok(());
+    };
+    let erasure = Erasure {
+        warning,
+        targets: &[ErasureTarget::RoomService { domain }],
+        rooms: &[],
+        word: "end",
+        in_scripts: InScripts::NeedsYes,
+    };
+    erasure.confirm(client, yes).await
+}
+
+/// Asks at a terminal before one room ends.
+async fn confirm_end(
+    client: &AdminClient,
+    name: &str,
+    warning: String,
+    yes: bool,
+) -> Result<(), Failure> {
+    let erasure = Erasure {
+        warning,
+        targets: &[],
+        rooms: &[name.to_owned()],
+        word: "end",
+        in_scripts: InScripts::Proceeds,
+    };
+    erasure.confirm(client, yes).await
 }
 
 /// Whether rooms are served at another domain than this one.
@@ -400,6 +455,5 @@ mod tests {
             text.contains("Rooms: 3, persistent: 2, occupants: 5"),
             "{text}"
         );
-        assert!(consent(&rooms, true).is_ok());
     }
 }

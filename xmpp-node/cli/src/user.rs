@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
 use xmpp_core::jid::Jid;
-use xmpp_node_api::admin::{Request, Secret};
+use xmpp_node_api::admin::{ErasureTarget, Request, Secret};
 use xmpp_node_api::dns_name;
 use xmpp_node_client::admin::AdminClient;
 
@@ -20,6 +20,7 @@ mod list;
 use self::import::import;
 use self::list::List;
 pub(crate) use self::list::{is_unknown, newer};
+use super::confirm::{Erasure, InScripts};
 use super::prompt::{first_reading, unseen};
 use super::{Answer, Failure, Output, done};
 use xmpp_node_client::nearest::instead;
@@ -96,11 +97,14 @@ pub(super) enum UserCommand {
         /// The resource of the device, as `xmpp user show` has it.
         resource: String,
     },
-    /// Remove a user and close the user's connections.
+    /// Remove a user, and erase the user's contacts, archive and files.
     Remove {
         /// Name or address of the user.
         #[arg(value_parser = typed_user)]
         name: String,
+        /// Do not ask for confirmation at a terminal.
+        #[arg(long)]
+        yes: bool,
     },
 }
 
@@ -189,7 +193,17 @@ impl UserCommand {
                 )
                 .await
             }
-            Self::Remove { name } => {
+            Self::Remove { name, yes } => {
+                let erasure = Erasure {
+                    warning: format!(
+                        "The user {name} loses all contacts, keys and history (`xmpp user disable` keeps them)"
+                    ),
+                    targets: &[ErasureTarget::User { name: name.clone() }],
+                    rooms: &[],
+                    word: "remove",
+                    in_scripts: InScripts::Proceeds,
+                };
+                erasure.confirm(client, yes).await?;
                 let text = format!("{name} is refused from now on");
                 done(client, output, &Request::RemoveUser { name }, &text).await
             }

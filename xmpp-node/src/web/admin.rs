@@ -22,8 +22,9 @@ use axum::http::StatusCode;
 use axum::http::request::Parts;
 use axum::middleware::{Next, from_fn_with_state};
 use axum::response::{IntoResponse, Response as HttpResponse};
+use bytesize::ByteSize;
 use maud::{Markup, html};
-use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response};
+use xmpp_node_api::admin::{AdminError, ErasureScope, ErrorCode, Request, Response};
 use xmpp_web::page::csrf;
 use xmpp_web::{Role, Site, Visitor};
 
@@ -79,6 +80,21 @@ impl Admin {
 
     async fn ask(&self, request: Request) -> Result<Response, AdminError> {
         fulfil(Arc::clone(&self.control), &self.caller(), request).await
+    }
+
+    /// A paragraph that says how much data a change erases; empty if it erases none.
+    async fn erased(&self, scope: ErasureScope) -> Result<Markup, Trouble> {
+        // The dialog refuses such a visitor anyway.
+        if !self.may_change() {
+            return Ok(Markup::default());
+        }
+        let Response::ErasureSize(size) = self.ask(Request::MeasureErasure(scope)).await? else {
+            return Err(Trouble::odd());
+        };
+        let amounts = size.described(|it| ByteSize(it).to_string());
+        Ok(
+            html! { @if let Some(amounts) = amounts { p { "This permanently erases " strong { (amounts) } "." } } },
+        )
     }
 
     /// Makes the request of a form that was sent, and returns whether it is done. If it has failed, the form has the fault.

@@ -22,6 +22,9 @@ pub(crate) struct Options {
     /// What one user may send in a day while messages are archived, or `default`: 100MiB.
     #[arg(long, value_name = "SIZE", value_parser = size)]
     archive_daily_bytes: Option<Setting<u64>>,
+    /// Do not ask at a terminal before a shorter retention erases messages or files.
+    #[arg(long)]
+    pub(super) yes: bool,
     #[command(flatten, next_help_heading = "Files")]
     files: Files,
 }
@@ -88,8 +91,9 @@ enum Service {
 struct Setting<T>(Option<T>);
 
 impl Options {
-    /// The settings that follow `before`: all services if none was on, and what the options name.
-    pub(super) fn applied_to(self, before: Chat) -> Result<Chat, Failure> {
+    /// The settings that follow `before`: all services if none was on, and what the options name. `upload` has the settings of
+    /// uploads, also if these are disabled.
+    pub(super) fn applied_to(self, before: Chat, upload: Option<Upload>) -> Result<Chat, Failure> {
         if let Some(both) = self.with.iter().find(|it| self.without.contains(it)) {
             let name = both.to_possible_value().unwrap_or_default();
             return Err(Failure::Usage(format!(
@@ -101,6 +105,7 @@ impl Options {
             true => Chat {
                 archive_days: before.archive_days,
                 archive_daily_bytes: before.archive_daily_bytes,
+                upload: upload.clone().filter(|it| !it.url.is_empty()),
                 ..Chat::default()
             },
             false => before,
@@ -126,7 +131,7 @@ impl Options {
             }
             (true, false) => None,
             (false, false) if !self.with.contains(&Service::Upload) => chat.upload,
-            (false, _) => Some(self.files.applied_to(chat.upload.unwrap_or_default())?),
+            (false, _) => Some(self.files.applied_to(upload.unwrap_or_default())?),
         };
         Ok(chat)
     }
@@ -243,13 +248,17 @@ mod tests {
     use crate::{Cli, Command};
 
     fn enable(before: &Chat, options: &str) -> Result<Chat, String> {
+        enable_with(before, before.upload.clone(), options)
+    }
+
+    fn enable_with(before: &Chat, upload: Option<Upload>, options: &str) -> Result<Chat, String> {
         let words = format!("xmpp chat enable {options}");
         match Cli::try_parse_from(words.split_whitespace())
             .expect(options)
             .command
         {
             Some(Command::Chat(ChatCommand::Enable(options))) => options
-                .applied_to(before.clone())
+                .applied_to(before.clone(), upload)
                 .map_err(|it| it.as_error().message),
             other => panic!("{other:?}"),
         }
@@ -293,6 +302,26 @@ mod tests {
             enable(&all_off(&second), "").map(|it| it.archive_days),
             Ok(Some(90))
         );
+    }
+
+    #[test]
+    fn disabled_uploads_come_back_with_their_settings() {
+        let kept = Upload {
+            url: "https://a.test".to_owned(),
+            days: 3650,
+            ..Upload::default()
+        };
+        let (off, others_on) = (all_off(&Chat::default()), Chat::default());
+        for (before, options, is_enabled) in [
+            (&off, "", true),
+            (&off, "--upload-url https://a.test", true),
+            (&off, "--without upload", false),
+            (&others_on, "--with upload", true),
+            (&others_on, "--archive-days 9", false),
+        ] {
+            let after = enable_with(before, Some(kept.clone()), options).expect(options);
+            assert_eq!(after.upload, is_enabled.then(|| kept.clone()), "{options}");
+        }
     }
 
     #[test]

@@ -12,6 +12,9 @@ use super::options::is_off;
 pub(super) struct Shown {
     #[serde(flatten)]
     chat: Chat,
+    /// The settings of uploads while they are disabled.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    disabled_upload: Option<Upload>,
     /// The domains of rooms.
     rooms: Vec<String>,
     #[serde(skip)]
@@ -21,14 +24,20 @@ pub(super) struct Shown {
 }
 
 impl Shown {
-    pub(super) fn new(chat: Chat, status: &NodeStatus, rooms: &Rooms) -> Self {
+    pub(super) fn new(
+        chat: Chat,
+        disabled_upload: Option<Upload>,
+        status: &NodeStatus,
+        rooms: &Rooms,
+    ) -> Self {
         let rooms: Vec<String> = rooms.services.iter().map(|it| it.domain.clone()).collect();
         let missing = match is_off(&chat) {
             true => vec!["all services for chat: `xmpp chat enable` switches them on".to_owned()],
-            false => missing(&chat, status, !rooms.is_empty()),
+            false => missing(&chat, disabled_upload.as_ref(), status, !rooms.is_empty()),
         };
         Self {
             chat,
+            disabled_upload,
             rooms,
             store: status.store.as_ref().map(store_text),
             missing,
@@ -45,6 +54,10 @@ impl Shown {
             .chat
             .archive_daily_bytes
             .map(|it| format!(", {} from a user in a day", ByteSize(it)));
+        let disabled = self.disabled_upload.as_ref().map_or_else(
+            || "off".to_owned(),
+            |it| format!("off, stored files stay for {}", days(it.days)),
+        );
         let rows = [
             (
                 "Archive",
@@ -57,13 +70,7 @@ impl Shown {
                     "on, for OMEMO, avatars, vCards and bookmarks",
                 ),
             ),
-            (
-                "Upload",
-                self.chat
-                    .upload
-                    .as_ref()
-                    .map_or_else(|| "off".to_owned(), upload),
-            ),
+            ("Upload", self.chat.upload.as_ref().map_or(disabled, upload)),
             ("Push", switch(self.chat.push, "on")),
             ("Password change", switch(self.chat.password_change, "on")),
             (
@@ -80,7 +87,12 @@ impl Shown {
 }
 
 /// A node knows only its own ports.
-fn missing(chat: &Chat, status: &NodeStatus, has_rooms: bool) -> Vec<String> {
+fn missing(
+    chat: &Chat,
+    disabled_upload: Option<&Upload>,
+    status: &NodeStatus,
+    has_rooms: bool,
+) -> Vec<String> {
     let (name, serves) = (&status.name, status.serves.as_ref());
     let has_clients = serves.is_some_and(|it| it.client.or(it.client_direct).is_some());
     let websocket = status.web_apps.as_ref().and_then(|it| it.websocket);
@@ -90,10 +102,16 @@ fn missing(chat: &Chat, status: &NodeStatus, has_rooms: bool) -> Vec<String> {
     } else {
         "browsers"
     };
+    let files = match disabled_upload.is_some_and(|it| !it.url.is_empty()) {
+        true => "files: `xmpp chat enable --with upload` enables them with their last settings",
+        false => {
+            "files: `xmpp chat enable --upload-url URL` names the URL at which clients reach the port for browsers"
+        }
+    };
     [
         (!has_clients && !has_http).then(|| format!("a port for clients at {name}: set clients.listen in node.toml, and restart the node")),
         (!has_http).then(|| format!("the port for {who} at {name}: run `xmpp chat listen` on every member, and restart each")),
-        chat.upload.is_none().then(|| "files: `xmpp chat enable --upload-url URL` names the URL at which clients reach the port for browsers".to_owned()),
+        chat.upload.is_none().then(|| files.to_owned()),
         (!has_rooms).then(|| "rooms: `xmpp room serve` offers them".to_owned()),
     ]
     .into_iter()

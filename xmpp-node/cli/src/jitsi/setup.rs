@@ -18,7 +18,7 @@ use super::{enabled, env_file, proxy};
 use crate::domain::directory::DirectoryOptions;
 use crate::domain::tokens::{TokenOptions, described};
 use crate::target::Target;
-use crate::{Answer, Failure, Output, managed, prompt, typed_name};
+use crate::{Answer, Failure, Output, confirm, managed, prompt, typed_name};
 
 /// Arguments of `xmpp jitsi setup`.
 #[derive(Debug, Args)]
@@ -51,6 +51,9 @@ pub(crate) struct Setup {
     /// Show the settings, and ask no node.
     #[arg(long)]
     dry_run: bool,
+    /// Do not ask at a terminal before the settings of an installation are replaced by those of the options.
+    #[arg(long)]
+    yes: bool,
     #[command(flatten)]
     tokens: TokenOptions,
     #[command(flatten)]
@@ -100,6 +103,13 @@ impl Setup {
         if !self.dry_run {
             let client = target.client()?;
             let status = client.status().await?;
+            if self.env.is_none() && status.jitsi.is_some() {
+                let warning = format!(
+                    "Jitsi is set up already, and this replaces all its settings, also accounts and relays that are not named:\n{}\nCheck them",
+                    outcome.settings(output).trim_end()
+                );
+                confirm::reset_of_settings(&warning, self.yes)?;
+            }
             self.directory
                 .check(&client, &outcome.domain, directory.as_ref())
                 .await?;

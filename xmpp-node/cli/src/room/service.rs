@@ -10,6 +10,7 @@ use xmpp_node_client::nearest::instead;
 
 use super::change::Settings;
 use super::{consent, list};
+use crate::confirm::{Erasure, InScripts};
 use crate::{Answer, Failure, Output, done, typed_name};
 
 #[derive(Debug, Subcommand)]
@@ -19,7 +20,13 @@ pub(crate) enum ServiceCommand {
     /// Offer chat rooms at a further domain.
     Add(Box<Rules>),
     /// Change a room service. What is not named stays, a named list replaces the old one, and existing rooms keep their settings.
-    Set(Box<Rules>),
+    Set {
+        #[command(flatten)]
+        rules: Box<Rules>,
+        /// Do not ask for confirmation at a terminal if the rooms of tenants end.
+        #[arg(long)]
+        yes: bool,
+    },
     /// End a room service and all its rooms.
     Remove {
         /// Domain of the rooms.
@@ -98,21 +105,35 @@ impl ServiceCommand {
                 ));
             }
             Self::Add(rules) => rules.applied(RoomService::default())?,
-            Self::Set(rules) => {
-                let before = known(&rules.domain)?.clone();
-                rules.applied(before)?
+            Self::Set { rules, yes } => {
+                let before = known(&rules.domain)?;
+                let after = rules.applied(before.clone())?;
+                let addresses = rooms.rooms.iter().map(|room| room.jid.clone());
+                let ending = addresses.filter(|it| has(before, it) && !has(&after, it));
+                let erasure = Erasure {
+                    warning: "The rooms of tenants that the wildcard no longer matches end"
+                        .to_owned(),
+                    targets: &[],
+                    rooms: &ending.collect::<Vec<_>>(),
+                    word: "end",
+                    in_scripts: InScripts::Proceeds,
+                };
+                erasure.confirm(client, yes).await?;
+                after
             }
             Self::Remove { domain, yes } => {
                 let service = known(&domain)?;
                 let own = rooms.rooms.iter().filter(|room| has(service, &room.jid));
                 consent(
+                    client,
                     &Rooms {
                         domain: Some(domain.clone()),
                         rooms: own.cloned().collect(),
                         ..Rooms::default()
                     },
                     yes,
-                )?;
+                )
+                .await?;
                 let text = format!("there are no chat rooms at {domain} any more");
                 return done(
                     client,

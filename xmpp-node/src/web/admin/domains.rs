@@ -3,7 +3,8 @@
 use axum::routing::get;
 use maud::{Markup, html};
 use xmpp_node_api::admin::{
-    AdminError, Domain, DomainPart, DomainStatus, ErrorCode, MAX_PAGE, Request, Response, Search,
+    AdminError, Domain, DomainPart, DomainStatus, ErasureTarget, ErrorCode, MAX_PAGE, Request,
+    Response, Search,
 };
 use xmpp_node_api::dns_name;
 use xmpp_web::page::{Mood, badge, when, with_commands};
@@ -97,19 +98,25 @@ fn switches(form: &Form, passwords: bool, anonymous: bool) -> Markup {
 
 /// The request that sets what the form has, and keeps the rest.
 fn put(form: &Form, name: String, present: Option<&DomainStatus>) -> Request {
+    let anonymous = form.is_checked("anonymous");
     let domain = Domain {
         name,
         passwords: form.is_checked("passwords"),
-        anonymous: form.is_checked("anonymous"),
+        anonymous,
         resources: present.and_then(|it| it.resources),
         ..Domain::default()
     };
-    let keep = vec![
+    let mut keep = vec![
         DomainPart::Tokens,
         DomainPart::Certificate,
         DomainPart::Relays,
         DomainPart::Directory,
     ];
+    keep.extend(
+        present
+            .filter(|it| it.anonymous == anonymous)
+            .map(|_| DomainPart::Anonymous),
+    );
     Request::PutDomain {
         domain: Box::new(domain),
         keep,
@@ -155,7 +162,7 @@ async fn change(admin: Admin, mut form: Form) -> Page {
     }
     let fields = html! {
         (form.hidden("name"))
-        @if !domain.replicated { p.note { "What you save here replaces the settings for this domain in the files of all nodes." } }
+        @if domain.anonymous_from_file { p.note { "The files of the nodes say whether anybody may log in. If you change that here, it overrides them." } }
         (switches(&form, domain.passwords, domain.anonymous))
         p.sub { "A directory, tokens, a certificate and relays stay as they are." }
     };
@@ -194,6 +201,9 @@ async fn remove(admin: Admin, mut form: Form) -> Page {
     if admin.submit(&mut form, request).await {
         return done(SECTION, "", "removed");
     }
+    let erased = admin
+        .erased(ErasureTarget::Domain { name: name.clone() }.into())
+        .await?;
     let fields = html! {
         (form.hidden("name"))
         @if page.users.is_empty() { p { "The domain has no users. Its settings are lost, and all sessions there end." } } @else {
@@ -201,6 +211,7 @@ async fn remove(admin: Admin, mut form: Form) -> Page {
                 "The domain has " strong { @if page.next.is_some() { "more than " } (count(page.users.len() as u64, "user")) }
                 ". They are removed too, and lose all that they have. This cannot be undone."
             }
+            (erased)
             (form.field(Kind::Name, "confirm", "Type the name of the domain to remove its users", "", ""))
         }
     };

@@ -2,7 +2,9 @@
 
 use axum::routing::get;
 use maud::{Markup, html};
-use xmpp_node_api::admin::{AffiliationName, Affiliations, Request, Room, RoomSettings};
+use xmpp_node_api::admin::{
+    AffiliationName, Affiliations, ErasureScope, Request, Room, RoomSettings,
+};
 
 use super::{SECTION, room, settings};
 use crate::web::admin::form::{Form, Kind, invalid};
@@ -72,8 +74,17 @@ async fn create(admin: Admin, mut form: Form) -> Page {
 
 async fn configure(admin: Admin, mut form: Form) -> Page {
     let details = room(&admin, &form).await?;
+    let ends = form.is_sent()
+        && details.room.persistent
+        && settings::change(&form).is_ok_and(|it| it.persistent == Some(false));
     let request = |form: &Form| {
         let settings = settings::change(form)?;
+        if ends && !form.is_checked("confirm") {
+            return Err(invalid(
+                "confirm",
+                "a room that is not persistent ends as soon as it is empty",
+            ));
+        }
         Ok(Request::SetRoom {
             name: details.room.jid.clone(),
             settings,
@@ -81,14 +92,24 @@ async fn configure(admin: Admin, mut form: Form) -> Page {
         })
     };
     if admin.submit(&mut form, request).await {
-        return done("/room", &details.room.jid, "settings");
+        return match ends && details.room.occupants == 0 {
+            true => done(SECTION, "", "destroyed"),
+            false => done("/room", &details.room.jid, "settings"),
+        };
     }
+    let fields = html! {
+        (settings::fields(&form, &details))
+        @if ends {
+            (admin.erased(ErasureScope::room(&details.room.jid)).await?)
+            (form.checkbox("confirm", "Erase the room and its archive when it is empty", false))
+        }
+    };
     dialog(
         &admin,
         &form,
         &details.room,
         ("Change settings", "Save", false),
-        settings::fields(&form, &details),
+        fields,
     )
 }
 
@@ -132,7 +153,8 @@ async fn destroy(admin: Admin, mut form: Form) -> Page {
     {
         return done(SECTION, "", "destroyed");
     }
-    let fields = html! { p { "The room ends for " (count(room.occupants, "occupant")) ", with its settings, affiliations and archive. This cannot be undone." } };
+    let erased = admin.erased(ErasureScope::room(&room.jid)).await?;
+    let fields = html! { p { "The room ends for " (count(room.occupants, "occupant")) ", with its settings, affiliations and archive. This cannot be undone." } (erased) };
     dialog(
         &admin,
         &form,

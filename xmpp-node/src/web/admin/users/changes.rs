@@ -2,7 +2,7 @@
 
 use axum::routing::get;
 use maud::{Markup, html};
-use xmpp_node_api::admin::{AdminError, DisabledBy, Request, UserDetails};
+use xmpp_node_api::admin::{AdminError, DisabledBy, ErasureTarget, Request, UserDetails};
 
 use super::{SECTION, user};
 use crate::web::admin::form::{Form, Kind};
@@ -194,8 +194,11 @@ async fn remove(admin: Admin, mut form: Form) -> Page {
     {
         return done(SECTION, "", "removed");
     }
+    let name = user.jid.clone();
+    let erased = admin.erased(ErasureTarget::User { name }.into()).await?;
     let fields = html! {
         p { "The user loses all that it has: contacts, archive, files and waiting messages. This cannot be undone." }
+        (erased)
         p { "To keep all that, " a href=(about("/user/disable", &user.jid)) { "disable the user" } "." }
     };
     dialog(

@@ -1,0 +1,101 @@
+//! The confirmation of commands that erase users' data: they say how much, and ask.
+//!
+//! A command asks if standard input and standard error are terminals. Otherwise it runs in a script, where [`InScripts`] decides.
+
+use std::io::IsTerminal as _;
+
+use bytesize::ByteSize;
+use xmpp_node_api::admin::{
+    ErasureScope, ErasureSize, ErasureTarget, MAX_ERASURE_TARGETS, Request, Response,
+};
+use xmpp_node_client::admin::AdminClient;
+
+use crate::user::is_unknown;
+use crate::{Failure, odd, prompt};
+
+/// What a command does without a terminal and without `--yes`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum InScripts {
+    /// It erases.
+    Proceeds,
+    /// It fails with the text of the question.
+    NeedsYes,
+}
+
+/// A change that erases data.
+#[derive(Debug)]
+pub(crate) struct Erasure<'a> {
+    /// What happens, as a sentence without its full stop.
+    pub(crate) warning: String,
+    pub(crate) targets: &'a [ErasureTarget],
+    /// Single rooms.
+    pub(crate) rooms: &'a [String],
+    /// The word that confirms it.
+    pub(crate) word: &'a str,
+    pub(crate) in_scripts: InScripts,
+}
+
+impl Erasure<'_> {
+    /// Succeeds if the command may go on. One that proceeds in scripts asks only if there is something to erase.
+    pub(crate) async fn confirm(self, client: &AdminClient, yes: bool) -> Result<(), Failure> {
+        let proceeds = self.in_scripts == InScripts::Proceeds;
+        if yes || (proceeds && !is_interactive()) {
+            return Ok(());
+        }
+        let amount = match self.measure(client).await {
+            Ok(size) => match size.described(|it| ByteSize(it).to_string()) {
+                Some(amounts) => format!("This permanently erases {amounts}"),
+                None if proceeds => return Ok(()),
+                None => "No stored data is erased".to_owned(),
+            },
+            Err(failure) if is_unknown(&failure) => {
+                "This cannot be undone, and a node older than 0.4.0 cannot say how much is erased"
+                    .to_owned()
+            }
+            Err(failure) => return Err(failure),
+        };
+        prompt::confirmed(&format!("{}. {amount}", self.warning), self.word, "--yes")
+    }
+
+    /// Long lists take several requests, and data that is in the scope of two of them is counted twice.
+    async fn measure(&self, client: &AdminClient) -> Result<ErasureSize, Failure> {
+        let targets = self.targets.chunks(CHUNK).map(|it| ErasureScope {
+            targets: it.to_vec(),
+            rooms: Vec::new(),
+        });
+        let rooms = self.rooms.chunks(CHUNK).map(|it| ErasureScope {
+            targets: Vec::new(),
+            rooms: it.to_vec(),
+        });
+        let mut sum = ErasureSize::default();
+        for scope in targets.chain(rooms) {
+            let size = match client.call(&Request::MeasureErasure(scope)).await? {
+                Response::ErasureSize(size) => size,
+                other => return Err(odd(&other)),
+            };
+            sum.users += size.users;
+            sum.rooms += size.rooms;
+            sum.messages += size.messages;
+            sum.incomplete |= size.incomplete;
+            sum.waiting += size.waiting;
+            sum.file_bytes += size.file_bytes;
+        }
+        Ok(sum)
+    }
+}
+
+/// Asks at a terminal before settings are reset that the command does not name. A script proceeds.
+pub(crate) fn reset_of_settings(warning: &str, yes: bool) -> Result<(), Failure> {
+    match yes || !is_interactive() {
+        true => Ok(()),
+        false => prompt::confirmed(warning, "replace", "--yes"),
+    }
+}
+
+/// Whether somebody can see a question, and answer it.
+pub(crate) fn is_interactive() -> bool {
+    std::io::stdin().is_terminal() && std::io::stderr().is_terminal()
+}
+
+/// So many addresses of usual length fit into the body of a request.
+const CHUNK: usize = MAX_ERASURE_TARGETS / 2;
