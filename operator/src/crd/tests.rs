@@ -292,6 +292,21 @@ fn what_cannot_work_is_refused_with_its_reason() {
         ),
         (
             "/spec/clients",
+            json!({ "enabled": true, "token": { "secretName": "a", "key": "k", "jwksUrl": "https://a.test" } }),
+            "exactly one of keyRef",
+        ),
+        (
+            "/spec/chat",
+            json!({ "upload": { "s3": { "bucket": "files" } } }),
+            "needs credentialsRef",
+        ),
+        (
+            "/spec/chat",
+            json!({ "upload": { "s3": { "bucket": "files", "credentialsRef": { "name": "a" }, "env": { "A": "b" } } } }),
+            "cannot have env",
+        ),
+        (
+            "/spec/clients",
             json!({ "enabled": true, "relays": [{ "type": "turn", "host": "a.test" }] }),
             "must have a secretName",
         ),
