@@ -330,6 +330,10 @@ spec:
               value: /tmp
             - name: XMPP_BACKUP_REPORT
               value: /dev/termination-log
+            - name: XMPP_BACKUP_CA_CERTIFICATE
+              value: /etc/xmpp/public-ca/ca.crt
+            - name: XMPP_BACKUP_CA_KEY
+              value: /etc/xmpp/public-ca/ca.key
             image: xmpp-node:0.2.0
             imagePullPolicy: IfNotPresent
             name: xmpp
@@ -357,6 +361,9 @@ spec:
               readOnly: false
             - mountPath: /etc/xmpp/seal
               name: seal
+              readOnly: true
+            - mountPath: /etc/xmpp/public-ca
+              name: public-ca
               readOnly: true
           enableServiceLinks: false
           restartPolicy: Never
@@ -386,6 +393,10 @@ spec:
               - key: secret
                 path: file
               secretName: backup-passphrase
+          - name: public-ca
+            secret:
+              defaultMode: 288
+              secretName: xmpp-public-ca
   schedule: 0 3 * * *
   successfulJobsHistoryLimit: 1
   timeZone: Etc/UTC

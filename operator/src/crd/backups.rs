@@ -67,7 +67,7 @@ pub struct BackupVolume {
         regex(pattern = r"^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$")
     )]
     pub claim_name: Option<String>,
-    /// Size of a new volume. The operator creates the claim `<cluster>-backups`, and never changes or deletes it.
+    /// Size of a new volume. The operator creates the claim `<cluster>-backups`, lets it grow with this field, and never deletes its volume.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(min = 1, max = 32),

@@ -693,6 +693,37 @@ metadata:
     app.kubernetes.io/managed-by: xmpp-operator
     app.kubernetes.io/name: xmpp-node
     app.kubernetes.io/part-of: xmpp-cluster
+  name: xmpp-protected
+  namespace: calls
+  ownerReferences:
+  - apiVersion: xmppcluster.dev/v1alpha1
+    controller: true
+    kind: XmppCluster
+    name: xmpp
+    uid: 11111111-2222-3333-4444-555555555555
+spec:
+  maxUnavailable: 0
+  selector:
+    matchExpressions:
+    - key: xmppcluster.dev/disruption
+      operator: NotIn
+      values:
+      - budgeted
+      - allowed
+    matchLabels:
+      app.kubernetes.io/instance: xmpp
+      app.kubernetes.io/name: xmpp-node
+  unhealthyPodEvictionPolicy: IfHealthyBudget
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  labels:
+    app.kubernetes.io/component: member
+    app.kubernetes.io/instance: xmpp
+    app.kubernetes.io/managed-by: xmpp-operator
+    app.kubernetes.io/name: xmpp-node
+    app.kubernetes.io/part-of: xmpp-cluster
   name: xmpp
   namespace: calls
   ownerReferences:
@@ -702,8 +733,13 @@ metadata:
     name: xmpp
     uid: 11111111-2222-3333-4444-555555555555
 spec:
-  maxUnavailable: 1
+  minAvailable: 2
   selector:
+    matchExpressions:
+    - key: xmppcluster.dev/disruption
+      operator: In
+      values:
+      - budgeted
     matchLabels:
       app.kubernetes.io/instance: xmpp
       app.kubernetes.io/name: xmpp-node
