@@ -6,6 +6,7 @@ use super::{ReconcileContext, Reconciler, Result};
 use crate::api::{ApiError, Object, quantity};
 use crate::build::ClaimTemplate;
 use crate::cluster::Cluster;
+use crate::keyring;
 use crate::model::Record;
 use crate::names::REPLACE;
 use crate::observe::Observed;
@@ -67,7 +68,7 @@ impl Reconciler {
         }
         if is_template_outdated(cluster, &ctx.observed) {
             // The new StatefulSet has the replicas of the spec, and starts pods as this operator does.
-            let may = view.replicas == view.wanted && !update_waits && view.record != Record::Lost;
+            let may = view.replicas == view.wanted && !update_waits && can_create_stateful_set(ctx);
             if may {
                 self.access.orphan(namespace, set).await?;
             }
@@ -88,6 +89,16 @@ impl Reconciler {
         }
         Ok(changed)
     }
+}
+
+/// Whether the next reconciliation can create the StatefulSet. Without one, nothing would replace a pod that ends.
+fn can_create_stateful_set(ctx: &ReconcileContext<'_>) -> bool {
+    let (cluster, observed) = (ctx.cluster, &ctx.observed);
+    let mut conditions = ctx.resource.status.iter().flat_map(|it| &it.conditions);
+    conditions.any(|it| it.type_ == "Reconciled" && it.status == "True")
+        && ctx.view.record != Record::Lost
+        && observed.cas(cluster).are_known()
+        && !keyring::client_keys(cluster, &observed.secrets).lacking
 }
 
 /// The time in RFC 3339, which sorts as text.
