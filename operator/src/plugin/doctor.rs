@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use xmpp_doctor::kubernetes::on_kubernetes;
 use xmpp_doctor::{Finding, Severity};
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_api::time::Timestamp;
@@ -212,64 +213,6 @@ fn pods(view: &View) -> impl Iterator<Item = Finding> {
         since: None,
     });
     of_pods.chain(unmade)
-}
-
-/// The same finding with the remedy for Kubernetes.
-fn on_kubernetes(finding: Finding, name: &str) -> Finding {
-    let subject = finding.object.rsplit(' ').next().unwrap_or_default();
-    let fix = match finding.code.as_str() {
-        "wrong_secret" => format!(
-            "give the bridge the secret that `kubectl xmpp bridge secret {name} {subject} --reveal` shows"
-        ),
-        "wrong_certificate" => {
-            format!("give {subject} a certificate of the CA that spec.tls.bridgeCA names, for its address")
-        }
-        "unknown_bridge" => {
-            format!("add {subject} to spec.bridges of XmppCluster {name}, or correct the name in the bridge")
-        }
-        "member_unreachable" => format!("kubectl describe pod {subject}; the operator replaces what it can"),
-        "quorum_lost" | "not_ready" | "member_not_ready" => {
-            format!("`kubectl xmpp plan {name}` shows what the operator does about it, or what it waits for")
-        }
-        "certificate_expiry" => {
-            "check that the operator runs, which renews its own certificates; renew the one that spec.tls.secretRef names yourself".to_owned()
-        }
-        "state_differs" => format!(
-            "save its stanzas with `kubectl exec {subject} -- xmpp rescue -`, then follow the condition Degraded of XmppCluster {name}"
-        ),
-        "ledger" => format!("report it with `kubectl xmpp report {name}`"),
-        "queue_nearly_full" => format!(
-            "let {subject} read faster, or reconnect it; or let more wait for it: raise limits.queueStanzas and limits.queueBytes of \
-             {subject} in spec.bridges of XmppCluster {name}, up to spec.limits"
-        ),
-        "slow_disk" => "use a storage class with faster disks (spec.storage.storageClassName of a new XmppCluster), or stop other \
-                        programs from writing to these disks"
-            .to_owned(),
-        "disk_hangs" => format!(
-            "look at the volume and the machine of {subject}; if the volume is lost for good: kubectl annotate pod {subject} \
-             xmppcluster.dev/replace=volume"
-        ),
-        "round_trip_too_long" => "schedule the members on machines that are closer together".to_owned(),
-        "store_failed" if finding.object.starts_with("node ") => format!(
-            "correct what the cause names; if the volume is broken: kubectl annotate pod {subject} xmppcluster.dev/replace=volume"
-        ),
-        "store_full" if finding.object.starts_with("node ") => format!(
-            "raise spec.storage.size of XmppCluster {name}, if the storage class allows that"
-        ),
-        "disk_nearly_full" => {
-            format!("enlarge the volumes by spec.storage.size of XmppCluster {name}, if the storage class allows that")
-        }
-        "budget_nearly_full" => format!("if the members have the memory, raise spec.limits.budgets.{subject} of XmppCluster {name}"),
-        "state_nearly_full" | "offline_nearly_full" => format!("if the members have the memory, raise spec.config.limits.state_bytes of XmppCluster {name}"),
-        "users_nearly_full" => format!("raise spec.config.clients.users of XmppCluster {name}"),
-        "files_nearly_full" => format!("if the volumes or the bucket have the space, raise spec.chat.upload.totalSize of XmppCluster {name}"),
-        "backup_volume_nearly_full" => format!(
-            "raise spec.backup.volume.size of XmppCluster {name}, or lower spec.backup.keep, which deletes the oldest backups; the next \
-             backup updates this finding"
-        ),
-        _ => return finding,
-    };
-    Finding { fix, ..finding }
 }
 
 /// Joins findings that several members report into one, with the evidence of all.

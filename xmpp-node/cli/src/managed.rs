@@ -17,6 +17,12 @@ pub(super) fn refuse(what: &str) -> Result<(), Failure> {
     }
 }
 
+/// The name of the resource that manages this node, if one does.
+pub(super) fn name() -> Option<String> {
+    let resource = std::env::var(VARIABLE).ok().filter(|it| !it.is_empty())?;
+    resource.rsplit([' ', '/']).next().map(str::to_owned)
+}
+
 /// How to start a node that does not answer.
 pub(super) fn start() -> &'static str {
     match std::env::var_os(VARIABLE) {

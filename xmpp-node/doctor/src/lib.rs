@@ -9,6 +9,7 @@ pub mod checks;
 pub mod code;
 pub mod facts;
 pub mod finding;
+pub mod kubernetes;
 pub mod observe;
 pub mod report;
 pub mod status;
