@@ -1,6 +1,7 @@
 //! This node's store: it feeds a database ([`xmpp_store`]) from the journal, and answers queries.
 //!
 //! - [`writer`] takes the records of the journal in batches, and syncs them. [`filling`] fetches those that the journal has dropped.
+//! - [`gap`] goes on without records that are lost, and [`full`] makes space in a store that cannot write.
 //! - [`lookups`] answers the lookups of this node's sessions, by [`reading`]. [`remote`] asks and answers other members.
 //! - [`trimming`] lets the leader drop what the members' stores have synced.
 //! - [`embedded`] is the directory of SQLite, and [`external`] a database of PostgreSQL, which [`feeding`] writes on the leader.
@@ -17,6 +18,8 @@ pub(crate) mod embedded;
 pub(crate) mod external;
 mod feeding;
 mod filling;
+mod full;
+pub(crate) mod gap;
 mod lookups;
 mod moving;
 mod reading;
@@ -89,7 +92,7 @@ struct Shared {
     busy_since: Option<Instant>,
     /// Since when each batch has left records behind.
     behind_since: Option<Instant>,
-    /// The next attempt to fill the store gives up the records up to this one, if no member has any.
+    /// Until the store is complete, filling gives up the records up to this one if no member has them.
     waived: u64,
     /// While the store is full: the record up to which it has taken the erasures ahead of its cursor.
     erased_ahead: Option<u64>,
@@ -237,8 +240,25 @@ impl Store {
     /// Gives up the records that the journal has dropped, as far as no reachable member has them.
     pub(crate) fn accept_gap(&self) {
         let trimmed = journal(&self.applied.router()).trimmed();
-        self.lock().waived = trimmed;
-        self.hurry.notify_one();
+        match &self.plan().present {
+            Some(external) => {
+                external.seen().waived = Some(external.cursor()..=trimmed);
+                external.hurry.notify_one();
+            }
+            None => {
+                self.lock().waived = trimmed;
+                self.hurry.notify_one();
+            }
+        }
+    }
+
+    /// Another member that finds all records in PostgreSQL.
+    pub(crate) fn member_with_server(&self) -> Option<String> {
+        self.plan().present.as_ref()?;
+        let is_served = |it: &Other| {
+            (it.store.backend, it.store.state) == (StoreBackend::Postgresql, StoreState::Complete)
+        };
+        self.others().into_iter().find(is_served).map(|it| it.name)
     }
 
     /// The other members that are reachable, with what they said last about their stores. Complete ones come first, then those that
@@ -292,6 +312,10 @@ impl Shared {
             self.bad_rows.entry(number).or_default();
         }
         fits
+    }
+
+    fn is_full(&self) -> bool {
+        matches!(self.obstacle, Some((StoreState::Full, _)))
     }
 
     fn is_slow(&self) -> bool {

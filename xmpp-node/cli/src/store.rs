@@ -1,13 +1,13 @@
 //! `xmpp store`: shows the store of messages, items of PEP and files, and moves it to another database.
 
 use std::path::PathBuf;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bytesize::ByteSize;
 use clap::{Args, Subcommand, ValueEnum};
 use serde_json::json;
 use xmpp_node_api::admin::{Request, Response, Storage};
-use xmpp_node_api::status::{NodeStatus, StoreBackend};
+use xmpp_node_api::status::{NodeStatus, StoreBackend, StoreState, StoreStatus};
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::progress::step;
 use xmpp_node_client::text::store_text;
@@ -24,7 +24,7 @@ pub(super) enum StoreCommand {
     Usage,
     /// Move the store to another database while the cluster runs, or begin it there. Naming the present one ends a move.
     Move(Move),
-    /// Go on without the records that no reachable member has. They are lost for good.
+    /// Go on without the records that no reachable member or database has.
     AcceptGap {
         /// Do not ask.
         #[arg(long)]
@@ -74,13 +74,28 @@ impl StoreCommand {
             },
             Self::Move(wanted) => wanted.execute(client, output).await,
             Self::AcceptGap { yes } => {
+                let store = client.status().await?.store;
+                let leaves_server = store.is_some_and(|it| {
+                    (it.backend, it.state) == (StoreBackend::Postgresql, StoreState::Failed)
+                        && it.moving.is_some()
+                });
                 if !yes {
-                    let warning = "Messages, items and files that only absent members have will be lost, also if those members return";
+                    let warning = match leaves_server {
+                        true => {
+                            "The store will go on without all messages, items and files that were not copied from PostgreSQL"
+                        }
+                        false => {
+                            "Messages, items and files that only absent members or another copy of the database have will be lost, also if those return"
+                        }
+                    };
                     prompt::confirmed(warning, "accept", "--yes")?;
                 }
                 let response = client.call(&Request::AcceptStoreGap {}).await?;
                 Answer::of(output, &response, || {
-                    "Success: the store goes on without the missing records\n".to_owned()
+                    let left = if leaves_server { LEFT } else { "" };
+                    format!(
+                        "Success: the store goes on without the missing records\n{ERASURES}{left}"
+                    )
                 })
             }
         }
@@ -110,10 +125,25 @@ impl Move {
                 ca: ca.map(|it| it.to_string()),
             })
             .await?;
-        let mut told = String::new();
+        let (mut told, began) = (String::new(), Instant::now());
         loop {
             let status = client.status().await?;
             match &status.store {
+                // The node has not read the database under its new URL yet.
+                Some(store)
+                    if is_unread(store) && store.backend == to && began.elapsed() < FIRST_READ => {}
+                Some(store)
+                    if store.moving.is_none()
+                        && store.backend == to
+                        && to == StoreBackend::Postgresql
+                        && store.state == StoreState::Gap =>
+                {
+                    let heading = "The store is in PostgreSQL, but this database lacks records. Finish its restore or name a newer copy; \
+                        if there is none, run `xmpp store accept-gap`\n";
+                    let mut answer = show(&status, heading, output)?;
+                    answer.found = true;
+                    return Ok(answer);
+                }
                 Some(store) if store.moving.is_none() && store.backend == to => {
                     return show(&status, &format!("Success: the store is in {to}\n"), output);
                 }
@@ -145,6 +175,10 @@ impl Move {
             tokio::time::sleep(POLL).await;
         }
     }
+}
+
+fn is_unread(store: &StoreStatus) -> bool {
+    (store.backend, store.state, store.moving) == (StoreBackend::Postgresql, StoreState::Slow, None)
 }
 
 /// Finds something if the store is not complete or the journal fills, unless it follows a heading.
@@ -231,3 +265,7 @@ fn usage(storage: &Storage) -> String {
 }
 
 const POLL: Duration = Duration::from_millis(500);
+/// How long a move waits for the first answer of a database.
+const FIRST_READ: Duration = Duration::from_secs(30);
+const ERASURES: &str = "Removed users and rooms are erased again. Messages that were moderated or retracted in the missing records can be back; remove them again.\n";
+const LEFT: &str = "The former database is not emptied, since it was not copied completely. If it returns, move the store back there to get its rows.\n";

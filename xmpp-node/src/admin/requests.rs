@@ -209,7 +209,7 @@ impl Node {
             } => self
                 .capacities
                 .report_backup_volume(needed_bytes, available_bytes),
-            Request::AcceptStoreGap {} => self.accept_store_gap()?,
+            Request::AcceptStoreGap {} => self.accept_store_gap().await?,
             Request::ScheduleErasure {
                 targets,
                 grace_seconds,

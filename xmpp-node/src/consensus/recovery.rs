@@ -26,6 +26,7 @@ use super::state_machine::run_blocking;
 use super::types::{LogId, Member, Membership, Payload, SnapshotMeta, TypeConfig};
 use crate::sealing;
 use crate::store::backend::{self, Backend};
+use crate::store::gap::Gap;
 
 /// The gap between the last known index of the former cluster and the first of the new one: more than a cluster writes
 /// in years. Numbers in JSON are exact for two million such gaps.
@@ -53,8 +54,8 @@ pub(crate) async fn restore(
 
 /// Makes this node the only member of its cluster. The node keeps its whole log, also entries that it did not know to be
 /// committed: the others may have accepted them. `led` says whether this node was the last leader, and
-/// `witnesses` are further members that its log does not know. Returns the id of the cluster and the last record that its journal has
-/// dropped, if each member has a store of its own.
+/// `witnesses` are further members that its log does not know. Returns the id of the cluster and the gap that its store
+/// may have, if each member has a store of its own.
 ///
 /// # Errors
 /// The directory is in use, damaged or incomplete, or the snapshot cannot be written.
@@ -63,7 +64,7 @@ pub(crate) async fn recover(
     local: &Local,
     led: bool,
     witnesses: Vec<u64>,
-) -> anyhow::Result<Option<(String, u64)>> {
+) -> anyhow::Result<Option<(String, Gap)>> {
     let options = LogOptions {
         must_exist: true,
         ..LogOptions::default()
@@ -126,7 +127,7 @@ pub(crate) async fn recover(
     let embedded = journal
         .settings()
         .filter(|it| Backend::decode(&it.backend).is_embedded());
-    let embedded = embedded.map(|_| (router.cluster().to_owned(), journal.trimmed()));
+    let embedded = embedded.map(|_| (router.cluster().to_owned(), Gap::new(&router, u64::MAX)));
     write(dir, local, first, router).await?;
     Record::delete(dir)?;
     Runs::open(dir, local.id).acquit()?;

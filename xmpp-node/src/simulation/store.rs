@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use xmpp_core::modules::store::{Answer, Model, Query, Record};
+use xmpp_core::modules::store::{Answer, Change, Collection, Model, Query, Record};
 use xmpp_store::{Batch, Database, Error};
 
 use super::here;
@@ -98,6 +98,18 @@ impl Database for Simulated {
 
     fn query(&self, query: &Query) -> Result<Answer, Error> {
         Ok(self.content()?.model.query(query))
+    }
+
+    fn collections(&self) -> Result<Vec<Collection>, Error> {
+        let mut all = std::collections::BTreeSet::new();
+        for record in &self.content()?.records {
+            match record.change {
+                Change::Put(of, _) => all.insert(of),
+                Change::EraseAll(of) => all.remove(&of),
+                Change::Erase(..) | Change::Expire(..) => false,
+            };
+        }
+        Ok(all.into_iter().collect())
     }
 
     fn read(&self, after: u64, through: u64) -> Result<Batch, Error> {

@@ -1,16 +1,17 @@
 //! Where the rows are, as the replicated state has it in [`Settings::backend`], and how requests change that. Pure.
 //!
 //! A move has three steps, each of them one command: a *target* is named and filled; it becomes the *present* database; the *former* one
-//! is emptied. A new leader goes on at any of them, since each database knows its own cursor.
+//! is emptied. A new leader goes on at any of them, since each database knows its own cursor. A server is known by the epoch in its
+//! tables, whatever its URL. One that may have records which the present database lacks is *kept*, and never emptied.
 //!
 //! [`Settings::backend`]: xmpp_core::modules::store::Settings::backend
 
 use serde::{Deserialize, Serialize};
 use xmpp_core::modules::store::journal;
-use xmpp_core::router::Router;
+use xmpp_core::router::{Level, Router};
 use xmpp_store::{Epoch, Owner};
 
-/// The most servers that wait to be emptied. A further one displaces the oldest.
+/// The most servers that wait to be emptied, and that are kept. A further one displaces the oldest.
 const FORMER: usize = 4;
 
 /// See the module documentation.
@@ -19,6 +20,9 @@ pub(crate) struct Backend {
     pub(super) present: Place,
     pub(super) target: Option<Place>,
     pub(super) former: Vec<Server>,
+    /// The epochs of each kept server, so that a move can return there. From level 6 on they follow the other fields, if there are any.
+    #[serde(skip)]
+    kept: Vec<Vec<Epoch>>,
 }
 
 /// A database.
@@ -39,14 +43,9 @@ pub(crate) struct Server {
     pub(crate) epochs: Vec<Epoch>,
 }
 
-/// Why a server cannot be the store.
+/// A server cannot be the store, because another history is in it.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Refusal {
-    /// Another history is in it.
-    Foreign,
-    /// It is a copy of the present database that lacks records.
-    Behind,
-}
+pub(crate) struct Foreign;
 
 impl Place {
     pub(super) const fn server(&self) -> Option<&Server> {
@@ -59,21 +58,33 @@ impl Place {
 
 impl Server {
     fn has_epoch(&self, id: u64) -> bool {
-        self.epochs.iter().any(|it| it.id == id)
+        has_epoch(&self.epochs, id)
     }
+
+    fn shares_epoch(&self, epochs: &[Epoch]) -> bool {
+        epochs.iter().any(|it| self.has_epoch(it.id))
+    }
+}
+
+fn has_epoch(epochs: &[Epoch], id: u64) -> bool {
+    epochs.iter().any(|it| it.id == id)
 }
 
 impl Backend {
     /// The default has no bytes.
     pub(crate) fn decode(bytes: &[u8]) -> Self {
-        postcard::from_bytes(bytes).unwrap_or_default()
+        let (backend, rest): (Self, &[u8]) = postcard::take_from_bytes(bytes).unwrap_or_default();
+        let kept = postcard::from_bytes(rest).unwrap_or_default();
+        Self { kept, ..backend }
     }
 
     pub(crate) fn encode(&self) -> Vec<u8> {
-        match *self == Self::default() {
-            true => Vec::new(),
-            false => postcard::to_stdvec(self).expect("a vector takes any length"),
-        }
+        let encoded = match self {
+            _ if *self == Self::default() => return Vec::new(),
+            _ if self.kept.is_empty() => postcard::to_stdvec(self),
+            _ => postcard::to_stdvec(&(self, &self.kept)),
+        };
+        encoded.expect("a vector takes any length")
     }
 
     /// The present server and the target.
@@ -99,20 +110,18 @@ impl Backend {
         self
     }
 
-    /// Heads for a server, whose one epoch is new. Its `owner` tells whether it is known under another URL. `trimmed` was read before.
+    /// Heads for a server, whose one epoch is new. Its `owner` tells whether it is known under another URL; a copy of the present database
+    /// replaces that, also if it lacks records. An empty database is a known one that awaits its restore if `awaited` has that one's place.
     pub(crate) fn towards(
         mut self,
         mut new: Server,
         owner: &Owner,
-        trimmed: u64,
-    ) -> Result<Self, Refusal> {
+        awaited: Option<&str>,
+    ) -> Result<Self, Foreign> {
         let is_it = |known: &&Server| {
-            known.has_epoch(owner.epoch) || (owner.epoch == 0 && known.place == new.place)
+            known.has_epoch(owner.epoch) || (owner.epoch == 0 && awaited == Some(&known.place))
         };
         if let Some(known) = self.present.server().filter(is_it) {
-            if owner.cursor < trimmed && known.place != new.place {
-                return Err(Refusal::Behind);
-            }
             new.epochs = known.epochs.clone();
             self.present = Place::Server(new);
             self.aim(None);
@@ -120,11 +129,16 @@ impl Backend {
             new.epochs = known.epochs.clone();
             self.target = Some(Place::Server(new));
         } else {
-            match self.former.iter().position(|it| it.has_epoch(owner.epoch)) {
+            let kept = self.kept.iter().find(|it| has_epoch(it, owner.epoch));
+            match (
+                self.former.iter().position(|it| it.has_epoch(owner.epoch)),
+                kept,
+            ) {
                 // Its rows still count. The new epoch keeps a leader that is late from emptying it.
-                Some(at) => new.epochs = [self.former.remove(at).epochs, new.epochs].concat(),
-                None if owner.epoch != 0 => return Err(Refusal::Foreign),
-                None => {}
+                (Some(at), _) => new.epochs = [self.former.remove(at).epochs, new.epochs].concat(),
+                (None, Some(epochs)) => new.epochs.clone_from(epochs),
+                (None, None) if owner.epoch != 0 => return Err(Foreign),
+                (None, None) => {}
             }
             self.aim(Some(Place::Server(new)));
         }
@@ -134,10 +148,28 @@ impl Backend {
     /// Makes the target the present database.
     pub(super) fn arrived(mut self) -> Self {
         if let Some(target) = self.target.take() {
+            if let Some(server) = target.server() {
+                self.kept.retain(|it| !server.shares_epoch(it));
+            }
             let former = std::mem::replace(&mut self.present, target);
             self.leave(former);
         }
         self
+    }
+
+    /// Keeps the former servers, since the present database is about to go on without records that they may have. With `abandons`, the
+    /// target of a move first becomes the present database as it is. Returns the places of the servers that are now kept.
+    pub(crate) fn before_gap(&mut self, abandons: bool, level: Level) -> Vec<String> {
+        let mut left = std::mem::take(&mut self.former);
+        if abandons {
+            *self = std::mem::take(self).arrived();
+            left.append(&mut self.former);
+        }
+        if level >= Level::V0_4 {
+            self.kept.extend(left.iter().map(|it| it.epochs.clone()));
+            self.kept.drain(..self.kept.len().saturating_sub(FORMER));
+        }
+        left.into_iter().map(|it| it.place).collect()
     }
 
     fn aim(&mut self, target: Option<Place>) {
@@ -147,7 +179,9 @@ impl Backend {
     }
 
     fn leave(&mut self, place: Place) {
-        if let Place::Server(server) = place {
+        if let Place::Server(server) = place
+            && !self.kept.iter().any(|it| server.shares_epoch(it))
+        {
             self.former.push(server);
             self.former
                 .drain(..self.former.len().saturating_sub(FORMER));
@@ -165,13 +199,15 @@ pub(crate) fn begin_epoch(router: &mut Router, id: u64) {
         Backend::decode(&settings.backend),
         journal(router).trimmed(),
     );
+    // This member may lack records that a former server has.
+    backend.before_gap(false, router.level());
     let places = std::iter::once(&mut backend.present).chain(&mut backend.target);
     let servers = places.filter_map(|place| match place {
         Place::Embedded => None,
         Place::Server(server) => Some(server),
     });
-    for server in servers.chain(&mut backend.former) {
-        server.epochs.push(Epoch { id: id | 1, keeps });
+    for epochs in servers.map(|it| &mut it.epochs).chain(&mut backend.kept) {
+        epochs.push(Epoch { id: id | 1, keeps });
     }
     router.set_store_backend(backend.encode());
 }
@@ -200,13 +236,15 @@ mod tests {
         place: &str,
         new: u64,
         (epoch, cursor): (u64, u64),
-    ) -> Result<Backend, Refusal> {
+    ) -> Result<Backend, Foreign> {
         let owner = Owner {
             cluster: "one".to_owned(),
             epoch,
             cursor,
         };
-        backend.clone().towards(server(place, &[new]), &owner, 50)
+        backend
+            .clone()
+            .towards(server(place, &[new]), &owner, Some(place))
     }
 
     #[test]
@@ -223,12 +261,29 @@ mod tests {
             (renamed.present, renamed.target),
             (Place::Server(server("b", &[1])), None)
         );
-        assert_eq!(ask(&there, "b", 2, (1, 49)), Err(Refusal::Behind));
-        assert_eq!(ask(&there, "a", 2, (7, 99)), Err(Refusal::Foreign));
+        assert_eq!(ask(&there, "b", 2, (1, 0)), ask(&there, "b", 2, (1, 50)));
+        assert_eq!(ask(&there, "a", 2, (7, 99)), Err(Foreign));
         assert_eq!(
             ask(&there.clone().towards_embedded(), "a", 2, (1, 50)),
             Ok(there)
         );
+    }
+
+    #[test]
+    fn a_database_that_was_not_copied_is_never_emptied_and_can_be_used_again() {
+        let there = ask(&Backend::default(), "a", 1, (0, 0))
+            .expect("free")
+            .arrived();
+        let abandoned = |level| {
+            let mut backend = there.clone().towards_embedded();
+            assert_eq!(backend.before_gap(true, level), ["a"]);
+            assert!(backend.is_embedded() && backend.target.is_none() && backend.former.is_empty());
+            Backend::decode(&backend.encode())
+        };
+        assert_eq!(abandoned(Level::V0_3), Backend::default());
+        let returning = ask(&abandoned(Level::V0_4), "b", 2, (1, 9)).expect("its own");
+        assert_eq!(returning.clone().towards_embedded(), abandoned(Level::V0_4));
+        assert_eq!(Ok(returning.arrived()), ask(&there, "b", 2, (1, 9)));
     }
 
     #[test]

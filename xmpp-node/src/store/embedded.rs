@@ -4,15 +4,16 @@
 //! it aside ([`crate::identity`]) finds the store without the configuration, and a new member never meets the store of a former one.
 
 use std::fs::{self, DirBuilder, File};
-use std::io;
+use std::io::{self, Read as _};
 use std::os::unix::fs::{DirBuilderExt as _, symlink};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use tracing::{info, warn};
 use xmpp_node_api::status::NodeId;
-use xmpp_store::{Batch, Database, Error, Sqlite};
+use xmpp_store::{Database, Error, Sqlite};
 
+use super::gap::Gap;
 use crate::identity::{STORE, STORE_PREFIX, sync_parent};
 use crate::settings::Settings;
 
@@ -104,22 +105,10 @@ impl Embedded {
         Ok(self.forget_restored()?)
     }
 
-    /// Gives up the records up to `through` that the store lacks, since the members that had them are lost. No node may run.
-    pub(crate) fn accept_gap(&self, cluster: &str, through: u64) -> Result<(), Error> {
+    /// Gives up the records of this gap that the store lacks, since the members that had them are lost. No node may run.
+    pub(crate) fn accept_gap(&self, cluster: &str, gap: Gap) -> Result<(), Error> {
         let database = self.open(cluster)?;
-        let after = database.cursor()?;
-        if after < through {
-            warn!(
-                first = after + 1,
-                last = through,
-                "the store goes on without these records"
-            );
-            database.write(&Batch {
-                after,
-                through,
-                records: Vec::new(),
-            })?;
-        }
+        database.write(&gap.batch(&*database, database.cursor()?)?)?;
         database.sync().map(drop)
     }
 
@@ -130,7 +119,7 @@ impl Embedded {
         if old.is_some() && old == fs::canonicalize(target).ok() {
             return Ok(());
         }
-        if let Some(old) = old.as_ref().filter(|_| !target.exists()) {
+        if let Some(old) = old.as_ref().filter(|_| !target.join(Sqlite::FILE).exists()) {
             info!(from = %old.display(), to = %target.display(), "the store moves");
             let part = target.with_extension("part");
             create(&part)?;
@@ -143,6 +132,9 @@ impl Embedded {
             sync_parent(target)?;
         }
         create(target)?;
+        if let Some(old) = &old {
+            require_copy(old, target)?;
+        }
         old.map_or(Ok(()), fs::remove_dir_all)?;
         absent_is_fine(fs::remove_file(&self.dir))?;
         symlink(target, &self.dir)?;
@@ -197,6 +189,32 @@ fn names() -> [String; 3] {
     ENDINGS.map(|ending| format!("{}{ending}", Sqlite::FILE))
 }
 
+/// Fails unless `copy` has the same bytes as each file of the store that is still in `original`.
+fn require_copy(original: &Path, copy: &Path) -> io::Result<()> {
+    for name in names().iter().filter(|it| original.join(it).exists()) {
+        if !copy.join(name).exists() || !is_equal(&original.join(name), &copy.join(name))? {
+            return Err(io::Error::other(format!(
+                "both this directory and {} have a store, and nothing was deleted; move the outdated one away",
+                original.display()
+            )));
+        }
+    }
+    Ok(())
+}
+
+fn is_equal(one: &Path, other: &Path) -> io::Result<bool> {
+    let files = [File::open(one)?, File::open(other)?];
+    loop {
+        let mut parts = [Vec::new(), Vec::new()];
+        for (file, part) in files.iter().zip(&mut parts) {
+            file.take(1 << 20).read_to_end(part)?;
+        }
+        if parts[0] != parts[1] || parts[0].is_empty() {
+            return Ok(parts[0] == parts[1]);
+        }
+    }
+}
+
 /// Creates a directory unless it exists. Its parent must exist: it may be a volume that is not mounted.
 fn create(dir: &Path) -> io::Result<()> {
     if dir.is_dir() {
@@ -239,10 +257,41 @@ mod tests {
     }
 
     #[test]
+    fn a_store_is_not_deleted_for_a_directory_that_exists() -> anyhow::Result<()> {
+        let [node, empty, stale] = [
+            tempfile::tempdir()?,
+            tempfile::tempdir()?,
+            tempfile::tempdir()?,
+        ];
+        let (node, name) = (node.path(), format!("{STORE_PREFIX}1"));
+        store(node, None, 1).accept_gap(
+            "c",
+            Gap {
+                through: 7,
+                ..Gap::default()
+            },
+        )?;
+        for volume in [&empty, &stale] {
+            fs::create_dir(volume.path().join(&name))?;
+        }
+        Sqlite::open(&stale.path().join(&name), "c")?;
+        let refused = cursor(&store(node, Some(stale.path()), 1));
+        assert!(matches!(refused, Err(Error::Failed(why)) if why.contains("nothing was deleted")));
+        assert_eq!(cursor(&store(node, Some(empty.path()), 1)), Ok(7));
+        Ok(())
+    }
+
+    #[test]
     fn a_store_moves_to_another_volume_and_shares_the_fate_of_its_node() -> anyhow::Result<()> {
         let [node, volume] = [tempfile::tempdir()?, tempfile::tempdir()?];
         let (node, volume) = (node.path(), volume.path());
-        store(node, None, 1).accept_gap("c", 7)?;
+        store(node, None, 1).accept_gap(
+            "c",
+            Gap {
+                through: 7,
+                ..Gap::default()
+            },
+        )?;
         let unmounted = cursor(&store(node, Some(&volume.join("absent")), 1));
         assert!(matches!(unmounted, Err(Error::Failed(why)) if why.starts_with("store.dir: ")));
         assert_eq!(cursor(&store(node, Some(volume), 1)), Ok(7));

@@ -1,6 +1,7 @@
 //! A database outside the nodes, as one node sees it. Every node reads it; [`super::feeding`] writes it on the leader.
 
 use std::collections::VecDeque;
+use std::ops::RangeInclusive;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -92,6 +93,8 @@ pub(super) struct Seen {
     pub(super) busy_since: Option<Instant>,
     /// Its cursor, if that was ever above the journal. The journal soon has other records of those numbers.
     pub(super) ahead: Option<u64>,
+    /// The cursor at which an administrator has accepted a gap, and the last record that is given up. It ends with that gap.
+    pub(super) waived: Option<RangeInclusive<u64>>,
     /// Cursors that the journal has not dropped yet, with their times.
     marks: VecDeque<(Instant, u64)>,
 }

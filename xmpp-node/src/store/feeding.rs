@@ -1,18 +1,20 @@
 //! Feeds PostgreSQL from the journal on the leader, and watches it on the other nodes. The target of a move is fed in the same way, after
 //! it has got from the present database what the journal has dropped.
 //!
-//! The database fences each write by its cursor, so a leader that has been replaced does no harm.
+//! The database fences each write by its cursor, so a leader that has been replaced does no harm. Only a move with records to copy, or an accepted
+//! gap, makes tables: an empty database may be waiting for its dump.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep, sleep_until, timeout};
-use tracing::warn;
-use xmpp_core::modules::store::{Change, journal};
+use tracing::info;
+use xmpp_core::modules::store::{Change, Command, journal};
 use xmpp_node_api::status::StoreState;
-use xmpp_store::{Batch, Error};
+use xmpp_store::{Batch, Error, Found};
 
 use super::external::{External, Plan, WAITS};
+use super::gap::Gap;
 use super::writer::{PERIOD, RETRY};
 use super::{PATIENCE, Store};
 use crate::ticks;
@@ -28,6 +30,8 @@ struct Feeder<'a> {
     /// Whether this node has written as the leader, and nothing has failed since.
     is_open: bool,
     must_purge: bool,
+    /// The result of the last look.
+    found: Found,
     look_at: Instant,
 }
 
@@ -40,13 +44,17 @@ pub(super) async fn run(store: &Store, plan: &Plan, external: &Arc<External>, is
         is_target,
         is_open: false,
         must_purge: true,
+        found: Found {
+            cursor: None,
+            failures: Vec::new(),
+        },
         look_at: Instant::now(),
     };
     let mut leadership = store.consensus.leadership();
     loop {
         let leads = leadership.borrow_and_update().leader == Some(store.consensus.local.id);
         // An administrator may give records up at any node.
-        let is_waived = store.lock().waived > external.cursor();
+        let is_waived = external.seen().waived.is_some();
         let turn = if leads || is_waived {
             feeder.feed().await
         } else {
@@ -63,6 +71,9 @@ pub(super) async fn run(store: &Store, plan: &Plan, external: &Arc<External>, is
                 };
                 external.set_obstacle(Some((state, error.to_string())));
                 feeder.is_open = false;
+                if is_target && leads && matches!(error, Error::Foreign(_)) {
+                    feeder.adopt_copy().await;
+                }
                 sleep(RETRY).await;
                 continue;
             }
@@ -98,7 +109,7 @@ impl Feeder<'_> {
         self.is_open = false;
         let (trimmed, _) = self.journal();
         self.look().await?;
-        let has_gap = !self.is_target && self.external.cursor() < trimmed;
+        let has_gap = !self.is_target && self.found.cursor < Some(trimmed);
         self.external
             .set_obstacle(has_gap.then(|| self.gap(trimmed)));
         if has_gap || self.is_target {
@@ -108,10 +119,13 @@ impl Feeder<'_> {
     }
 
     async fn look(&mut self) -> Result<(), Error> {
-        let (cursor, bytes) = self
+        let needed = if self.is_target { 0 } else { self.journal().0 };
+        let (found, bytes) = self
             .external
-            .work(|it| Ok((it.cursor()?, it.bytes()?)))
+            .work(move |it| Ok((it.find(needed)?, it.bytes()?)))
             .await?;
+        let cursor = found.cursor.unwrap_or(0);
+        self.found = found;
         self.look_at = Instant::now() + LOOK;
         // Usually this node has only not applied those records yet.
         if cursor > self.journal().1
@@ -141,25 +155,27 @@ impl Feeder<'_> {
         }
         if !self.is_open {
             self.store.be_current(self.plan).await;
-            // This takes the database for the present epoch.
-            self.write(Batch::default()).await?;
-            (self.is_open, self.must_purge) = (true, true);
         }
         let after = self.external.cursor();
-        let (batch, has_more) = match self.store.next_batch(after) {
-            Ok(next) => next,
-            Err(trimmed) => match self.dropped(after, trimmed).await {
-                Some(batch) => (batch, true),
-                None => {
-                    self.external.set_obstacle(Some(self.gap(trimmed)));
-                    self.look_at = Instant::now() + RETRY;
-                    return Ok(false);
-                }
-            },
+        let next = match self.store.next_batch(after) {
+            Ok(next) if self.is_target || self.found.cursor.is_some() => Some(next),
+            Err(trimmed) if self.is_target => {
+                self.store.fetch(after, trimmed).await.map(|it| (it, true))
+            }
+            Ok(_) | Err(_) => self.waived(after).await?.map(|it| (it, true)),
         };
-        if batch.through > after {
+        let Some((batch, has_more)) = next else {
+            self.external.set_obstacle(Some(self.gap(self.journal().0)));
+            (self.is_open, self.look_at) = (false, Instant::now() + RETRY);
+            return Ok(false);
+        };
+        // The first write takes the database for the present epoch.
+        if batch.through > after || !self.is_open || self.found.cursor.is_none() {
             self.write(batch).await?;
+            self.must_purge |= !self.is_open;
+            self.is_open = true;
         }
+        self.external.seen().waived = None;
         if self.is_target && !has_more {
             self.finish().await;
         } else {
@@ -186,34 +202,57 @@ impl Feeder<'_> {
         self.look_at = Instant::now() + PERIOD;
     }
 
-    /// Records that the journal has dropped: those of the present database, or none in place of those that an administrator has given up.
-    async fn dropped(&self, after: u64, trimmed: u64) -> Option<Batch> {
-        if self.is_target
-            && let Some(batch) = self.store.fetch(after, trimmed).await
+    /// Makes the target the present database if a dump of that has been loaded into it.
+    async fn adopt_copy(&self) {
+        let Ok(owner) = self.external.work(|it| it.owner()).await else {
+            return;
+        };
+        let server = self.external.server.clone();
+        if let Ok(next) = self.plan.backend.clone().towards(server, &owner, None)
+            && next.target.is_none()
         {
-            return Some(batch);
-        }
-        let through = self.store.lock().waived.min(trimmed);
-        (through > after).then(|| {
-            warn!(
-                first = after + 1,
-                last = through,
-                "the store goes on without these records"
+            info!(
+                database = self.external.server.place,
+                "the target of the move has a copy of the store, which replaces the present database"
             );
-            Batch {
-                after,
-                through,
-                records: Vec::new(),
-            }
-        })
+            let command = Command::SetBackend(self.plan.bytes.clone(), next.encode());
+            // If this fails, it is repeated.
+            let _ = self.store.consensus.configure(&command.into()).await;
+        }
+    }
+
+    /// The batch that closes the gap, if an administrator has accepted it. That does not hold for a database that has lost more since.
+    async fn waived(&self, after: u64) -> Result<Option<Batch>, Error> {
+        let waived = self.external.seen().waived.clone();
+        let Some(waived) = waived.filter(|it| it.contains(&after)) else {
+            self.external.seen().waived = None;
+            return Ok(None);
+        };
+        let gap = Gap::new(&self.store.applied.router(), *waived.end());
+        self.external
+            .work(move |it| gap.batch(it, after))
+            .await
+            .map(Some)
     }
 
     fn gap(&self, trimmed: u64) -> (StoreState, String) {
         let (place, first) = (&self.external.server.place, self.external.cursor() + 1);
-        let cause = match self.is_target {
-            true => format!("the present store does not give the records {first} to {trimmed}"),
-            false => format!("PostgreSQL at {place} has lost the records {first} to {trimmed}"),
+        if self.is_target {
+            return (
+                StoreState::Gap,
+                format!("the present store does not give the records {first} to {trimmed}"),
+            );
+        }
+        let mut cause = match self.found.cursor {
+            Some(_) => format!("PostgreSQL at {place} has lost the records {first} to {trimmed}"),
+            None => format!(
+                "PostgreSQL at {place} has lost the records, or is not restored yet: the database has no store"
+            ),
         };
+        if !self.found.failures.is_empty() {
+            cause += "; another host may have them: ";
+            cause += &self.found.failures.join("; ");
+        }
         (StoreState::Gap, cause)
     }
 
@@ -224,6 +263,7 @@ impl Feeder<'_> {
             .any(|it| matches!(it.change, Change::EraseAll(_) | Change::Expire(..)));
         let cursor = self.external.work(move |it| it.write(&batch)).await?;
         self.external.written.send_replace(cursor);
+        self.found.cursor = Some(cursor);
         Ok(())
     }
 }

@@ -9,8 +9,9 @@ use std::time::Duration;
 use tokio::time::Instant;
 use tracing::warn;
 use xmpp_node_api::status::StoreState;
-use xmpp_store::{Batch, Error};
+use xmpp_store::Error;
 
+use super::gap::Gap;
 use super::writer::{RETRY, Writer};
 
 /// How long no member must have had the missing records before that is called a gap. Members tell their cursors once a second.
@@ -58,10 +59,6 @@ impl Writer<'_> {
             return self.write(batch).await;
         }
         store.lock().behind_since = None;
-        if self.is_still_full().await {
-            return Ok(false);
-        }
-        let waived = std::mem::take(&mut store.lock().waived);
         let mut sources = store.others();
         sources.retain(|it| it.cursor() > after);
         for source in &sources {
@@ -77,20 +74,18 @@ impl Writer<'_> {
                 return Ok(is_written);
             }
         }
-        let through = waived.min(trimmed);
-        if through > after {
-            warn!(
-                first = after + 1,
-                last = through,
-                "the store goes on without these records"
+        // A member that has only missed one request still has the records.
+        let is_lost = sources
+            .iter()
+            .all(|it| it.store.state == StoreState::Failed);
+        let waived = store.lock().waived;
+        if is_lost && waived.min(trimmed) > after {
+            let (gap, database) = (
+                Gap::new(&store.applied.router(), waived),
+                Arc::clone(&self.database),
             );
-            return self
-                .write(Batch {
-                    after,
-                    through,
-                    records: Vec::new(),
-                })
-                .await;
+            let batch = store.work(move || gap.batch(&*database, after)).await?;
+            return self.write(batch).await;
         }
         let is_gap = self.stuck_since.get_or_insert_with(Instant::now).elapsed() >= GAP_AFTER;
         let state = if is_gap {

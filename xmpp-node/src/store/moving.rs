@@ -239,8 +239,18 @@ impl Store {
             let _ = blocking(move || Ok(database.map(drop))).await;
             self.contact.caught_up().await;
             changes.mark_unchanged();
-            if self.plan().backend.has_embedded() {
+            let plan = self.plan();
+            if plan.backend.has_embedded() {
                 return;
+            }
+            // The file may have records that the server lacks.
+            if plan
+                .present
+                .as_ref()
+                .is_some_and(|it| it.obstacle().is_some())
+            {
+                sleep(RETRY).await;
+                continue;
             }
             *self.lock() = super::Shared::default();
             self.written.send_replace(0);

@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use xmpp_core::modules::store::{Answer, Collection, Failure, Query, journal};
-use xmpp_store::{Database, Error, QUERY_TIME};
+use xmpp_store::{Batch, Database, Error, QUERY_TIME};
 
 use super::external::External;
 use super::{Store, blocking};
@@ -65,14 +65,30 @@ impl Store {
         };
         let attempt = async {
             let external = self.plan().present.clone();
-            match &external {
-                Some(external) => drop(self.catch_up_external(external, cursor).await?),
-                None if self.is_spared(query.collection, cursor) => {}
-                None => self.catch_up(cursor).await?,
-            }
+            let unwritten = match &external {
+                Some(external) => {
+                    self.catch_up_external(external, cursor).await?;
+                    Some(Batch {
+                        after: cursor,
+                        through: cursor,
+                        records: Vec::new(),
+                    })
+                }
+                None if self.is_spared(query.collection, cursor) => None,
+                None if let Some(unwritten) = self.unwritten(query.collection, cursor) => {
+                    Some(unwritten)
+                }
+                None => {
+                    self.catch_up(cursor).await?;
+                    None
+                }
+            };
             let query = query.clone();
-            self.read(external, lane, move |database| database.query(&query))
-                .await
+            self.read(external, lane, move |database| match unwritten {
+                Some(unwritten) => database.query_with(&unwritten, &query),
+                None => database.query(&query),
+            })
+            .await
         };
         timeout(ATTEMPT, attempt).await.ok()?
     }
@@ -82,6 +98,18 @@ impl Store {
         let (erased, written) = (self.lock().erased_ahead, *self.written.borrow());
         erased.is_some_and(|erased| {
             journal(&self.applied.router()).spares(collection, (written, cursor), erased)
+        })
+    }
+
+    /// What a full store lacks of this collection, if the journal has it all.
+    fn unwritten(&self, collection: Collection, cursor: u64) -> Option<Batch> {
+        let (is_full, after) = (self.lock().is_full(), *self.written.borrow());
+        let router = self.applied.router();
+        let journal = journal(&router);
+        (is_full && journal.trimmed() <= after && cursor <= journal.last()).then(|| Batch {
+            after,
+            through: journal.last(),
+            records: journal.affecting(collection, after).cloned().collect(),
         })
     }
 

@@ -133,8 +133,14 @@ impl<'a> Writer<'a> {
             ));
         }
         let began = Instant::now();
-        let has_more = match self.store.next_batch(self.written) {
-            Ok((batch, has_more)) => {
+        // A purge takes many turns, and each batch would be copied from the journal in vain.
+        let next = match self.is_still_full().await {
+            true => None,
+            false => Some(self.store.next_batch(self.written)),
+        };
+        let mut has_more = match next {
+            None => false,
+            Some(Ok((batch, has_more))) => {
                 let is_written = self.write(batch).await?;
                 if is_written {
                     self.note_complete().await?;
@@ -144,9 +150,9 @@ impl<'a> Writer<'a> {
                     (is_written && has_more).then(|| shared.behind_since.unwrap_or(began));
                 is_written && has_more
             }
-            Err(trimmed) => self.fill(trimmed).await?,
+            Some(Err(trimmed)) => self.fill(trimmed).await?,
         };
-        self.erase_ahead().await?;
+        has_more |= self.erase_ahead().await?;
         self.mend().await?;
         if self.synced.0 < self.written && self.is_sync_due(began) {
             self.sync().await?;
@@ -169,22 +175,6 @@ impl<'a> Writer<'a> {
             }
     }
 
-    /// Whether the last write has found the disk full, and it still is.
-    pub(super) async fn is_still_full(&self) -> bool {
-        let was_full = matches!(self.store.lock().obstacle, Some((StoreState::Full, _)));
-        let (embedded, snapshot) = (
-            self.store.embedded.clone(),
-            self.store.consensus.snapshot_bytes(),
-        );
-        was_full
-            && matches!(
-                self.store
-                    .work(move || embedded.require_space(snapshot))
-                    .await,
-                Err(Error::Full(_))
-            )
-    }
-
     /// Returns false if the disk has too little space. The store stays open then, to be read and purged.
     pub(super) async fn write(&mut self, batch: Batch) -> Result<bool, Error> {
         if batch.through <= self.written {
@@ -205,6 +195,7 @@ impl<'a> Writer<'a> {
             Err(error @ Error::Full(_)) => {
                 self.store
                     .set_obstacle(Some((StoreState::Full, error.to_string())));
+                self.purge_at.get_or_insert(self.purged_at + PURGE_PERIOD);
                 return Ok(false);
             }
             Err(error) => return Err(error),
@@ -217,44 +208,9 @@ impl<'a> Writer<'a> {
         Ok(true)
     }
 
-    /// Lets a full store take the erasures that wait behind rows, since they may make the space for those.
-    async fn erase_ahead(&mut self) -> Result<(), Error> {
-        let done = {
-            let mut shared = self.store.lock();
-            if !matches!(shared.obstacle, Some((StoreState::Full, _))) {
-                shared.erased_ahead = None;
-                return Ok(());
-            }
-            shared.erased_ahead.unwrap_or(0).max(self.written)
-        };
-        let (erasures, last): (Vec<_>, _) = {
-            let router = self.store.applied.router();
-            let waiting = journal(&router).after(done);
-            (
-                waiting
-                    .filter(|it| !matches!(it.change, Change::Put(..)))
-                    .cloned()
-                    .collect(),
-                journal(&router).last(),
-            )
-        };
-        if !erasures.is_empty() {
-            let database = Arc::clone(&self.database);
-            if !self
-                .store
-                .work(move || database.erase_ahead(&erasures))
-                .await?
-            {
-                return Ok(());
-            }
-            self.purge_at = Some(Instant::now());
-        }
-        self.store.lock().erased_ahead = Some(last);
-        Ok(())
-    }
-
     async fn note_complete(&mut self) -> Result<(), Error> {
         self.stuck_since = None;
+        self.store.lock().waived = 0;
         if self.store.lock().obstacle.is_some() {
             // A member may be removed as soon as this one says that it is complete.
             self.sync().await?;
@@ -281,10 +237,12 @@ impl<'a> Writer<'a> {
 
     async fn purge(&mut self) -> Result<(), Error> {
         let (database, began) = (Arc::clone(&self.database), Instant::now());
-        let (has_more, bytes) = self
-            .store
-            .work(move || Ok((database.purge()?, database.bytes()?)))
-            .await?;
+        let is_full = self.store.lock().is_full();
+        let purged = self.store.work(move || {
+            let has_more = database.purge()? || database.compact(is_full)?;
+            Ok((has_more, database.bytes()?))
+        });
+        let (has_more, bytes) = purged.await?;
         self.store.lock().bytes = bytes;
         self.purged_at = Instant::now();
         // The log needs the same disk, so a purge takes at most half of the time.

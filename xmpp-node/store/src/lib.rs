@@ -13,9 +13,9 @@ mod suite;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use xmpp_core::modules::store::{Answer, Failure, Page, Query, Record};
+use xmpp_core::modules::store::{Answer, Collection, Failure, Page, Query, Record};
 
-pub use self::shared::{Epoch, Owner, Shared, postgresql};
+pub use self::shared::{Epoch, Found, Owner, Shared, postgresql};
 pub use self::sqlite::Sqlite;
 
 /// [`Database::read`] takes no further record once it has so many bytes, counted by [`Record::size`].
@@ -52,12 +52,34 @@ pub trait Database: Send + Sync {
     /// Answers a query. After [`QUERY_TIME`], it answers with [`cut_short`].
     fn query(&self, query: &Query) -> Result<Answer, Error>;
 
+    /// Answers a query as if this batch had been written, and changes nothing. The batch needs only the records that affect the collection.
+    /// Fails with [`Error::Gap`] if the cursor is below [`Batch::after`]. Not every database takes a batch with records.
+    fn query_with(&self, unwritten: &Batch, query: &Query) -> Result<Answer, Error> {
+        match self.cursor()? {
+            cursor if cursor < unwritten.through => Err(Error::Gap(cursor)),
+            _ => self.query(query),
+        }
+    }
+
+    /// The collections that have rows, without those that are erased as a whole. It takes a step for each of them.
+    fn collections(&self) -> Result<Vec<Collection>, Error> {
+        Err(Error::Failed(
+            "this database lists no collections".to_owned(),
+        ))
+    }
+
     /// Reads the erasures and the rows that are not erased, with numbers above `after` and up to `through` and the cursor. It may stop
     /// earlier, but advances if it can: the next call continues after [`Batch::through`].
     fn read(&self, after: u64, through: u64) -> Result<Batch, Error>;
 
     /// Removes a few of the erased rows for good. Returns whether it should be called again; if not, their text is gone.
     fn purge(&self) -> Result<bool, Error>;
+
+    /// Packs a few rows closer together, to free the space of rows that were erased between them. Returns whether it should be called again.
+    /// A whole pass rewrites all rows, so one begins only with `may_begin`.
+    fn compact(&self, _may_begin: bool) -> Result<bool, Error> {
+        Ok(false)
+    }
 
     /// The bytes that the database takes on its disk.
     fn bytes(&self) -> Result<u64, Error>;

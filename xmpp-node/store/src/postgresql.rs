@@ -7,10 +7,12 @@
 //! Bounds: a call waits [`CALL`] for an answer, and the server ends a transaction whose client is silent for 5 s.
 
 mod connection;
+mod hosts;
 mod reading;
 mod schema;
 #[cfg(test)]
 mod tests;
+mod tls;
 mod url;
 mod writing;
 
@@ -19,12 +21,12 @@ use std::time::Duration;
 use tokio_postgres::Client;
 use tokio_postgres::error::SqlState;
 use tokio_postgres::types::Type;
-use xmpp_core::modules::store::{Answer, Query};
+use xmpp_core::modules::store::{Answer, Collection, Query};
 
 use self::connection::{Fault, Pool};
 use self::schema::{signed, unsigned};
 use self::url::Server;
-use crate::shared::{Epoch, Owner, Shared};
+use crate::shared::{Epoch, Found, Owner, Shared};
 use crate::{Batch, Database, Error, QUERY_TIME};
 
 /// How long a transaction may take, and one for a client that waits.
@@ -40,6 +42,16 @@ const DURABLE: &str = "SELECT set_config('synchronous_commit', 'on', true) WHERE
 const END_ABANDONED: &str = "ROLLBACK; SELECT pg_terminate_backend(pid) FROM pg_stat_activity
     WHERE usename = current_user AND datname = current_database() AND wait_event_type = 'Client' AND xact_start < now() - interval '15s'
     AND pid IN (SELECT pid FROM pg_locks WHERE relation = 'xmpp_store'::regclass AND mode = 'RowShareLock')";
+
+/// Finds a transaction that has the lock on `xmpp_store` while its commit waits for a standby.
+const AWAITS_STANDBY: &str = "SELECT FROM pg_stat_activity WHERE usename = current_user AND datname = current_database() AND wait_event = 'SyncRep' LIMIT 1";
+
+/// The owner of a database without tables.
+const FREE: Owner = Owner {
+    cluster: String::new(),
+    epoch: 0,
+    cursor: 0,
+};
 
 /// A database in PostgreSQL.
 pub(crate) struct Postgresql {
@@ -92,8 +104,7 @@ impl Postgresql {
             statement.as_millis()
         );
         self.pool.call(call, async |client| {
-            client.batch_execute(&begin).await?;
-            let owner = owner(client, "").await?;
+            let owner = begin_reading(client, &begin).await?;
             // An empty page would tell a client that it has no history.
             if owner.epoch == 0 {
                 return Err(Error::Failed("the database has no store".to_owned()).into());
@@ -104,9 +115,10 @@ impl Postgresql {
         })
     }
 
-    /// Commits work that changes the database, while no other work does.
+    /// Does work that changes the database, while no other work does.
     fn writing<T>(
         &self,
+        (tables, end): (Tables, &str),
         work: impl AsyncFn(&Client, Owner) -> Result<T, Fault>,
     ) -> Result<T, Error> {
         let begin = format!(
@@ -114,27 +126,72 @@ impl Postgresql {
             CALL.as_millis()
         );
         self.pool.call(CALL, async |client| {
-            client.batch_execute(&begin).await?;
-            let owner = owner(client, "FOR UPDATE").await;
-            if matches!(&owner, Err(Fault::Driver(it)) if it.code() == Some(&SqlState::LOCK_NOT_AVAILABLE)) {
-                client.batch_execute(END_ABANDONED).await?;
-            }
-            let done = work(client, owner?).await?;
-            client.batch_execute("COMMIT").await?;
+            let owner = match (schema::begin(client, &begin).await?, tables) {
+                (true, _) => lock(client).await?,
+                (false, Tables::Make) => {
+                    schema::create(client).await?;
+                    lock(client).await?
+                }
+                (false, Tables::Leave) => FREE,
+            };
+            let done = work(client, owner).await?;
+            client.batch_execute(end).await?;
             Ok(done)
         })
     }
+
+    /// The cursor; `None` if the database has no store.
+    fn look(&self) -> Result<Option<u64>, Error> {
+        self.pool.call(LOOKUP, async |client| {
+            let begin = "BEGIN READ ONLY; SET LOCAL statement_timeout = '5s'; SET LOCAL idle_in_transaction_session_timeout = '5s'";
+            let owner = begin_reading(client, begin).await?;
+            client.batch_execute("ROLLBACK").await?;
+            Ok(Some(self.cursor_of(&owner)?).filter(|_| owner.epoch != 0))
+        })
+    }
+}
+
+/// What a transaction does if there are no tables.
+#[derive(Clone, Copy)]
+enum Tables {
+    Make,
+    Leave,
+}
+
+async fn begin_reading(client: &Client, statements: &str) -> Result<Owner, Fault> {
+    match schema::begin(client, statements).await? {
+        true => owner(client, "").await,
+        false => Ok(FREE),
+    }
+}
+
+/// Locks the row of `xmpp_store`.
+async fn lock(client: &Client) -> Result<Owner, Fault> {
+    let owner = owner(client, "FOR UPDATE").await;
+    if matches!(&owner, Err(Fault::Driver(it)) if it.code() == Some(&SqlState::LOCK_NOT_AVAILABLE))
+    {
+        client.batch_execute(END_ABANDONED).await?;
+        if client.query_typed_opt(AWAITS_STANDBY, &[]).await?.is_some() {
+            let why = "a commit waits for a synchronous standby; start the standby, or correct synchronous_standby_names";
+            return Err(Error::Failed(why.to_owned()).into());
+        }
+    }
+    owner
 }
 
 async fn owner(client: &Client, lock: &str) -> Result<Owner, Fault> {
     let row = client
         .query_typed_opt(&format!("SELECT * FROM xmpp_store {lock}"), &[])
         .await?;
-    let row = row
-        .ok_or_else(|| Error::Damaged("the table xmpp_store in PostgreSQL is empty".to_owned()))?;
+    let row = row.ok_or_else(schema::incomplete)?;
     let version: i32 = row.try_get("version")?;
     if version > schema::VERSION {
         return Err(Error::TooNew(version.cast_unsigned()).into());
+    }
+    // A dump that was loaded into existing tables has brought its rows, but not its owner.
+    let any_row = "SELECT number FROM xmpp_rows ORDER BY number LIMIT 1";
+    if unsigned(&row, "epoch")? == 0 && client.query_typed_opt(any_row, &[]).await?.is_some() {
+        return Err(schema::incomplete().into());
     }
     Ok(Owner {
         cluster: row.try_get("cluster")?,
@@ -160,9 +217,7 @@ async fn set_owner(client: &Client, cluster: &str, epoch: u64, cursor: u64) -> R
 
 impl Database for Postgresql {
     fn cursor(&self) -> Result<u64, Error> {
-        self.pool.call(LOOKUP, async |client| {
-            Ok(self.cursor_of(&owner(client, "").await?)?)
-        })
+        Ok(self.look()?.unwrap_or(0))
     }
 
     fn write(&self, batch: &Batch) -> Result<u64, Error> {
@@ -180,8 +235,13 @@ impl Database for Postgresql {
             set_owner(client, &self.cluster, epoch, cursor).await?;
             Ok(Some(cursor))
         };
+        let tables = if batch.after == 0 {
+            Tables::Make
+        } else {
+            Tables::Leave
+        };
         loop {
-            if let Some(cursor) = self.writing(step)? {
+            if let Some(cursor) = self.writing((tables, "COMMIT"), step)? {
                 return Ok(cursor);
             }
         }
@@ -197,6 +257,30 @@ impl Database for Postgresql {
         })
     }
 
+    fn query_with(&self, unwritten: &Batch, query: &Query) -> Result<Answer, Error> {
+        // Another host, or a restored database, can be behind what this node has seen before.
+        self.reading((LOOKUP, QUERY_TIME), async |client, cursor| {
+            if cursor < unwritten.through {
+                return Ok(Err(Error::Gap(cursor)));
+            }
+            reading::query(client, query, cursor).await.map(Ok)
+        })?
+    }
+
+    fn collections(&self) -> Result<Vec<Collection>, Error> {
+        let (mut all, mut after) = (Vec::new(), -1);
+        loop {
+            let page = self.reading((CALL, CALL), async |client, _| {
+                reading::collections(client, after).await
+            })?;
+            let Some((last, _)) = page.last() else {
+                return Ok(all);
+            };
+            after = signed(last.number);
+            all.extend(page.iter().filter(|it| !it.1).map(|it| it.0));
+        }
+    }
+
     fn read(&self, after: u64, through: u64) -> Result<Batch, Error> {
         self.reading((CALL, CALL), async |client, cursor| {
             reading::read(client, after, through.min(cursor).max(after)).await
@@ -210,7 +294,7 @@ impl Database for Postgresql {
             Ok(pending.await?.is_some())
         })?;
         Ok(is_pending
-            && self.writing(async |client, owner| {
+            && self.writing((Tables::Leave, "COMMIT"), async |client, owner| {
                 // An erasure that a recovery has lost must not be carried out.
                 Ok(self.cursor_of(&owner)? < owner.cursor || writing::purge(client).await?)
             })?)
@@ -218,7 +302,7 @@ impl Database for Postgresql {
 
     fn bytes(&self) -> Result<u64, Error> {
         self.pool.call(LOOKUP, async |client| {
-            let size = "SELECT pg_total_relation_size('xmpp_rows') + pg_total_relation_size('xmpp_erasures') AS bytes";
+            let size = "SELECT coalesce(pg_total_relation_size(to_regclass('xmpp_rows')) + pg_total_relation_size(to_regclass('xmpp_erasures')), 0) AS bytes";
             unsigned(&client.query_typed_one(size, &[]).await?, "bytes")
         })
     }
@@ -229,8 +313,20 @@ impl Shared for Postgresql {
         self.pool.server.place()
     }
 
+    fn find(&self, needed: u64) -> Result<Found, Error> {
+        self.pool.need(needed);
+        let (mut cursor, mut failures) = (self.look()?, Vec::new());
+        if cursor < Some(needed) {
+            self.pool.choose_again();
+            cursor = self.look()?;
+            failures = self.pool.failures();
+        }
+        Ok(Found { cursor, failures })
+    }
+
     fn owner(&self) -> Result<Owner, Error> {
-        self.writing(async |client, owner| {
+        // This tries the right to make the tables, and leaves none in the way of a dump.
+        self.writing((Tables::Make, "ROLLBACK"), async |client, owner| {
             let rights = "DELETE FROM xmpp_rows WHERE false; UPDATE xmpp_erasures SET pending = false WHERE false";
             client.batch_execute(rights).await?;
             Ok(owner)
@@ -238,7 +334,7 @@ impl Shared for Postgresql {
     }
 
     fn release(&self) -> Result<(), Error> {
-        self.writing(async |client, owner| {
+        self.writing((Tables::Leave, "COMMIT"), async |client, owner| {
             if self.epochs.iter().any(|it| it.id == owner.epoch) {
                 client
                     .batch_execute("TRUNCATE xmpp_rows, xmpp_erasures")

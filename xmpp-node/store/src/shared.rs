@@ -26,12 +26,27 @@ pub struct Owner {
     pub cursor: u64,
 }
 
-/// A database that all nodes of a cluster share. The first write takes it for the cluster.
+/// What [`Shared::find`] has found.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Found {
+    /// The cursor; `None` if the database has no store.
+    pub cursor: Option<u64>,
+    /// If records are missing: why each other host, which may have them, cannot be used.
+    pub failures: Vec<String>,
+}
+
+/// A database that all nodes of a cluster share. The first write makes its tables, and takes it for the cluster; no other call does.
 pub trait Shared: Database {
     /// Where it is, without a secret.
     fn place(&self) -> String;
 
-    /// Says who uses the database, whoever that is.
+    /// Reads the cursor. If it is below `needed`, all hosts are compared, and later calls go to the best one.
+    ///
+    /// # Errors
+    /// No host can be reached, or the database belongs to another cluster.
+    fn find(&self, needed: u64) -> Result<Found, Error>;
+
+    /// Says who uses the database, whoever that is. It changes nothing.
     ///
     /// # Errors
     /// It cannot be reached, or may not be written.

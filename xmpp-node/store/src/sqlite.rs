@@ -58,6 +58,10 @@ struct Writer {
     connection: Connection,
     /// Whether the WAL or the file may still have the text of a deleted row.
     has_remains: bool,
+    /// Whether a collection may have been deleted since the last pass of [`Database::compact`] began.
+    is_sparse: bool,
+    /// The last row that the running pass has packed.
+    packed: Option<i64>,
 }
 
 impl Sqlite {
@@ -111,6 +115,8 @@ impl Sqlite {
             writer: Mutex::new(Writer {
                 connection,
                 has_remains: true,
+                is_sparse: true,
+                packed: None,
             }),
             query_time: QUERY_TIME,
         })
@@ -177,12 +183,24 @@ impl Database for Sqlite {
         self.reading(|connection| reading::query(connection, query, self.query_time))
     }
 
+    fn query_with(&self, unwritten: &Batch, query: &Query) -> Result<Answer, Error> {
+        lock(&self.writer).preview(unwritten, |it| reading::query(it, query, self.query_time))
+    }
+
+    fn collections(&self) -> Result<Vec<Collection>, Error> {
+        self.reading(|connection| reading::collections(connection))
+    }
+
     fn read(&self, after: u64, through: u64) -> Result<Batch, Error> {
         self.reading(|connection| reading::batch(connection, after, through))
     }
 
     fn purge(&self) -> Result<bool, Error> {
         lock(&self.writer).purge()
+    }
+
+    fn compact(&self, may_begin: bool) -> Result<bool, Error> {
+        lock(&self.writer).compact(may_begin)
     }
 
     fn bytes(&self) -> Result<u64, Error> {

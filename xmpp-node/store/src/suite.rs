@@ -25,10 +25,32 @@ pub(crate) fn run(new: &mut dyn FnMut() -> Box<dyn Database>) {
     pages_and_batches_are_bounded_in_bytes(&*new());
     many_rows_are_hidden_at_once_and_purged_in_steps(&*new());
     an_id_of_any_time_names_the_last_visible_row_with_its_tag(&*new());
+    collections_are_listed_unless_they_are_erased(&*new());
     let seeds = std::env::var("XMPP_STORE_SEEDS").map_or(4, |it| it.parse().expect("a number"));
     for seed in 0..seeds {
         a_database_and_its_copy_equal_the_model(seed, &*new(), &*new());
     }
+}
+
+fn collections_are_listed_unless_they_are_erased(database: &dyn Database) {
+    let rows = [1, 2, 2, 3, 7]
+        .into_iter()
+        .zip(1..)
+        .map(|(of, tag)| put(of, 5, tag, "text"));
+    append(database, rows.chain([Change::EraseAll(collection(3))]));
+    let mut found = database.collections().expect("listed");
+    found.sort_by_key(|it| it.number);
+    assert_eq!(found, [1, 2, 7].map(collection));
+
+    let query = Query::of(collection(2));
+    assert_eq!(
+        database.query_with(&batch(6, []), &query),
+        database.query(&query)
+    );
+    assert_eq!(
+        database.query_with(&batch(7, []), &query),
+        Err(Error::Gap(6))
+    );
 }
 
 pub(crate) fn collection(number: u64) -> Collection {

@@ -26,16 +26,24 @@ fn store((name, store): (&str, &StoreStatus)) -> Option<Finding> {
         (StoreState::Filling, _) => {
             "this ends by itself; remove no other member meanwhile".to_owned()
         }
-        (StoreState::Gap, _) => {
-            "start the members that are away; if none has the records, restore a backup, or give them up: xmpp store accept-gap"
+        (StoreState::Gap, StoreBackend::Postgresql) => {
+            "if a restore is running, wait for it; otherwise start the server that has the newest copy, or name it: xmpp store move postgresql; \
+             only if no copy has the records, give them up: xmpp store accept-gap"
+                .to_owned()
+        }
+        (StoreState::Gap, StoreBackend::Sqlite) => {
+            "start the members that are away; only if none can return, copy any directory store/damaged to a safe place, and give the records up: \
+             xmpp store accept-gap"
                 .to_owned()
         }
         (_, StoreBackend::Postgresql) => {
-            "repair the PostgreSQL server, or the network to it; the store then goes on by itself"
+            "repair the PostgreSQL server, or the network to it; the store then goes on by itself. If the server is lost, restore its backup \
+             on another one, and name that: xmpp store move postgresql"
                 .to_owned()
         }
         (StoreState::Full, _) => format!(
-            "enlarge the disk of {name}, or name another one in store.dir; the store then goes on by itself"
+            "enlarge the disk of {name}, or name another one in store.dir; the store then goes on by itself. Erasing frees space too: \
+             see xmpp erasure list, and the retention in xmpp chat"
         ),
         (StoreState::Failed, _) => format!(
             "correct what the cause names; {name} tries again by itself, and replaces a damaged file while another member's store is complete"
@@ -44,7 +52,10 @@ fn store((name, store): (&str, &StoreStatus)) -> Option<Finding> {
             format!("give {name} a faster disk, or its store one of its own by store.dir")
         }
     };
-    let words = store.state.words();
+    let words = match (store.state, store.backend) {
+        (StoreState::Gap, StoreBackend::Postgresql) => "lacks records",
+        (state, _) => state.words(),
+    };
     let (object, what) = match store.backend {
         StoreBackend::Sqlite => (
             format!("node {name}"),

@@ -8,7 +8,7 @@ use xmpp_store::{Epoch, Error, Owner};
 use crate::consensus::ConsensusError;
 use crate::node::Node;
 use crate::sealing::{self, SealingError};
-use crate::store::backend::{Backend, Refusal, Server};
+use crate::store::backend::{Backend, Foreign, Server};
 use crate::store::external::Login;
 
 /// How often a request is decided anew because a move has taken a step meanwhile.
@@ -23,16 +23,12 @@ impl Node {
         let level = self.streams.applied.router().level();
         let mut failure = ConsensusError::Refused(ConfigureError::LevelTooLow);
         for _ in (0..ATTEMPTS).filter(|_| level >= Level::V0_3) {
-            let (old, trimmed) = {
-                let router = self.streams.applied.router();
-                let old = journal(&router).settings().map(|it| it.backend.clone());
-                (old.unwrap_or_default(), journal(&router).trimmed())
-            };
+            let old = self.store_backend();
             let backend = Backend::decode(&old);
             let new = match &postgresql {
                 None => backend.towards_embedded(),
                 Some(url) => {
-                    self.towards(backend, Login::new(url.expose(), ca.as_deref()), trimmed)
+                    self.towards(backend, Login::new(url.expose(), ca.as_deref()))
                         .await?
                 }
             };
@@ -54,13 +50,15 @@ impl Node {
         Err(self.level_failure(failure, Level::V0_3))
     }
 
+    /// Where the rows are, as the state has it.
+    pub(super) fn store_backend(&self) -> Vec<u8> {
+        let router = self.streams.applied.router();
+        let backend = journal(&router).settings().map(|it| it.backend.clone());
+        backend.unwrap_or_default()
+    }
+
     /// Asks the server who uses it.
-    async fn towards(
-        &self,
-        backend: Backend,
-        login: Login,
-        trimmed: u64,
-    ) -> Result<Backend, AdminError> {
+    async fn towards(&self, backend: Backend, login: Login) -> Result<Backend, AdminError> {
         let internal =
             |error: SealingError| AdminError::new(ErrorCode::Internal, error.to_string());
         let key = self
@@ -75,20 +73,38 @@ impl Node {
         let sealed = known
             .map_or_else(|| login.seal(&key), |it| Ok(it.sealed.clone()))
             .map_err(internal)?;
-        let asked = tokio::task::spawn_blocking(move || -> Result<(String, Owner), AdminError> {
-            let refused =
-                |code, error: Error| AdminError::new(code, format!("postgresql: {error}"));
-            let database = login
-                .database("", &[])
-                .map_err(|error| refused(ErrorCode::Invalid, error))?;
-            let owner = database.owner().map_err(|error| {
+        let others = backend.servers().filter(|it| it.sealed != sealed);
+        let others: Vec<_> = others
+            .filter_map(|it| Some((it.place.clone(), Login::open(&key, &it.sealed).ok()?)))
+            .collect();
+        let asked = tokio::task::spawn_blocking(
+            move || -> Result<(String, Owner, bool), AdminError> {
+                let refused =
+                    |code, error: Error| AdminError::new(code, format!("postgresql: {error}"));
+                let database = login
+                    .database("", &[])
+                    .map_err(|error| refused(ErrorCode::Invalid, error))?;
+                let owner = database.owner().map_err(|error| {
                 refused(ErrorCode::Conflict, error).with_fix(
                     "correct the URL or the CA; the database must exist, be reached from each node, and let this user create tables",
                 )
             })?;
-            Ok((database.place(), owner))
-        });
-        let (place, owner) = asked
+                // Two URLs with one place can lead to different schemas.
+                let has_store = |login: &Login| {
+                    login
+                        .database("", &[])
+                        .and_then(|it| it.owner())
+                        .is_ok_and(|it| it.epoch != 0)
+                };
+                let place = database.place();
+                let is_awaited = owner.epoch == 0
+                    && !others
+                        .iter()
+                        .any(|(at, login)| *at == place && has_store(login));
+                Ok((place, owner, is_awaited))
+            },
+        );
+        let (place, owner, is_awaited) = asked
             .await
             .map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))??;
         let id = u64::from_le_bytes(sealing::random().map_err(internal)?) | 1;
@@ -100,16 +116,13 @@ impl Node {
                 keeps: u64::MAX,
             }],
         };
-        backend.towards(server, &owner, trimmed).map_err(|refusal| {
-            let text = match refusal {
-                Refusal::Foreign if owner.cluster == self.streams.applied.router().cluster() => {
-                    format!("has the store of another cluster with the id {}, or an earlier one of this cluster", owner.cluster)
-                }
-                Refusal::Foreign => format!("has the store of another cluster, {}", owner.cluster),
-                Refusal::Behind => format!("is a copy of the store that lacks the records after number {}", owner.cursor),
+        backend.towards(server, &owner, is_awaited.then_some(&place)).map_err(|Foreign| {
+            let text = match owner.cluster == self.streams.applied.router().cluster() {
+                true => format!("has the store of another cluster with the id {}, or an earlier one of this cluster", owner.cluster),
+                false => format!("has the store of another cluster, {}", owner.cluster),
             };
             AdminError::new(ErrorCode::Conflict, format!("postgresql: the database {place} {text}")).with_fix(
-                "name an empty database; if nobody needs those rows, DROP TABLE xmpp_store, xmpp_rows, xmpp_erasures empties this one",
+                "name this cluster's database, or create a new one; leave this one as it is, since it may be the only copy of those rows",
             )
         })
     }

@@ -4,28 +4,55 @@
 
 use std::collections::BTreeSet;
 
+use tracing::warn;
+use xmpp_core::modules::store::Command;
+use xmpp_core::router::Level;
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 use xmpp_node_api::status::{NodeStatus, StoreBackend, StoreState, StoreStatus};
 
 use crate::node::Node;
+use crate::store::backend::Backend;
 
 impl Node {
     /// Lets this node's store go on without the records that no reachable member has. The others then fill theirs from it.
-    pub(super) fn accept_store_gap(&self) -> Result<(), AdminError> {
-        let store = &self.streams.store;
+    pub(super) async fn accept_store_gap(&self) -> Result<(), AdminError> {
+        let (store, old) = (&self.streams.store, self.store_backend());
         // A move away from a server that is lost for good would wait for ever.
         let is_left = |it: &StoreStatus| {
             it.backend == StoreBackend::Postgresql
                 && it.state == StoreState::Failed
                 && it.moving.is_some()
         };
-        if store
-            .status()
-            .is_none_or(|it| it.state != StoreState::Gap && !is_left(&it))
-        {
+        let status = store.status();
+        let Some(status) = status.filter(|it| it.state == StoreState::Gap || is_left(it)) else {
             return Err(
                 AdminError::new(ErrorCode::Conflict, "the store of this node has no gap")
                     .with_fix("`xmpp store status` shows its state"),
+            );
+        };
+        if let Some(name) = store.member_with_server() {
+            let text = format!("{name} reaches a PostgreSQL server that has all records");
+            return Err(AdminError::new(ErrorCode::Conflict, text).with_fix(
+                "let this node reach that server too; if it has only just failed, try again in 10 s",
+            ));
+        }
+        let mut backend = Backend::decode(&old);
+        let level = self.streams.applied.router().level();
+        let (kept, new) = (
+            backend.before_gap(is_left(&status), level),
+            backend.encode(),
+        );
+        if new != old {
+            let changed = self
+                .consensus
+                .configure(&Command::SetBackend(old, new).into())
+                .await;
+            changed.map_err(|error| self.level_failure(error, Level::V0_3))?;
+        }
+        for database in kept {
+            warn!(
+                database,
+                "this database may have records that the store lacks, so it is not emptied; later erasures do not reach it"
             );
         }
         store.accept_gap();

@@ -1,6 +1,6 @@
 //! Connections to PostgreSQL for callers that block. Each has a runtime of its own, which runs only during a call.
 //!
-//! Bounds: [`CONNECT`] for a new connection and a limit for each call, since a host can go silent; at most [`IDLE`] unused connections.
+//! Bounds: a timeout for each call, since a host can go silent; at most [`IDLE`] unused connections.
 
 use std::error::Error as _;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -11,12 +11,10 @@ use tokio::time::timeout;
 use tokio_postgres::Client;
 use tokio_postgres::error::{Severity, SqlState};
 
-use super::schema;
-use super::url::Server;
+use super::hosts;
+use super::url::{Endpoint, Server};
 use crate::Error;
 
-/// How long it may take to connect and to log in.
-const CONNECT: Duration = Duration::from_secs(5);
 /// The most connections that are kept for later calls.
 const IDLE: usize = 4;
 
@@ -39,18 +37,14 @@ impl From<Error> for Fault {
 }
 
 impl Fault {
-    /// Whether a new connection may do better: the old one has ended, leads to a server that became a standby, or has lost its tables.
+    /// Whether a new connection may do better: the old one has ended, or leads to a server that became a standby.
     fn is_stale(&self) -> bool {
         let Self::Driver(error) = self else {
             return false;
         };
         error.as_db_error().is_none_or(|it| {
             it.parsed_severity() == Some(Severity::Fatal)
-                || [
-                    SqlState::READ_ONLY_SQL_TRANSACTION,
-                    SqlState::UNDEFINED_TABLE,
-                ]
-                .contains(it.code())
+                || *it.code() == SqlState::READ_ONLY_SQL_TRANSACTION
         })
     }
 }
@@ -85,14 +79,31 @@ impl Driver {
 /// The connections to one database.
 pub(super) struct Pool {
     pub(super) server: Server,
-    idle: Mutex<Vec<(Client, Driver)>>,
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    /// The address in use, to which all idle connections lead.
+    endpoint: Option<Endpoint>,
+    idle: Vec<Connection>,
+    /// The cursor that a host should have.
+    needed: u64,
+    /// Why other hosts have failed at the last connection.
+    failures: Vec<String>,
+}
+
+struct Connection {
+    client: Client,
+    driver: Driver,
+    endpoint: Endpoint,
 }
 
 impl Pool {
-    pub(super) const fn new(server: Server) -> Self {
+    pub(super) fn new(server: Server) -> Self {
         Self {
             server,
-            idle: Mutex::new(Vec::new()),
+            state: Mutex::default(),
         }
     }
 
@@ -102,18 +113,19 @@ impl Pool {
         limit: Duration,
         work: impl AsyncFn(&Client) -> Result<T, Fault>,
     ) -> Result<T, Error> {
-        let with = |(client, driver): (Client, Driver)| {
-            let done = driver.run(limit, work(&client));
-            let mut idle = self.idle();
+        let with = |connection: Connection| {
+            let done = connection.driver.run(limit, work(&connection.client));
+            let mut state = self.state();
             match &done {
-                Ok(_) if idle.len() < IDLE => idle.push((client, driver)),
+                _ if state.endpoint.as_ref() != Some(&connection.endpoint) => {}
+                Ok(_) if state.idle.len() < IDLE => state.idle.push(connection),
                 Ok(_) => {}
-                // The others most likely have the same fault.
-                Err(_) => idle.clear(),
+                // The others most likely have the same fault, and another host may not.
+                Err(_) => state.forget(),
             }
             done
         };
-        let known = self.idle().pop();
+        let known = self.state().idle.pop();
         let done = known
             .map(with)
             .filter(|done| !done.as_ref().is_err_and(Fault::is_stale));
@@ -121,22 +133,47 @@ impl Pool {
             .map_err(|fault| self.error(fault))
     }
 
-    fn idle(&self) -> MutexGuard<'_, Vec<(Client, Driver)>> {
-        self.idle.lock().unwrap_or_else(PoisonError::into_inner)
+    /// Sets the cursor by which hosts are compared.
+    pub(super) fn need(&self, cursor: u64) {
+        self.state().needed = cursor;
     }
 
-    fn connect(&self) -> Result<(Client, Driver), Fault> {
+    /// Makes the next call compare all hosts.
+    pub(super) fn choose_again(&self) {
+        self.state().forget();
+    }
+
+    /// Why other hosts have failed at the last connection.
+    pub(super) fn failures(&self) -> Vec<String> {
+        self.state().failures.clone()
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn connect(&self) -> Result<Connection, Fault> {
         let runtime = Builder::new_current_thread().enable_all().build();
-        let driver = Driver(Some(
-            runtime.map_err(|error| Error::Failed(error.to_string()))?,
-        ));
-        let client = driver.run(CONNECT, async {
-            let (client, connection) = self.server.config.connect(self.server.tls.clone()).await?;
-            tokio::spawn(connection);
-            schema::create(&client).await?;
-            Ok(client)
-        })?;
-        Ok((client, driver))
+        let runtime = runtime.map_err(|error| Error::Failed(error.to_string()))?;
+        let (last, needed) = {
+            let state = self.state();
+            (state.endpoint.clone(), state.needed)
+        };
+        let choice = runtime.block_on(hosts::connect(&self.server, last, needed));
+        let (driver, mut state) = (Driver(Some(runtime)), self.state());
+        let Some((endpoint, client)) = choice.best else {
+            state.forget();
+            return Err(Error::Failed(choice.failures.join("; ")).into());
+        };
+        if state.endpoint.as_ref() != Some(&endpoint) {
+            state.forget();
+        }
+        (state.endpoint, state.failures) = (Some(endpoint.clone()), choice.failures);
+        Ok(Connection {
+            client,
+            driver,
+            endpoint,
+        })
     }
 
     fn error(&self, fault: Fault) -> Error {
@@ -152,6 +189,13 @@ impl Pool {
                 _ => Error::Failed(at(described(&error))),
             },
         }
+    }
+}
+
+impl State {
+    fn forget(&mut self) {
+        self.endpoint = None;
+        self.idle.clear();
     }
 }
 

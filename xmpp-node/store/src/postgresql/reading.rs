@@ -8,7 +8,7 @@ use tokio_postgres::Client;
 use tokio_postgres::error::SqlState;
 use tokio_postgres::types::Type;
 use xmpp_core::modules::store::{
-    Answer, Failure, PAGE_BYTES, PAGE_ROWS, Page, Query, Record, Row, RowId,
+    Answer, Collection, Failure, PAGE_BYTES, PAGE_ROWS, Page, Query, Record, Row, RowId,
 };
 
 use super::connection::Fault;
@@ -90,6 +90,32 @@ pub(super) async fn read(client: &Client, after: u64, mut through: u64) -> Resul
         through,
         records,
     })
+}
+
+/// The next collections that have rows, and whether each is erased as a whole. It skips through the index.
+pub(super) async fn collections(
+    client: &Client,
+    after: i64,
+) -> Result<Vec<(Collection, bool)>, Fault> {
+    let next = |after: &str| {
+        format!(
+            "SELECT collection, content FROM xmpp_rows WHERE collection > {after} ORDER BY collection LIMIT 1"
+        )
+    };
+    let statement = format!(
+        "WITH RECURSIVE found AS (({}) UNION ALL SELECT n.* FROM found, LATERAL ({}) n)
+         SELECT *, EXISTS (SELECT FROM xmpp_erasures e WHERE pending AND kind = 1 AND e.collection = found.collection) AS erased
+         FROM found LIMIT {ROWS}",
+        next("$1"),
+        next("found.collection")
+    );
+    let found = client
+        .query_typed(&statement, &[(&after, Type::INT8)])
+        .await?;
+    found
+        .iter()
+        .map(|row| Ok((schema::collection(row)?, row.try_get("erased")?)))
+        .collect()
 }
 
 /// Answers a query from the rows up to the cursor.

@@ -1,6 +1,6 @@
 //! The tables, and how values are kept in their columns. Later releases may only add to them.
 
-use tokio_postgres::Client;
+use tokio_postgres::{Client, SimpleQueryMessage};
 use xmpp_core::modules::store::{Change, Collection, Content, Data, Record, Row, RowId};
 
 use super::connection::Fault;
@@ -12,8 +12,6 @@ pub(super) const VERSION: i32 = 1;
 /// `xmpp_store` has one row; its epoch is 0 while no cluster uses the database. An erasure is *pending* while rows that it hides may
 /// exist. The low scale factor lets autovacuum reach erased rows early.
 const TABLES: &str = "
-    BEGIN;
-    SET LOCAL idle_in_transaction_session_timeout = '5s';
     SELECT pg_advisory_xact_lock(2020438128);
     CREATE TABLE IF NOT EXISTS xmpp_store (
         one boolean PRIMARY KEY DEFAULT true CHECK (one),
@@ -28,8 +26,11 @@ const TABLES: &str = "
         number bigint PRIMARY KEY, collection bigint NOT NULL, time bigint NOT NULL, tag bigint NOT NULL,
         last_tag bigint NOT NULL, content smallint NOT NULL, kind smallint NOT NULL, pending boolean NOT NULL);
     CREATE INDEX IF NOT EXISTS xmpp_erasures_pending ON xmpp_erasures (kind, collection) WHERE pending;
-    INSERT INTO xmpp_store VALUES (true, 1, '', 0, 0) ON CONFLICT DO NOTHING;
-    COMMIT";
+    INSERT INTO xmpp_store VALUES (true, 1, '', 0, 0) ON CONFLICT DO NOTHING";
+
+/// Counts the tables, and the primary keys of those with rows. A dump makes a key after it has loaded that table, also with several jobs.
+const PRESENT: &str = "SELECT num_nonnulls(to_regclass('xmpp_store'), to_regclass('xmpp_rows'), to_regclass('xmpp_erasures')),
+    (SELECT count(*) FROM pg_index WHERE indisprimary AND indrelid IN (to_regclass('xmpp_rows')::oid, to_regclass('xmpp_erasures')::oid))";
 
 /// The kinds of erasures.
 pub(super) const ERASE: i16 = 0;
@@ -43,13 +44,32 @@ pub(super) const VISIBLE: &str = "
     AND r.number > (SELECT coalesce(max(e.number + 0), 0) FROM xmpp_erasures e
         WHERE pending AND kind = 2 AND e.content = r.content AND e.time > r.time)";
 
-/// Makes the tables, unless they exist.
-pub(super) async fn create(client: &Client) -> Result<(), Fault> {
-    let exists = client.query_typed_one("SELECT to_regclass('xmpp_store') IS NOT NULL", &[]);
-    if !exists.await?.try_get::<_, bool>(0)? {
-        client.batch_execute(TABLES).await?;
+/// Begins a transaction with these statements, and returns whether the tables exist. It fails if a restore has made only a part of them.
+pub(super) async fn begin(client: &Client, statements: &str) -> Result<bool, Fault> {
+    let answers = client
+        .simple_query(&format!("{statements}; {PRESENT}"))
+        .await?;
+    let counts = answers.iter().rev().find_map(|it| match it {
+        SimpleQueryMessage::Row(row) => row.try_get(0).ok()?.zip(row.try_get(1).ok()?),
+        _ => None,
+    });
+    match counts {
+        Some(("0", _)) => Ok(false),
+        Some(("3", "2")) => Ok(true),
+        _ => Err(incomplete().into()),
     }
-    Ok(())
+}
+
+/// The error for what a restore leaves until it has ended, or if it has failed.
+pub(super) fn incomplete() -> Error {
+    Error::Failed(
+        "the tables of the store are incomplete: wait until the restore has ended, or restore the whole dump into an empty database".to_owned(),
+    )
+}
+
+/// Makes the tables in the running transaction, unless another one has made them meanwhile.
+pub(super) async fn create(client: &Client) -> Result<(), Fault> {
+    Ok(client.batch_execute(TABLES).await?)
 }
 
 /// A number or a time as a column has it. Only the open end of a range is larger.
@@ -73,7 +93,7 @@ pub(super) fn row_id(row: &tokio_postgres::Row) -> Result<RowId, Fault> {
     })
 }
 
-fn collection(row: &tokio_postgres::Row) -> Result<Collection, Fault> {
+pub(super) fn collection(row: &tokio_postgres::Row) -> Result<Collection, Fault> {
     let content: i16 = row.try_get("content")?;
     let all = [Content::Messages, Content::Items, Content::Files];
     let content = all.into_iter().find(|it| *it as i16 == content);

@@ -173,6 +173,91 @@ fn serves_one_history_of_one_cluster() {
 }
 
 #[test]
+fn a_database_is_left_alone_until_its_restore_has_ended() {
+    let mut server = Running::start();
+    let url = server.url();
+    let (database, sql) = (open(&url, "one", &[(7, 0)]), |text| {
+        server.run("psql", &[&url, "--command", text])
+    });
+    let cursor = || database.find(1).map(|it| it.cursor);
+    assert_eq!(
+        (cursor(), database.owner(), database.release()),
+        (Ok(None), Ok(FREE), Ok(()))
+    );
+    assert_eq!(database.write(&batch(1, [])), Err(Error::Gap(0)));
+    sql("CREATE TABLE xmpp_store (); DROP TABLE xmpp_store");
+
+    append(&database, [put(1, 5, 1, "text")]);
+    for (damage, repair) in [
+        (
+            "ALTER TABLE xmpp_rows DROP CONSTRAINT xmpp_rows_pkey",
+            "ALTER TABLE xmpp_rows ADD PRIMARY KEY (number)",
+        ),
+        (
+            "DELETE FROM xmpp_store",
+            "INSERT INTO xmpp_store VALUES (true, 1, 'one', 7, 1)",
+        ),
+        (
+            "UPDATE xmpp_store SET epoch = 0",
+            "UPDATE xmpp_store SET epoch = 7",
+        ),
+    ] {
+        sql(damage);
+        let query = Query::of(suite::collection(1));
+        for refusal in [
+            cursor().err(),
+            database.query(&query).err(),
+            database.write(&batch(0, [])).err(),
+        ] {
+            assert!(
+                refusal.is_some_and(|it| it.to_string().contains("incomplete")),
+                "{damage}"
+            );
+        }
+        sql(repair);
+        assert_eq!(cursor(), Ok(Some(1)));
+    }
+}
+
+#[test]
+fn hosts_are_chosen_by_their_contents_and_each_failure_is_named() {
+    let mut servers = [Running::start(), Running::start()];
+    let urls = servers.each_mut().map(Running::url);
+    let [stale, current] = urls.each_ref().map(|it| open(it, "one", &[(7, 0)]));
+    let rows = |range: std::ops::Range<u64>| range.map(|it| put(1, 5, it, "text"));
+    append(&stale, rows(0..2));
+    append(&current, rows(0..2));
+    let silent = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
+    let port = silent.local_addr().expect("bound").port();
+    let hosts = format!(
+        "host=127.0.0.1&host={}&host={}&port={port},5432,5432",
+        servers[0].directory.path().display(),
+        servers[1].directory.path().display()
+    );
+    let both = open(
+        &format!(
+            "postgresql://xmpp@/postgres?{hosts}&options=-csearch_path%3Ds1&connect_timeout=2"
+        ),
+        "one",
+        &[(7, 0)],
+    );
+    assert_eq!(both.find(2).map(|it| it.cursor), Ok(Some(2)));
+
+    append(&current, rows(2..5));
+    let query = Query::of(suite::collection(1));
+    assert_eq!(both.query_with(&batch(5, []), &query), Err(Error::Gap(2)));
+    let failures = vec![format!("127.0.0.1:{port}: no answer within 2 s")];
+    assert_eq!(
+        both.find(5),
+        Ok(Found {
+            cursor: Some(5),
+            failures
+        })
+    );
+    assert_eq!(count(&both, 1), Some(5));
+}
+
+#[test]
 fn a_silent_server_ends_a_call() {
     let silent = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
     let url = format!(

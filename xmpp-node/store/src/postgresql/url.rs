@@ -1,34 +1,137 @@
-//! Reads a connection URL as libpq does, and makes the TLS settings for its `sslmode`. No error repeats the URL, which has a password.
+//! Reads a connection URL as libpq does. No error repeats the URL, which has a password.
 
-use std::sync::Arc;
+use std::net::IpAddr;
 use std::time::Duration;
 
-use rustls::{ClientConfig, RootCertStore};
+use rustls::version::{TLS12, TLS13};
 use tokio_postgres::Config;
 use tokio_postgres::config::{Host, SslMode, TargetSessionAttrs};
 use tokio_postgres_rustls::MakeRustlsConnect;
-use xmpp_node_client::tls::{Judge, Shown, Verifier, provider};
 
 use super::connection::described;
+use super::tls;
 
-/// How long one address of the server may take to accept a connection.
-const DIAL: Duration = Duration::from_secs(2);
+/// The default and the maximum of `connect_timeout`.
+const CONNECT: Duration = Duration::from_secs(5);
+const MAX_CONNECT: Duration = Duration::from_secs(30);
 
 /// What a connection needs.
 pub(super) struct Server {
+    /// All settings but the hosts.
     pub(super) config: Config,
+    pub(super) hosts: Vec<Endpoint>,
+    /// How long one address may take to connect and to log in.
+    pub(super) timeout: Duration,
     pub(super) tls: MakeRustlsConnect,
 }
 
-/// Trusts the certificates of these CAs for any name, or without CAs any certificate.
-#[derive(Debug)]
-struct AnyName(Option<RootCertStore>);
+/// A host of the URL, or one address of it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Endpoint {
+    pub(super) host: Host,
+    pub(super) address: Option<IpAddr>,
+    pub(super) port: u16,
+}
 
-impl Judge for AnyName {
-    fn judge(&self, shown: &Shown<'_>) -> Result<(), rustls::Error> {
-        self.0
-            .as_ref()
-            .map_or(Ok(()), |roots| shown.issued_by(roots).map(drop))
+/// The parameters of a URL.
+struct Parameters<'a> {
+    mode: Option<&'a str>,
+    tls: tls::Wanted,
+    /// How many ports they name.
+    ports: usize,
+    /// Those that the driver reads, in its spelling.
+    others: Vec<String>,
+}
+
+impl std::fmt::Display for Endpoint {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match &self.host {
+            Host::Tcp(name) => write!(f, "{name}:{}", self.port),
+            Host::Unix(folder) => write!(f, "{}:{}", folder.display(), self.port),
+        }
+    }
+}
+
+impl<'a> Parameters<'a> {
+    fn read(query: &'a str) -> Result<Self, String> {
+        let mut all = Self {
+            mode: None,
+            tls: tls::Wanted {
+                checks_name: false,
+                sends_name: true,
+                versions: vec![&TLS13, &TLS12],
+            },
+            ports: 0,
+            others: Vec::new(),
+        };
+        for pair in query.split('&').filter(|it| !it.is_empty()) {
+            all.take(pair)?;
+        }
+        Ok(all)
+    }
+
+    fn take(&mut self, pair: &'a str) -> Result<(), String> {
+        let (key, value) = pair.split_once('=').unwrap_or((pair, ""));
+        let refused = |why: &str| Err(format!("{key}: {why}"));
+        match (key, value) {
+            ("sslmode", _) => self.mode = Some(value),
+            ("sslrootcert", "system") => self.mode = self.mode.or(Some("verify-full")),
+            ("ssl", "true") | ("requiressl", "1") => self.mode = self.mode.or(Some("require")),
+            ("sslsni", "0" | "1") => self.tls.sends_name = value == "1",
+            ("ssl_min_protocol_version", "TLSv1.3") => self.tls.versions.retain(|it| **it == TLS13),
+            ("ssl_max_protocol_version", "TLSv1.2") => self.tls.versions.retain(|it| **it == TLS12),
+            ("keepalives_count", _) => self.others.push(format!("keepalives_retries={value}")),
+            ("fallback_application_name", _) => {
+                self.others.insert(0, format!("application_name={value}"))
+            }
+            ("host", _) => self
+                .others
+                .extend(value.split(',').map(|it| format!("host={it}"))),
+            ("port", _) => {
+                self.ports += value.split(',').count();
+                self.others.push(pair.to_owned());
+            }
+            // Nodes behave like this anyway, or the parameter changes nothing that they do.
+            (
+                "target_session_attrs",
+                "any" | "read-write" | "read-only" | "primary" | "prefer-standby",
+            )
+            | ("gssencmode", "disable" | "prefer")
+            | ("sslcertmode", "disable" | "allow")
+            | ("ssl_min_protocol_version", "TLSv1" | "TLSv1.1" | "TLSv1.2")
+            | ("ssl_max_protocol_version", "TLSv1.3")
+            | ("requiressl", "0")
+            | (
+                "client_encoding" | "sslcompression" | "krbsrvname" | "gsslib" | "gssdelegation",
+                _,
+            ) => {}
+            ("target_session_attrs", _) => {
+                return refused("must be primary or read-write, since nodes write");
+            }
+            ("gssencmode" | "sslcertmode", _) => {
+                return refused("must be disable, since nodes log in with a password");
+            }
+            ("ssl_min_protocol_version" | "ssl_max_protocol_version", _) => {
+                return refused("must be TLSv1.2 or TLSv1.3");
+            }
+            ("sslsni", _) => return refused("must be 0 or 1"),
+            ("require_auth", _) => {
+                return refused(
+                    "nodes cannot enforce it; channel_binding=require allows only SCRAM",
+                );
+            }
+            (
+                "sslrootcert" | "sslcert" | "sslkey" | "sslpassword" | "sslcrl" | "sslcrldir"
+                | "passfile" | "service",
+                _,
+            ) => {
+                return refused(
+                    "nodes read no files for PostgreSQL: give the CA beside the URL, and log in with a password",
+                );
+            }
+            _ => self.others.push(pair.to_owned()),
+        }
+        Ok(())
     }
 }
 
@@ -43,28 +146,16 @@ impl Server {
             Some((rest, query)) => (&url[..host + rest.len()], query),
             None => (url, ""),
         };
-        let (mut mode, mut others) = (None, Vec::new());
-        for pair in query.split('&').filter(|it| !it.is_empty()) {
-            match pair.split_once('=') {
-                Some(("sslmode", value)) => mode = Some(value),
-                Some(("sslrootcert", "system")) => mode = mode.or(Some("verify-full")),
-                Some((key @ ("sslrootcert" | "sslcert" | "sslkey"), _)) => {
-                    return Err(format!(
-                        "{key}: nodes read no files for PostgreSQL: give the CA beside the URL, and log in with a password"
-                    ));
-                }
-                _ => others.push(pair),
-            }
-        }
-        let mut config: Config = format!("{base}?{}", others.join("&"))
+        let mut parameters = Parameters::read(query)?;
+        let parsed: Config = format!("{base}?{}", parameters.others.join("&"))
             .parse()
             .map_err(|error| described(&error))?;
-        if config.get_user().is_none() || config.get_hosts().is_empty() {
+        if parsed.get_user().is_none() || parsed.get_hosts().is_empty() {
             return Err("the URL must name a user and a host".to_owned());
         }
-        let roots = ca.map(roots).transpose()?;
         let default = ca.map_or("prefer", |_| "verify-full");
-        let mode = mode.unwrap_or(default);
+        let mode = parameters.mode.unwrap_or(default);
+        let mut config = without_hosts(&parsed);
         config.ssl_mode(match mode {
             "disable" => SslMode::Disable,
             "allow" | "prefer" => SslMode::Prefer,
@@ -79,59 +170,78 @@ impl Server {
         });
         // A standby may lack what the cursor promises.
         config.target_session_attrs(TargetSessionAttrs::ReadWrite);
-        if config.get_connect_timeout().is_none() {
-            config.connect_timeout(DIAL);
-        }
-        if config.get_application_name().is_none() {
-            config.application_name("xmpp-node");
-        }
-        let tls = ClientConfig::builder_with_provider(provider())
-            .with_safe_default_protocol_versions()
-            .map_err(|error| error.to_string())?;
-        let mut tls = match mode {
-            "verify-full" => tls.with_root_certificates(roots.unwrap_or_else(system_roots)),
-            _ => tls
-                .dangerous()
-                .with_custom_certificate_verifier(Arc::new(Verifier(AnyName(roots)))),
-        }
-        .with_no_client_auth();
-        tls.alpn_protocols = vec![b"postgresql".to_vec()];
-        let tls = MakeRustlsConnect::new(tls);
-        Ok(Self { config, tls })
+        parameters.tls.checks_name = mode == "verify-full";
+        Ok(Self {
+            config,
+            hosts: hosts(&parsed, parameters.ports)?,
+            timeout: parsed
+                .get_connect_timeout()
+                .map_or(CONNECT, |it| MAX_CONNECT.min(*it)),
+            tls: tls::connector(&parameters.tls, ca)?,
+        })
     }
 
     /// Hosts, ports and the database, for messages.
     pub(super) fn place(&self) -> String {
-        let (config, ports) = (&self.config, self.config.get_ports());
-        let hosts = config.get_hosts().iter().enumerate().map(|(at, host)| {
-            let port = ports.get(at).or_else(|| ports.first()).unwrap_or(&5432);
-            match host {
-                Host::Tcp(name) => format!("{name}:{port}"),
-                Host::Unix(folder) => format!("{}:{port}", folder.display()),
-            }
-        });
-        let name = config.get_dbname().or_else(|| config.get_user());
-        let hosts = hosts.collect::<Vec<_>>().join(",");
-        format!("{hosts}/{}", name.unwrap_or_default())
+        let name = self.config.get_dbname().or_else(|| self.config.get_user());
+        let hosts: Vec<_> = self.hosts.iter().map(Endpoint::to_string).collect();
+        format!("{}/{}", hosts.join(","), name.unwrap_or_default())
     }
 }
 
-fn roots(pem: &str) -> Result<RootCertStore, String> {
-    let certificates = xmpp_files::pem::certificates(pem.as_bytes())
-        .map_err(|fault| format!("the CA: {fault}"))?;
-    let mut roots = RootCertStore::empty();
-    for certificate in certificates {
-        roots
-            .add(certificate)
-            .map_err(|error| format!("the CA: {error}"))?;
+/// The last `overriding` ports are those of the parameter `port`, which replace the others.
+fn hosts(parsed: &Config, overriding: usize) -> Result<Vec<Endpoint>, String> {
+    let (hosts, addresses, mut ports) = (
+        parsed.get_hosts(),
+        parsed.get_hostaddrs(),
+        parsed.get_ports(),
+    );
+    if overriding > 0 && ports.len() != hosts.len() {
+        ports = &ports[ports.len().saturating_sub(overriding)..];
     }
-    Ok(roots)
+    if ports.len() > 1 && ports.len() != hosts.len() {
+        return Err("port: name one port, or one for each host".to_owned());
+    }
+    if !addresses.is_empty() && addresses.len() != hosts.len() {
+        return Err("hostaddr: name one address for each host".to_owned());
+    }
+    let endpoint = |(at, host): (usize, &Host)| Endpoint {
+        host: host.clone(),
+        address: addresses.get(at).copied(),
+        port: *ports.get(at).or_else(|| ports.first()).unwrap_or(&5432),
+    };
+    Ok(hosts.iter().enumerate().map(endpoint).collect())
 }
 
-fn system_roots() -> RootCertStore {
-    let mut roots = RootCertStore::empty();
-    roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-    roots
+/// The driver can add a host to its settings, but not remove one.
+fn without_hosts(parsed: &Config) -> Config {
+    let mut config = Config::new();
+    config
+        .user(parsed.get_user().unwrap_or_default())
+        .application_name(parsed.get_application_name().unwrap_or("xmpp-node"))
+        .ssl_negotiation(parsed.get_ssl_negotiation())
+        .channel_binding(parsed.get_channel_binding())
+        .keepalives(parsed.get_keepalives())
+        .keepalives_idle(parsed.get_keepalives_idle());
+    if let Some(password) = parsed.get_password() {
+        config.password(password);
+    }
+    if let Some(name) = parsed.get_dbname() {
+        config.dbname(name);
+    }
+    if let Some(options) = parsed.get_options() {
+        config.options(options);
+    }
+    if let Some(timeout) = parsed.get_tcp_user_timeout() {
+        config.tcp_user_timeout(*timeout);
+    }
+    if let Some(interval) = parsed.get_keepalives_interval() {
+        config.keepalives_interval(interval);
+    }
+    if let Some(retries) = parsed.get_keepalives_retries() {
+        config.keepalives_retries(retries);
+    }
+    config
 }
 
 #[cfg(test)]
@@ -150,6 +260,19 @@ mod tests {
     }
 
     #[test]
+    fn the_parameters_of_libpq_are_accepted() {
+        let url = "postgres://ann@/chat?host=one.test,two.test&port=1,2&target_session_attrs=primary&gssencmode=disable&client_encoding=UTF8\
+            &keepalives_count=3&sslsni=0&application_name=x&fallback_application_name=y&connect_timeout=2&ssl_min_protocol_version=TLSv1.3";
+        let server = Server::new(url, None).expect("a URL");
+        assert_eq!(server.place(), "one.test:1,two.test:2/chat");
+        assert_eq!(server.config.get_keepalives_retries(), Some(3));
+        assert_eq!(server.config.get_application_name(), Some("x"));
+        assert_eq!(server.timeout, Duration::from_secs(2));
+        let server = Server::new("postgres://ann@db.test/chat?port=6432", None).expect("a URL");
+        assert_eq!(server.place(), "db.test:6432/chat");
+    }
+
+    #[test]
     fn a_bad_url_is_refused_without_its_password() {
         for (rest, ca, why) in [
             ("@hunter2@db.test/chat", None, "%40"),
@@ -158,6 +281,14 @@ mod tests {
             ("@db.test/chat?sslmode=on", None, "sslmode: must be"),
             ("@db.test/chat?sslmode=verify-ca", None, "needs a CA"),
             ("@db.test/chat?sslrootcert=/ca.crt", None, "beside the URL"),
+            ("@db.test/chat?gssencmode=require", None, "must be disable"),
+            (
+                "@db.test/chat?target_session_attrs=standby",
+                None,
+                "primary",
+            ),
+            ("@db.test/chat?require_auth=md5", None, "cannot enforce"),
+            ("@a.test,b.test/chat?port=1,2,3", None, "one for each host"),
             ("@db.test/chat?colour=red", None, "colour"),
             ("@db.test/chat", Some("nothing"), "the CA"),
         ] {

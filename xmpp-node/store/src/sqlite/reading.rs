@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use rusqlite::{Connection, ErrorCode, OptionalExtension as _, params};
-use xmpp_core::modules::store::{Answer, Change, Data, Failure, Page, Query, Record, Row, RowId};
+use xmpp_core::modules::store::{
+    Answer, Change, Collection, Data, Failure, Page, Query, Record, Row, RowId,
+};
 
 use super::writing::{COLLECTION, ROWS, TIME};
 use super::{
@@ -57,6 +59,18 @@ pub(super) fn query(
         Err(Stop::Late) => Ok(cut_short(query, page)),
         Err(Stop::Failed(error)) => Err(error),
     }
+}
+
+/// Skips through the index from one collection to the next.
+pub(super) fn collections(connection: &Connection) -> Result<Vec<Collection>, Error> {
+    let mut statement = connection.prepare(
+        "WITH RECURSIVE found (key) AS (
+            SELECT min(collection) FROM rows
+            UNION ALL SELECT (SELECT min(collection) FROM rows WHERE collection > key) FROM found WHERE key IS NOT NULL)
+         SELECT key FROM found WHERE key IS NOT NULL AND key NOT IN (SELECT collection FROM pending_collections)",
+    )?;
+    let keys = statement.query_map([], |it| it.get(0))?;
+    keys.map(|key| collection_of(key?)).collect()
 }
 
 /// Why a query has no whole page.

@@ -252,3 +252,42 @@ fn pages_and_expiry_cost_the_same_with_many_rows() {
         assert!(*few > 0 && *many <= few + few / 10, "{costs:?}");
     }
 }
+
+#[test]
+fn a_query_sees_unwritten_records_and_leaves_no_trace() {
+    let (_directory, database) = new();
+    append(&database, (1..4).map(|it| put(3, it, it, "old")));
+    let erased = Change::erase(collection(3), RowId { time: 2, tag: 2 });
+    let changes = [
+        put(3, 9, 9, "new"),
+        erased,
+        put(3, 2, 2, "tombstone"),
+        Change::Expire(Content::Messages, 2),
+    ];
+    let (unwritten, query) = (suite::batch(3, changes), Query::of(collection(3)));
+    let before = database.query(&query);
+    let seen = database.query_with(&unwritten, &query);
+    assert_eq!(
+        (database.cursor(), &database.query(&query)),
+        (Ok(3), &before)
+    );
+    database.write(&unwritten).expect("written");
+    assert!(seen != before && seen == database.query(&query));
+    assert_eq!(database.query_with(&unwritten, &query), seen);
+}
+
+#[test]
+fn packing_frees_the_space_of_rows_between_others() {
+    let (_directory, database) = new();
+    let text = "x".repeat(1200);
+    append(&database, (0..18_000).map(|it| put(it % 3, it, it, &text)));
+    purge(&database);
+    let query = Query::of(collection(1));
+    let (full, page) = (database.bytes().expect("a size"), database.query(&query));
+    append(&database, [Change::EraseAll(collection(0))]);
+    while database.purge().expect("purged") || database.compact(true).expect("packed") {}
+    let packed = database.bytes().expect("a size");
+    assert!(packed < full / 100 * 85, "{packed} of {full}");
+    assert_eq!(database.query(&query), page);
+    assert_eq!(count(&database, 2), Some(6000));
+}

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use rusqlite::types::Value;
 use rusqlite::{Connection, OptionalExtension as _, Statement, TransactionBehavior, params};
 use xmpp_core::modules::store::{Change, Collection, Record, Row};
 
@@ -17,6 +18,9 @@ pub(super) const TIME: i64 = 2;
 const STEP: usize = 256;
 /// The free pages that one step gives back to the file system.
 const STEP_PAGES: u32 = 1024;
+
+/// The bytes of rows after which one step of packing ends.
+const PACKED_BYTES: usize = 2 << 20;
 
 const INSERT: &str = "INSERT INTO rows VALUES (?, ?, ?, ?, ?, ?, ?)";
 
@@ -67,6 +71,59 @@ impl Writer {
         Ok(transaction.commit()?)
     }
 
+    /// Lets `read` see a batch in a transaction that is rolled back. Its pages stay in memory, so it needs no space on the disk.
+    pub(super) fn preview<T>(
+        &mut self,
+        batch: &Batch,
+        read: impl FnOnce(&mut Connection) -> Result<T, Error>,
+    ) -> Result<T, Error> {
+        let connection = &mut self.connection;
+        let previewed = || {
+            connection.execute_batch("PRAGMA cache_spill = OFF; BEGIN IMMEDIATE")?;
+            let old = cursor(connection)?;
+            if batch.after > old {
+                return Err(Error::Gap(old));
+            }
+            for record in batch.records.iter().filter(|it| it.number > old) {
+                if let Change::Put(collection, row) = &record.change {
+                    insert(
+                        &mut *connection.prepare_cached(INSERT)?,
+                        record.number,
+                        *collection,
+                        row,
+                    )?;
+                } else {
+                    erase(connection, record)?;
+                }
+            }
+            read(connection)
+        };
+        let result = { previewed }();
+        // An interrupted statement may have ended the transaction.
+        if !self.connection.is_autocommit() {
+            self.connection.execute_batch("ROLLBACK")?;
+        }
+        self.connection.execute_batch("PRAGMA cache_spill = ON")?;
+        result
+    }
+
+    /// A page has rows of many collections, and new rows go only to the last page. So erasing a collection frees few pages by itself.
+    pub(super) fn compact(&mut self, may_begin: bool) -> Result<bool, Error> {
+        let begins = || (may_begin && std::mem::take(&mut self.is_sparse)).then_some(0);
+        let Some(after) = self.packed.or_else(begins) else {
+            return Ok(false);
+        };
+        self.packed = Some(after);
+        let transaction = self
+            .connection
+            .transaction_with_behavior(TransactionBehavior::Immediate)?;
+        let last = pack(&transaction, after)?;
+        shrink(&transaction)?;
+        transaction.commit()?;
+        (self.packed, self.has_remains) = (last, true);
+        Ok(true)
+    }
+
     pub(super) fn replace(&mut self, batch: &Batch) -> Result<(), Error> {
         let transaction = self
             .connection
@@ -94,7 +151,11 @@ impl Writer {
         let transaction = self
             .connection
             .transaction_with_behavior(TransactionBehavior::Immediate)?;
-        if purge_collections(&transaction)? || purge_times(&transaction)? || shrink(&transaction)? {
+        // Space goes back as soon as it is free, and not only after the last row.
+        let has_shrunk = shrink(&transaction)?;
+        let has_deleted = purge_collections(&transaction)?;
+        self.is_sparse |= has_deleted;
+        if has_deleted || purge_times(&transaction)? || has_shrunk {
             self.has_remains = true;
             transaction.commit()?;
             return Ok(true);
@@ -248,6 +309,36 @@ fn purge_times(connection: &Connection) -> Result<bool, Error> {
         .prepare_cached("UPDATE pending_times SET position = ? WHERE number = ?")?
         .execute([position, number])?;
     Ok(true)
+}
+
+/// Deletes the next rows and inserts them again, unchanged. Returns the number of the last one, if there were any.
+fn pack(connection: &Connection, after: i64) -> Result<Option<i64>, Error> {
+    let (mut rows, mut bytes, mut last) = (Vec::new(), 0, None);
+    let mut select =
+        connection.prepare_cached("SELECT * FROM rows WHERE number > ? ORDER BY number")?;
+    let mut found = select.query([after])?;
+    while rows.len() < 4 * STEP
+        && bytes < PACKED_BYTES
+        && let Some(row) = found.next()?
+    {
+        last = Some(row.get(0)?);
+        bytes += row.get_ref("data")?.as_bytes().map_or(0, <[u8]>::len);
+        rows.push(
+            (0..7)
+                .map(|at| row.get(at))
+                .collect::<Result<Vec<Value>, _>>()?,
+        );
+    }
+    drop(found);
+    connection.execute(
+        "DELETE FROM rows WHERE number > ? AND number <= ?",
+        [after, last.unwrap_or(after)],
+    )?;
+    let mut statement = connection.prepare_cached(INSERT)?;
+    for row in rows {
+        statement.execute(rusqlite::params_from_iter(row))?;
+    }
+    Ok(last)
 }
 
 /// Gives free pages back, since the log may need the space. It keeps one step's worth for new rows.
