@@ -230,7 +230,7 @@ async def test_damaged_rows_are_mended_on_all_members_and_a_damaged_file_is_fill
     assert any(path.startswith(f"{host.name}/data/store") for path in nodes.with_text("needle"))
 
 
-async def test_full_stores_still_erase_and_answer_for_what_has_not_changed(nodes: Nodes) -> None:
+async def test_full_stores_still_erase_and_answer(nodes: Nodes) -> None:
     (ann, bob), (eve, _) = nodes.users(), nodes.users()
     await say(await nodes.login(ann, nodes.hosts[0]), bob, ["old"])
     await say(await nodes.login(eve, nodes.hosts[0]), eve, ["ballast"])
@@ -248,10 +248,32 @@ async def test_full_stores_still_erase_and_answer_for_what_has_not_changed(nodes
         nodes.ask(nodes.hosts[0], "remove_user", {"name": eve})
         await eventually(lambda: not [it for it in nodes.with_text("ballast") if "/store/" in it], "the stores have erased it")
         assert await archive(await nodes.login(bob, nodes.hosts[1])) == ["old"]
+        assert await archive(await nodes.login(ann, nodes.hosts[1])) == ["old", "new"]
         assert [nodes.state(host) for host in nodes.hosts] == ["full"] * 3
     finally:
         await aside(restart, "")
     assert await archive(await nodes.login(ann, nodes.hosts[1])) == ["old", "new"]
+
+
+@pytest.mark.slow
+async def test_a_full_store_takes_an_erasure_that_has_left_the_journal(nodes: Nodes) -> None:
+    ann, eve = nodes.users()
+    *others, full = await aside(nodes.leader)
+    await say(await nodes.login(eve, full), eve, ["missed erasure"])
+    await aside(nodes.settle)
+    nodes.stop(full)
+    await say(await nodes.login(ann, others[0]), ann, ["new"])
+    nodes.ask(others[0], "remove_user", {"name": eve})
+    await aside(nodes.settle, others)
+    nodes.configure(full, FULL)
+    await aside(nodes.start, full)
+    try:
+        await eventually(lambda: not [it for it in nodes.with_text("missed erasure") if "/store/" in it], "all stores have erased it", 30)
+        assert nodes.state(full) == "full"
+    finally:
+        nodes.configure(full)
+        await aside(nodes.restart, full)
+    await aside(nodes.settle)
 
 
 async def test_failed_stores_stop_no_bridge_and_keep_the_last_complete_one_from_leaving(nodes: Nodes) -> None:
@@ -288,20 +310,28 @@ async def test_failed_stores_stop_no_bridge_and_keep_the_last_complete_one_from_
 @pytest.mark.slow
 async def test_a_survivor_with_a_gap_says_so_and_goes_on(nodes: Nodes) -> None:
     ann, bob = nodes.users()
+    eve, _ = nodes.users()
     *lost, survivor = await aside(nodes.leader)
     await say(await nodes.login(ann, survivor), bob, ["before"])
+    await say(await nodes.login(eve, survivor), eve, ["erased in the gap"])
     await aside(nodes.settle)
     nodes.configure(survivor, FULL)
     await aside(nodes.restart, survivor)
     await aside(nodes.leader)
     await say(await nodes.login(ann, lost[0]), bob, ["lost"])
+    nodes.stop(survivor)
+    nodes.ask(lost[0], "remove_user", {"name": eve})
     await aside(nodes.settle, lost)
+    # The survivor learns that the journal has dropped the erasure, while its store cannot be opened.
+    nodes.configure(survivor, '[store]\ndir = "absent"')
+    await aside(nodes.start, survivor)
+    await aside(nodes.leader)
     for host in [*reversed(lost), survivor]:
         nodes.stop(host)
     nodes.configure(survivor)
     await aside(nodes.start, survivor)
     await eventually(lambda: nodes.state(survivor) == "gap", "the gap is named", 30)
-    assert "without 2 records that its store lacked" in nodes.xmpp(survivor, "cluster recover --yes")
+    assert "without 3 records that its store lacked" in nodes.xmpp(survivor, "cluster recover --yes")
     await say(await nodes.login(ann, survivor), bob, ["after"])
     for host in lost:
         nodes.forget(host)
@@ -310,6 +340,7 @@ async def test_a_survivor_with_a_gap_says_so_and_goes_on(nodes: Nodes) -> None:
     await aside(nodes.settle)
     for host in nodes.hosts:
         assert await archive(await nodes.login(bob, host)) == ["before", "after"]
+    await eventually(lambda: not [it for it in nodes.with_text("erased in the gap") if "/store/" in it], "the erasure is repeated")
 
 
 @pytest.mark.slow

@@ -70,6 +70,11 @@ def arrive(nodes: Nodes, backend: str, hosts: list[Host] | None = None) -> None:
     wait_until(is_there, f"the store is in {backend}", 60)
 
 
+def accept_gap(nodes: Nodes, host: Host) -> str:
+    """It is refused until the other members have told this one that they lack the records too."""
+    return wait_until(lambda: nodes.xmpp(host, "store accept-gap --yes"), "the gap is accepted", 30)
+
+
 async def use(nodes: Nodes, server: Postgres | None) -> list[str]:
     """Has the store in this database, whichever test ran before, and returns two new users."""
     await aside(move, nodes, server)
@@ -226,6 +231,7 @@ async def test_a_move_under_traffic_outlasts_its_target_and_its_leader_and_a_bac
         # The second batch of rows fails, so the move stays in its middle.
         stop = "ALTER TABLE xmpp_rows ADD CONSTRAINT stop CHECK (position('old 120 ' IN data) = 0)"
         move(nodes, server, "chat")
+        arrive(nodes, "postgresql")
         move(nodes, None)
         arrive(nodes, "sqlite")
         server.sql(stop, "chat")
@@ -285,7 +291,7 @@ async def test_a_server_that_has_lost_rows_has_a_gap_and_gives_no_backup(nodes: 
     recipient = nodes.xmpp(follower, f"backup key {nodes.directory}/gap.key").strip()
     with pytest.raises(AssertionError, match="has lost the records"):
         nodes.xmpp(follower, f"backup --recipient {recipient} {nodes.directory}/gap")
-    nodes.xmpp(follower, "store accept-gap --yes")
+    await aside(accept_gap, nodes, follower)
     await aside(arrive, nodes, "postgresql")
     await has_everywhere(nodes, bob, ["waits"])
 
@@ -304,8 +310,8 @@ async def test_the_store_moves_between_servers_and_away_from_one_that_is_lost(no
     server.sql("DROP DATABASE second (FORCE)")
     await say(await nodes.login(ann, nodes.hosts[0]), bob, ["waits"])
     await aside(move, nodes, None)
-    await eventually(lambda: nodes.state(nodes.hosts[0]) == "failed", "the server has failed", 30)
-    nodes.xmpp(nodes.hosts[0], "store accept-gap --yes")
+    await eventually(lambda: all(nodes.state(host) == "failed" for host in nodes.hosts), "the server has failed", 30)
+    await aside(accept_gap, nodes, nodes.hosts[0])
     await eventually(lambda: all(nodes.status(it)["store"]["backend"] == "sqlite" for it in nodes.hosts), "the move is over", 60)
     await has_everywhere(nodes, bob, ["waits"])
     server.create("second")
