@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use tracing::{info, warn};
+use xmpp_node_api::config;
 use xmpp_node_api::status::NodeId;
 use xmpp_store::{Database, Error, Sqlite};
 
@@ -21,9 +22,6 @@ use crate::settings::Settings;
 const ASIDE: &str = "damaged";
 /// Holds the store of a backup until the cluster begins with it.
 const RESTORED: &str = "restored";
-/// The bytes of a snapshot for which the default reserve has space. A full store lets the journal in it grow to so many, and must not need
-/// more space for that before it goes on.
-const COVERED: u64 = 64 << 20;
 /// The files of SQLite, by their endings. Without the first there is no database, so it is the first to go.
 const ENDINGS: [&str; 3] = ["", "-wal", "-shm"];
 
@@ -33,7 +31,7 @@ pub(crate) struct Embedded {
     dir: PathBuf,
     /// Where `dir` shall lead.
     elsewhere: Option<PathBuf>,
-    reserve: u64,
+    config: config::Store,
 }
 
 impl Embedded {
@@ -43,7 +41,7 @@ impl Embedded {
         Self {
             dir: settings.dir.join(STORE),
             elsewhere: elsewhere.map(|it| it.join(format!("{STORE_PREFIX}{}", NodeId(node)))),
-            reserve: settings.store.reserve_bytes,
+            config: settings.store.clone(),
         }
     }
 
@@ -151,12 +149,7 @@ impl Embedded {
     pub(super) fn require_space(&self, snapshot: u64) -> Result<(), Error> {
         let disk = rustix::fs::statvfs(&self.dir).map_err(io::Error::from)?;
         let free = disk.f_bavail.saturating_mul(disk.f_frsize);
-        let reserve = self.reserve
-            + if self.elsewhere.is_none() {
-                2 * snapshot.saturating_sub(COVERED)
-            } else {
-                0
-            };
+        let reserve = self.config.reserve(snapshot);
         if free >= reserve {
             return Ok(());
         }
@@ -244,7 +237,10 @@ mod tests {
         Embedded {
             dir: node.join(STORE),
             elsewhere,
-            reserve: 0,
+            config: config::Store {
+                dir: volume.map(Path::to_owned),
+                reserve_bytes: 0,
+            },
         }
     }
 
