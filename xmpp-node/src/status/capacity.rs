@@ -127,12 +127,12 @@ impl Node {
         let now = Timestamp::now();
         let members = self.consensus.members().into_iter();
         let told = members.filter_map(|(id, _)| self.consensus.health(id)?.backup_volume);
-        let told = told.max();
+        let told: Vec<BackupVolume> = told.collect();
         // A node that is not ready may have an old state, or none.
         let is_due = self.capacities.lock().history.is_due(now) && self.readiness().is_ok();
         let sample = is_due.then(|| self.capacities(self.streams.store.status().as_ref()));
         let history = &mut self.capacities.lock().history;
-        history.adopt(told);
+        told.into_iter().for_each(|it| history.adopt(it, now));
         if let Some(sample) = sample {
             history.record(now, &sample);
         }

@@ -31,7 +31,7 @@ impl History {
     /// Continues the history of an earlier run.
     pub(super) fn resume(&mut self, stored: Self) {
         self.samples = stored.samples;
-        self.adopt(stored.backup_volume);
+        self.backup_volume = self.backup_volume.or(stored.backup_volume);
     }
 
     /// Whether it is time for a sample. It also is after the clock was set back by more than a day.
@@ -90,7 +90,7 @@ impl History {
     /// The newest report on the backup volume. It expires, since backups may go to a bucket by now.
     pub(super) fn backup_volume(&self, now: Timestamp) -> Option<BackupVolume> {
         let report = self.backup_volume;
-        report.filter(|it| distance(it.reported, now) <= MAX_REPORT_AGE_MS)
+        report.filter(|it| is_current(it, now))
     }
 
     /// Takes a new report. It replaces the last one also if the member that got that one has a clock that is ahead.
@@ -104,10 +104,16 @@ impl History {
         });
     }
 
-    /// Takes the report that another member has, if it is newer.
-    pub(super) fn adopt(&mut self, report: Option<BackupVolume>) {
-        self.backup_volume = self.backup_volume.max(report);
+    /// Takes the report that another member has, if it is newer. One from a clock that is far ahead would hide all later ones.
+    pub(super) fn adopt(&mut self, report: BackupVolume, now: Timestamp) {
+        if is_current(&report, now) {
+            self.backup_volume = self.backup_volume(now).max(Some(report));
+        }
     }
+}
+
+const fn is_current(report: &BackupVolume, now: Timestamp) -> bool {
+    distance(report.reported, now) <= MAX_REPORT_AGE_MS
 }
 
 /// Such as `disk` or `budget/pep`.
@@ -209,12 +215,16 @@ mod tests {
 
     #[test]
     fn the_last_report_on_the_backup_volume_wins_until_it_expires() {
-        let (mut ahead, mut own) = (History::default(), History::default());
-        ahead.report(day(1), 9, 10);
-        own.adopt(ahead.backup_volume);
+        let of_other = |reported| BackupVolume {
+            reported,
+            needed_bytes: 9,
+            available_bytes: 10,
+        };
+        let mut own = History::default();
+        own.adopt(of_other(day(1)), day(0));
         own.report(day(0), 9, 100);
-        own.adopt(ahead.backup_volume);
-        own.adopt(None);
+        own.adopt(of_other(day(1)), day(0));
+        own.adopt(of_other(day(400)), day(0));
         let available = |now| own.backup_volume(now).map(|it| it.available_bytes);
         assert_eq!((available(day(9)), available(day(10))), (Some(100), None));
     }
