@@ -85,7 +85,7 @@ def test_a_new_operator_waits_for_the_owner_and_then_replaces_members_under_traf
 def test_members_go_forward_back_and_forward_under_1000_messages_a_second(cluster: Cluster, ends: list[Component]) -> None:
     identities = cluster.identities()
     with operator(PROGRAMS, "dev", cluster.namespace, cluster.log), traffic(*ends, 1000) as flow:
-        for tag, version in (("dev", "0.4.0"), ("released", "0.1.0"), ("dev", "0.3.0")):
+        for tag, version in (("dev", "0.4.0"), ("released", "0.1.0"), ("dev", "0.4.0")):
             cluster.change(image=f"localhost/xmpp-node:{tag}", drainSeconds=2)
             eventually(lambda version=version: versions(cluster) == {version} and cluster.whole(3), version, within=ROLL)
     print(f"{flow.sent} messages, longest gap {flow.longest_gap():.2f} s")

@@ -20,7 +20,7 @@ use std::process::Command;
 use anyhow::{Context as _, Result, ensure};
 
 /// The commits of all releases.
-const RELEASES: [&str; 2] = ["751e93e", "bd8e0ee"];
+const RELEASES: [&str; 3] = ["751e93e", "bd8e0ee", "b94adc5"];
 
 /// The files of a release, which is named by its commit.
 fn released(commit: &str) -> PathBuf {
