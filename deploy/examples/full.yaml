@@ -200,6 +200,9 @@ spec:
     sessionQueueStanzas: 20000
     sessionQueueBytes: 33554432
     detachTimeoutSeconds: 60
+    budgets:
+      roster: 96Mi
+  erasureGracePeriodSeconds: 1209600
   # Any other key of a node's configuration, see docs/configuration.md.
   config:
     limits:

@@ -25,7 +25,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub use self::backups::{BackupSpec, BackupVolume, ClaimRef, Named, RestoreSpec, S3Spec};
-pub use self::bounds::{BridgeLimitsSpec, LimitsSpec, Quantities, ResourcesSpec};
+pub use self::bounds::{BridgeLimitsSpec, LimitsSpec, Quantities, ResourcesSpec, Size};
 pub use self::browsers::{
     AnonymousSpec, GatewayRef, HttpRouteSpec, IngressSpec, RelayKind, RelaySpec, RelayTransport,
     RoomsSpec, TokenSpec, WebSocketSpec,
@@ -158,8 +158,8 @@ pub struct XmppClusterSpec {
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".into()]))]
     pub domains: Vec<DomainSpec>,
 
-    /// Further domains of chat rooms, at most 32. A change replaces no pod. Deleting an entry ends all its rooms, if the operator
-    /// created the service.
+    /// Further domains of chat rooms, at most 32. A change replaces no pod. Deleting an entry takes its rooms out of service, if
+    /// the operator created the service, and erases them after `erasureGracePeriodSeconds`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["domain".into()]))]
@@ -169,6 +169,13 @@ pub struct XmppClusterSpec {
     /// a change inside it does not. Removing it ends all conferences.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub jitsi: Option<JitsiSpec>,
+
+    /// Seconds for which data is kept after an edit has removed it: users of a Secret, room services, domains, and history or files beyond
+    /// a shorter retention. It goes out of service at once, and reverting the edit brings it back. With 0 it is erased at once. A change
+    /// does not move the deadlines of pending erasures. Default 604800, which is seven days.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 0, max = 315_360_000))]
+    pub erasure_grace_period_seconds: Option<i64>,
 
     /// CPU and memory of a member. Default: requests of 100m and 128Mi, and a memory limit of 1Gi, or of the request if that is higher.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -206,7 +213,7 @@ pub struct XmppClusterSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub image_pull_policy: Option<PullPolicy>,
 
-    /// Limits of stanzas, connections and queues, the same for all members.
+    /// Limits of stanzas, connections and queues, and the budgets of modules, the same for all members.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limits: Option<LimitsSpec>,
 

@@ -6,6 +6,7 @@
 mod directory;
 mod jitsi;
 mod record;
+mod rooms;
 #[cfg(test)]
 mod tests;
 
@@ -20,7 +21,8 @@ use xmpp_node_api::admin::{
 use self::directory::directory;
 pub use self::jitsi::presence;
 pub use self::record::{Kind, Origin, Record, Thing};
-use crate::crd::{DomainSpec, RoomServiceSpec, TokenKeyRef, TokensSpec, XmppClusterSpec};
+pub use self::rooms::endangered;
+use crate::crd::{DomainSpec, RoomServiceSpec, TokensSpec, XmppClusterSpec};
 use crate::keyring::{self, Data, Secrets};
 
 /// A reason in one word, and a message with field and remedy.
@@ -191,26 +193,29 @@ fn room_service(asked: &RoomServiceSpec) -> Request {
 }
 
 fn tokens(at: &str, asked: &TokensSpec, secrets: &Secrets) -> Result<Tokens, Fault> {
-    let read = |field: &str, place: &TokenKeyRef| {
-        value(
-            &format!("{at}.tokens.{field}"),
-            secrets,
-            &place.name,
-            &place.key,
-        )
-    };
-    let keys = match (&asked.key_ref, &asked.jwks_ref, &asked.jwks_url) {
-        (Some(place), ..) => TokenKeys::Key(read("keyRef", place)?),
-        (_, Some(place), _) => TokenKeys::Jwks(read("jwksRef", place)?),
-        (.., Some(url)) => TokenKeys::JwksUrl(url.clone()),
+    let keys = match (asked.key_place(), &asked.jwks_url) {
+        (Some(place), _) => {
+            let at = format!("{at}.tokens.{}", place.field);
+            let text = value(&at, secrets, place.secret, place.key)?;
+            match place.is_set {
+                true => TokenKeys::Jwks(text),
+                false => TokenKeys::Key(text),
+            }
+        }
+        (None, Some(url)) => TokenKeys::JwksUrl(url.clone()),
         // The API server refuses tokens without keys, and so does the check of the request.
         _ => TokenKeys::KeyServer(asked.key_server.clone().unwrap_or_default()),
     };
     Ok(Tokens {
         keys,
         algorithm: asked.algorithm.clone(),
-        issuers: asked.issuers.clone(),
-        audiences: asked.audiences.clone(),
+        issuers: asked.issuers.iter().chain(&asked.issuer).cloned().collect(),
+        audiences: asked
+            .audiences
+            .iter()
+            .chain(&asked.audience)
+            .cloned()
+            .collect(),
         room_optional: asked.room_optional,
     })
 }

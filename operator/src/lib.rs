@@ -8,7 +8,8 @@
 //! | [`names`], [`cluster`], [`release`] | names, labels and ports; the resource with the operator's settings; releases of members |
 //! | [`model`] | the values that the steps hand to each other |
 //! | [`observe`], [`members`] | *reads*: the cluster's objects, the members' status |
-//! | [`view`], [`plan`], [`build`], [`keyring`], [`bridges`], [`users`], [`domains`], [`chat`] | *pure*: the state of the members, the next step, and everything that there should be |
+//! | [`view`], [`plan`], [`build`], [`keyring`], [`bridges`], [`users`], [`domains`], [`chat`], [`limits`] | *pure*: the state of the members, the next step, and everything that there should be |
+//! | [`erasure`], [`timeline`] | *pure*: how something is removed without losing its data; whether the state has gone back in time |
 //! | [`backup`] | backups on a schedule, a cluster that begins with one, and the recovery from the last member that is left |
 //! | [`pod_diagnosis`], [`refusals`], [`dns`], [`report`] | *pure*, but for the look-up of SRV records: everything that is wrong, and the status that reports it |
 //! | [`reconcile`] | one reconciliation, and all of its steps that write |
@@ -33,8 +34,10 @@ pub mod crd;
 pub mod disruption;
 pub mod dns;
 pub mod domains;
+pub mod erasure;
 pub mod keyring;
 pub mod lease;
+pub mod limits;
 pub mod members;
 pub mod metrics;
 pub mod model;
@@ -47,6 +50,7 @@ pub mod reconcile;
 pub mod refusals;
 pub mod release;
 pub mod report;
+pub mod timeline;
 pub mod update;
 pub mod users;
 pub mod view;

@@ -14,12 +14,13 @@
 //! | 7 | retain | `retention` | *writes* owners of objects that must last, and records the cluster's id, domain, image and level | `Observed` | |
 //! | 8 | apply | `apply`, `trust` | *writes* these objects, **the StatefulSet included** | objects | [`Done`] |
 //! | 9 | grow | `volumes` | *writes* the size of PVCs; deletes PVCs that never got a volume, and a StatefulSet whose template of PVCs is outdated | `Observed` | `Done` |
-//! | 10 | reconcile | `bridges`, `domains`, `users`, `rooms`, `chat`, `backups`, `integrations`, `proxy` | *writes* bridges, domains, Jitsi, users, rooms and chat, to the leader; the schedule of backups; objects for other controllers; and the proxy for Jitsi | `Observed`, `View` | `Done` |
+//! | 10 | reconcile | `bridges`, `domains`, `users`, `rooms`, `chat`, `limits`, `backups`, `integrations`, `proxy` | *writes* bridges, domains, Jitsi, users, rooms, chat and limits, to the leader; the schedule of backups; objects for other controllers; and the proxy for Jitsi | `Observed`, `View` | `Done` |
 //! | 11 | take | `step` | *writes* one change of the membership, the leadership or a pod | `Plan` | `Plan`, `Done` |
 //! | 12 | look up | [`crate::dns`] | *reads* the SRV records, if nothing else is to be done | `Cluster` | `DnsFinding` |
-//! | 13 | conclude | `conclude` | *pure*: everything that is wrong | all of the above | [`Findings`] |
+//! | 13 | conclude | `conclude` | *pure*: everything that is wrong | all of the above | [`Findings`](crate::report::Findings) |
 //! | 14 | report | `report` | *writes* status and events | `Findings` | |
 //!
+//! Before *build*, `timeline` rewinds the operator's records if the state has gone back in time; the reconciliation then ends.
 //! Only *apply* writes a StatefulSet, except that *retain* corrects its owners.
 //! While `spec.paused` is true, only certificates are renewed, and that label and the status are written.
 //!
@@ -41,10 +42,9 @@ use crate::dns::Dns;
 use crate::keyring::Keyring;
 use crate::members::Members;
 use crate::metrics::Metrics;
-use crate::model::{Plan, Record, Step, Waiting};
+use crate::model::{Plan, Record, Step};
 use crate::observe::{Observed, observe};
 use crate::plan::plan;
-use crate::report::{Findings, SERVED};
 use crate::update::Update;
 use crate::view::{View, judge};
 
@@ -58,18 +58,23 @@ mod conflicts;
 mod create;
 mod disruption;
 mod domains;
+mod erasure;
 mod error;
 mod fingerprint;
 mod integrations;
+mod limits;
 mod memory;
+mod notes;
 mod proxy;
 mod report;
+mod requeue;
 mod retention;
 mod rooms;
 mod route;
 mod step;
 #[cfg(test)]
 mod tests;
+mod timeline;
 mod trust;
 mod turns;
 mod users;
@@ -85,7 +90,9 @@ use self::domains::DomainsResult;
 pub use self::error::ReconcileError;
 pub use self::fingerprint::fingerprint;
 use self::integrations::IntegrationsResult;
+use self::limits::LimitsResult;
 use self::memory::Memory;
+use self::requeue::requeue;
 use self::rooms::RoomsResult;
 pub use self::turns::Turns;
 use self::users::UsersResult;
@@ -131,6 +138,7 @@ struct Done {
     users: UsersResult,
     rooms: RoomsResult,
     chat: ChatResult,
+    limits: LimitsResult,
     integrations: IntegrationsResult,
     /// The condition of the proxy for Jitsi.
     proxy: Option<Told>,
@@ -237,6 +245,9 @@ impl Reconciler {
             now,
         };
 
+        if !cluster.spec.paused && done.note(self.rewind(&ctx, &plan).await)? == Some(true) {
+            return Ok(Outcome::incomplete());
+        }
         let plan = self.write(&ctx, plan, &mut done).await?;
         let changed = done.changed();
         let dns = match !changed && plan.step == Step::Rest {
@@ -289,6 +300,11 @@ impl Reconciler {
         done.chat = done
             .note(self.reconcile_chat(ctx).await)?
             .unwrap_or_default();
+        let limits = done.note(self.reconcile_limits(ctx).await)?;
+        done.limits = limits.unwrap_or_default();
+        if done.users.changed || done.domains.changed {
+            done.note(self.mark_changes(ctx).await)?;
+        }
         if built.complete {
             let refusal = done.note(self.reconcile_backups(ctx).await)?;
             done.backups = refusal.flatten();
@@ -353,11 +369,12 @@ impl Done {
             || self.users.changed
             || self.rooms.changed
             || self.chat.changed
+            || self.limits.changed
     }
 }
 
 impl Outcome {
-    /// The result of a reconciliation that ended after it had created missing objects.
+    /// The result of a reconciliation that ended after it had created missing objects, or rewound its records.
     const fn incomplete() -> Self {
         Self {
             requeue: Requeue::Soon,
@@ -365,34 +382,5 @@ impl Outcome {
             members: None,
             fingerprint: 0,
         }
-    }
-}
-
-/// *Pure.* Decides when the next reconciliation is due. `complete` tells whether everything was reported.
-fn requeue(found: &Findings<'_>, changed: bool, complete: bool) -> Requeue {
-    let pods = || found.view.pods.iter();
-    let starting = pods().any(|pod| pod.running && pod.node.is_none());
-    let ending = pods().any(|pod| pod.terminating);
-    let dns = found.dns.as_ref();
-    // The operator watches neither routes, whose kind may be missing, nor DaemonSets, nor the users of a domain.
-    let is_unwatched = |it: &Told| {
-        it.kind == route::KIND || (SERVED.contains(&it.kind) && it.holds == Some(false))
-    };
-    match &found.plan.step {
-        _ if changed => Requeue::Soon,
-        _ if found.refused_object.is_some() || !found.conflicts.is_empty() => Requeue::Slowly,
-        // Time alone turns these into trouble.
-        Step::Rest | Step::Wait(Waiting::Paused) if starting || ending => Requeue::Later,
-        Step::Wait(Waiting::Paused) => Requeue::Rest,
-        Step::Wait(Waiting::Hibernated) if found.view.pods.is_empty() => Requeue::Rest,
-        // Nobody tells of an open window, or of the end of another cluster's update.
-        Step::Rest if found.waits_for_time() => Requeue::Slowly,
-        Step::Rest if !found.rotating.is_empty() || !complete => Requeue::Later,
-        Step::Rest if dns.is_some_and(|dns| dns.holds != Some(true)) => Requeue::Slowly,
-        Step::Rest if found.backup_findings.told.iter().any(is_unwatched) => Requeue::Slowly,
-        Step::Rest => Requeue::Rest,
-        Step::Wait(Waiting::Drain | Waiting::Controllers) => Requeue::Soon,
-        Step::Wait(_) if starting => Requeue::Soon,
-        _ => Requeue::Later,
     }
 }

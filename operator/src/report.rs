@@ -21,12 +21,21 @@ use crate::update::{Update, Waits};
 use crate::view::{Group, Pod, View};
 
 /// The conditions that `Ready` needs, if the spec asks for what they are about.
-pub(crate) const SERVED: [&str; 5] = [
+pub(crate) const SERVED: [&str; 6] = [
     "ChatReady",
+    "LimitsReady",
     "JitsiReady",
     "DomainsReady",
     "RoomServicesReady",
     "JitsiProxyReady",
+];
+
+/// The reasons of these conditions that leave `Ready` true: the cluster is as the spec says, and something around it fails.
+pub(crate) const TOLERATED: [&str; 4] = [
+    "DirectoryUnavailable",
+    "KeysUnavailable",
+    "MemoryLimitLow",
+    "NodesWithoutProxy",
 ];
 
 /// The findings of a reconciliation. A fault is a pair of a reason in one word and a message.
@@ -76,14 +85,13 @@ impl Findings<'_> {
         update.is_some_and(|update| matches!(update.waits, Waits::Time(_)))
     }
 
-    /// The first condition by which a domain, a room service, chat or Jitsi is not as the spec says. A key server or a Node that fails
-    /// is no fault of the cluster.
+    /// The first condition by which a domain, a room service, chat, a limit or Jitsi is not as the spec says.
     #[must_use]
     pub fn unserved(&self) -> Option<&Told> {
         self.backup_findings.told.iter().find(|told| {
             SERVED.contains(&told.kind)
                 && told.holds == Some(false)
-                && !["KeysUnavailable", "NodesWithoutProxy"].contains(&told.reason.as_str())
+                && !TOLERATED.contains(&told.reason.as_str())
         })
     }
 

@@ -4,16 +4,23 @@
 //! the Secret but is never removed. The operator therefore notes that it creates a user before it does so. It compares passwords by
 //! keyed hashes, so an unchanged password causes no request.
 //!
+//! A removed user keeps its data for the [grace period](crate::erasure), and is put back if its key returns. Its entry stays in the record,
+//! since a restore may bring the user back.
+//!
 //! Bound: at most [`AT_ONCE`] users are changed in a reconciliation.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use ring::hmac;
 use serde::{Deserialize, Serialize};
-use xmpp_node_api::admin::{Request, Secret};
+use xmpp_node_api::admin::{ErasureTarget, Request, Secret};
+
+use crate::erasure::{self, DISABLING_LEVEL, Method, Policy};
 
 /// Most users that one reconciliation changes. Each costs a member some milliseconds, and other clusters wait for the end of the reconciliation.
 pub const AT_ONCE: usize = 50;
+/// The maximum number of erased users that the record remembers.
+const REMOVALS: usize = 2000;
 
 /// The operator's record of users.
 #[derive(Clone, Debug)]
@@ -30,8 +37,39 @@ pub struct Entry {
     /// Keyed hash of the password that the operator set last; `None` before that.
     #[serde(default, rename = "print", skip_serializing_if = "Option::is_none")]
     pub keyed_hash: Option<String>,
-    /// The operator created the user, so it may remove it.
+    /// The operator created the user, and has not begun to remove it.
     pub made: bool,
+    /// How far the removal of a user is that the operator created and that has left the Secret.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub removal: Option<Removal>,
+    /// The operator has disabled the user, so it enables the user again.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub disabled: bool,
+    /// The state has gone back in time since the user was removed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub restored: bool,
+}
+
+/// The stages of a removal.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Removal {
+    /// The user may still be in service.
+    Due,
+    /// The user is locked out, and its erasure waits for the level.
+    HeldBack,
+    /// The erasure is pending or complete.
+    Done,
+}
+
+/// The users of a cluster.
+#[derive(Clone, Debug, Default)]
+pub struct Held {
+    /// All of them.
+    pub users: BTreeSet<String>,
+    /// Those whose erasure is pending.
+    pub pending: BTreeSet<String>,
+    /// Those that are disabled. It is needed only at the level at which the operator disables users.
+    pub disabled: BTreeSet<String>,
 }
 
 /// A change of one user.
@@ -39,20 +77,22 @@ pub struct Entry {
 pub struct Change {
     /// The user.
     pub name: String,
-    /// The request to the leader.
-    pub request: Request,
-    /// The record of the user after the request; `None` if the user is removed.
-    pub after: Option<Entry>,
-    /// The user existed in the cluster before the request.
-    pub known: bool,
+    /// The requests to the leader, in order.
+    pub requests: Vec<Request>,
+    /// The record of the user before the requests. With it, the next reconciliation can continue if this one ends early.
+    pub before: Entry,
+    /// The record of the user after them.
+    pub after: Entry,
+    /// The reason of the event that reports the change.
+    pub reason: &'static str,
 }
 
 /// All changes that bring the cluster's users in line with the Secret.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Changes {
-    /// Entries that must be recorded before the first request.
+    /// Entries that are recorded before the first request.
     pub before: BTreeMap<String, Entry>,
-    /// Users whose entries are deleted from the record: they left the Secret, and are either gone already or not the operator's.
+    /// Users whose entries are deleted from the record: they left the Secret, and are not the operator's.
     pub stale: Vec<String>,
     /// The changes of this reconciliation, in order. Each request may be repeated safely.
     pub now: Vec<Change>,
@@ -60,75 +100,179 @@ pub struct Changes {
     pub left: usize,
 }
 
-/// *Pure.* Compares the users in the cluster (`held`) with those that it should have (`wanted`). A wanted user without a password is
-/// left as it is.
+/// *Pure.* Compares the users in the cluster with those that it should have (`wanted`). A wanted user without a password is left as it
+/// is. So is one that is not `managed`, because the spec names no Secret for its domain, unless its removal has begun.
 #[must_use]
 pub fn changes(
     wanted: &BTreeMap<String, Option<Secret>>,
     record: &Record,
-    held: &BTreeSet<String>,
+    held: &Held,
+    policy: Policy,
+    managed: impl Fn(&str) -> bool,
 ) -> Changes {
     let mut changes = Changes::default();
-    for (name, entry) in &record.users {
-        if wanted.contains_key(name) {
-            continue;
-        }
-        if entry.made && held.contains(name) {
-            changes.now.push(Change {
-                name: name.clone(),
-                request: Request::RemoveUser { name: name.clone() },
-                after: None,
-                known: true,
-            });
-        } else {
+    let mut gone = Vec::new();
+    let left = record.users.iter();
+    for (name, entry) in left.filter(|(name, _)| !wanted.contains_key(*name)) {
+        let exists = held.users.contains(name);
+        let in_service = exists && !held.pending.contains(name);
+        let is_ours = match entry.removal {
+            None => entry.made && managed(name),
+            // An administrator has cancelled the erasure, or given the name to somebody else.
+            Some(Removal::Done) => !in_service,
+            Some(Removal::Due | Removal::HeldBack) => true,
+        };
+        if !is_ours {
             changes.stale.push(name.clone());
+        } else if in_service {
+            changes
+                .now
+                .extend(removal(name, entry, record, held, policy));
+        } else {
+            let kept = if exists {
+                entry.clone()
+            } else {
+                Entry::default()
+            };
+            let done = kept.at(Removal::Done);
+            if done != *entry {
+                changes.before.insert(name.clone(), done);
+            } else if !exists {
+                gone.push(name.clone());
+            }
         }
     }
+    changes.stale.extend(gone.into_iter().skip(REMOVALS));
     for (name, password) in wanted {
-        let Some(password) = password else { continue };
-        let entry = record.users.get(name);
-        let keyed_hash = record.keyed_hash(name, password);
-        let known = held.contains(name);
-        if known && entry.is_some_and(|entry| entry.keyed_hash.as_ref() == Some(&keyed_hash)) {
-            continue;
-        }
-        let made = match entry {
-            // A user that somebody removed from the cluster is created again.
-            Some(entry) => entry.made || !known,
-            None => !known,
-        };
-        changes.now.push(Change {
-            name: name.clone(),
-            request: Request::PutUser {
-                name: name.clone(),
-                password: password.clone(),
-                replace: true,
-            },
-            after: Some(Entry {
-                keyed_hash: Some(keyed_hash),
-                made,
-            }),
-            known,
-        });
+        let change = password.as_ref().and_then(|it| put(name, it, record, held));
+        changes.now.extend(change);
     }
     changes.left = changes.now.len().saturating_sub(AT_ONCE);
     changes.now.truncate(AT_ONCE);
-    for change in &changes.now {
-        let Some(after) = &change.after else { continue };
-        // If the reconciliation ends before the user's hash is recorded, the next one still knows that the operator created the user.
-        let before = Entry {
-            keyed_hash: None,
-            made: after.made,
-        };
-        let noted = record.users.get(&change.name);
-        if noted.is_none_or(|noted| noted.made != before.made) {
-            changes.before.insert(change.name.clone(), before);
-        }
-    }
+    let before = changes.now.iter();
+    changes
+        .before
+        .extend(before.map(|it| (it.name.clone(), it.before.clone())));
     changes
 }
 
+/// The next step in the removal of a user that is in service.
+fn removal(
+    name: &str,
+    entry: &Entry,
+    record: &Record,
+    held: &Held,
+    policy: Policy,
+) -> Option<Change> {
+    let policy = if entry.restored {
+        policy.cautious()
+    } else {
+        policy
+    };
+    let (name, mut before) = (name.to_owned(), entry.clone().at(Removal::Due));
+    let (request, stage) = match policy.method(ErasureTarget::User { name: name.clone() }) {
+        Method::Schedule(request) => (request, Removal::Done),
+        Method::Immediate => (Request::RemoveUser { name: name.clone() }, Removal::Done),
+        Method::HoldBack if entry.removal == Some(Removal::HeldBack) => return None,
+        Method::HoldBack if policy.level >= DISABLING_LEVEL => {
+            before.disabled |= !held.disabled.contains(&name);
+            (
+                Request::DisableUser { name: name.clone() },
+                Removal::HeldBack,
+            )
+        }
+        Method::HoldBack => {
+            before.keyed_hash = None;
+            // No password is empty, so the record never shows this hash.
+            let unknown = record.keyed_hash(&name, &Secret::new(String::new()));
+            (put_user(&name, Secret::new(unknown)), Removal::HeldBack)
+        }
+    };
+    Some(Change {
+        name,
+        requests: vec![request],
+        after: before.clone().at(stage),
+        before,
+        reason: "UsersRemoved",
+    })
+}
+
+/// The change that gives a wanted user its password and puts it into service, unless nothing is missing.
+fn put(name: &str, password: &Secret, record: &Record, held: &Held) -> Option<Change> {
+    let entry = record.users.get(name).cloned().unwrap_or_default();
+    let (exists, is_pending) = (held.users.contains(name), held.pending.contains(name));
+    let is_foreign = entry.removal == Some(Removal::Done) && !is_pending;
+    let after = Entry {
+        keyed_hash: Some(record.keyed_hash(name, password)),
+        // A user that somebody removed from the cluster is created again.
+        made: !exists || entry.made || (entry.removal.is_some() && !is_foreign),
+        ..Entry::default()
+    };
+    if exists && !is_pending && entry == after {
+        return None;
+    }
+    let has_password = exists && entry.keyed_hash == after.keyed_hash;
+    let name = name.to_owned();
+    // The password comes first, so that a former one never works again.
+    let requests = [
+        (!has_password).then(|| put_user(&name, password.clone())),
+        is_pending.then(|| erasure::cancel(ErasureTarget::User { name: name.clone() })),
+        (exists && entry.disabled).then(|| Request::EnableUser { name: name.clone() }),
+    ];
+    let reason = match (exists, is_pending || entry.removal.is_some()) {
+        (false, _) => "UsersAdded",
+        (true, true) => "UsersReturned",
+        (true, false) => "PasswordsChanged",
+    };
+    Some(Change {
+        name,
+        requests: requests.into_iter().flatten().collect(),
+        before: Entry {
+            keyed_hash: entry.keyed_hash.filter(|_| exists),
+            made: after.made,
+            disabled: exists && entry.disabled,
+            ..Entry::default()
+        },
+        after,
+        reason,
+    })
+}
+
+fn put_user(name: &str, password: Secret) -> Request {
+    Request::PutUser {
+        name: name.to_owned(),
+        password,
+        replace: true,
+    }
+}
+
+impl Entry {
+    fn at(self, stage: Removal) -> Self {
+        Self {
+            made: false,
+            removal: Some(stage),
+            ..self
+        }
+    }
+}
+
 impl Record {
+    /// Notes that the state has gone back in time: no password is known, and removed users may be there again.
+    pub fn rewind(&mut self) {
+        for entry in self.users.values_mut() {
+            entry.keyed_hash = None;
+            entry.restored = entry.removal.is_some();
+            entry.removal = entry.removal.map(|_| Removal::Due);
+        }
+    }
+
+    /// The users whose erasure waits for the level.
+    pub fn held_back(&self) -> impl Iterator<Item = ErasureTarget> {
+        let all = self.users.iter();
+        all.filter(|(_, entry)| entry.removal == Some(Removal::HeldBack))
+            .map(|(name, _)| ErasureTarget::User { name: name.clone() })
+    }
+
     /// The keyed hash of a user's password, 64 hexadecimal digits.
     #[must_use]
     pub fn keyed_hash(&self, name: &str, password: &Secret) -> String {
@@ -146,164 +290,4 @@ impl Record {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn record() -> Record {
-        Record {
-            key: hmac::Key::new(hmac::HMAC_SHA256, &[7; 32]),
-            users: BTreeMap::new(),
-        }
-    }
-
-    fn wanted(users: &[(&str, Option<&str>)]) -> BTreeMap<String, Option<Secret>> {
-        let one = |(name, password): &(&str, Option<&str>)| {
-            let password = password.map(|password| Secret::new(password.to_owned()));
-            ((*name).to_owned(), password)
-        };
-        users.iter().map(one).collect()
-    }
-
-    /// A cluster and the record of its users over several reconciliations.
-    struct World {
-        record: Record,
-        held: BTreeSet<String>,
-    }
-
-    impl World {
-        fn new(held: &[&str]) -> Self {
-            Self {
-                record: record(),
-                held: held.iter().map(|name| (*name).to_owned()).collect(),
-            }
-        }
-
-        /// The requests of one reconciliation. With `dies` the reconciliation ends before it writes the record for the second time.
-        fn reconcile(&mut self, users: &[(&str, Option<&str>)], dies: bool) -> Vec<String> {
-            let changes = changes(&wanted(users), &self.record, &self.held);
-            self.record.users.extend(changes.before);
-            let mut asked = Vec::new();
-            let mut after = self.record.clone();
-            for change in changes.now {
-                asked.push(format!("{} {}", change.request.name(), change.name));
-                match change.after {
-                    Some(entry) => {
-                        self.held.insert(change.name.clone());
-                        after.users.insert(change.name, entry);
-                    }
-                    None => {
-                        self.held.remove(&change.name);
-                        after.users.remove(&change.name);
-                    }
-                }
-            }
-            for name in changes.stale {
-                after.users.remove(&name);
-            }
-            if !dies {
-                self.record = after;
-            }
-            asked
-        }
-    }
-
-    const NOTHING: [&str; 0] = [];
-
-    #[test]
-    fn users_come_change_and_go_with_the_secret_and_rest_in_between() {
-        let mut world = World::new(&[]);
-        let two = [("juliet", Some("one")), ("romeo", Some("two"))];
-        assert_eq!(
-            world.reconcile(&two, false),
-            ["put_user juliet", "put_user romeo"]
-        );
-        assert_eq!(world.reconcile(&two, false), NOTHING);
-        let changed = [("juliet", Some("new")), ("romeo", Some("two"))];
-        assert_eq!(world.reconcile(&changed, false), ["put_user juliet"]);
-        assert_eq!(world.reconcile(&changed[..1], false), ["remove_user romeo"]);
-        assert_eq!(world.reconcile(&changed[..1], false), NOTHING);
-        world.held.remove("juliet");
-        assert_eq!(world.reconcile(&changed[..1], false), ["put_user juliet"]);
-        assert_eq!(world.reconcile(&[], false), ["remove_user juliet"]);
-        assert!(world.record.users.is_empty());
-    }
-
-    #[test]
-    fn who_was_there_gets_the_password_and_is_never_removed() {
-        let mut world = World::new(&["nurse", "tybalt"]);
-        assert_eq!(
-            world.reconcile(&[("nurse", Some("x"))], false),
-            ["put_user nurse"]
-        );
-        assert_eq!(world.reconcile(&[("nurse", Some("x"))], false), NOTHING);
-        assert_eq!(world.reconcile(&[], false), NOTHING);
-        assert!(world.held.contains("nurse") && world.held.contains("tybalt"));
-        assert!(world.record.users.is_empty());
-    }
-
-    #[test]
-    fn a_pass_that_dies_does_not_forget_whom_it_made() {
-        let mut world = World::new(&[]);
-        assert_eq!(
-            world.reconcile(&[("juliet", Some("x"))], true),
-            ["put_user juliet"]
-        );
-        assert_eq!(
-            world.reconcile(&[("juliet", Some("x"))], true),
-            ["put_user juliet"]
-        );
-        assert_eq!(world.reconcile(&[], true), ["remove_user juliet"]);
-        assert_eq!(world.reconcile(&[], false), NOTHING);
-        assert!(world.record.users.is_empty() && world.held.is_empty());
-    }
-
-    #[test]
-    fn a_user_whose_password_is_not_known_is_left_alone() {
-        let mut world = World::new(&[]);
-        world.reconcile(&[("juliet", Some("x"))], false);
-        assert_eq!(
-            world.reconcile(&[("juliet", None), ("romeo", None)], false),
-            NOTHING
-        );
-        assert!(world.held.contains("juliet"));
-    }
-
-    #[test]
-    fn a_pass_changes_no_more_than_its_share() {
-        let names: Vec<String> = (0..AT_ONCE + 7).map(|n| format!("u{n:03}")).collect();
-        let users: Vec<_> = names
-            .iter()
-            .map(|name| (name.as_str(), Some("x")))
-            .collect();
-        let first = changes(&wanted(&users), &record(), &BTreeSet::new());
-        assert_eq!((first.now.len(), first.left), (AT_ONCE, 7));
-        assert_eq!(first.before.len(), AT_ONCE);
-        let mut world = World::new(&[]);
-        assert_eq!(world.reconcile(&users, false).len(), AT_ONCE);
-        assert_eq!(world.reconcile(&users, false).len(), 7);
-        assert_eq!(world.reconcile(&users, false), NOTHING);
-    }
-
-    #[test]
-    fn the_record_shows_neither_passwords_nor_who_has_the_same() {
-        let mut world = World::new(&[]);
-        world.reconcile(&[("a", Some("s3cr3t")), ("b", Some("s3cr3t"))], false);
-        let text = serde_json::to_string(&world.record.users).expect("plain data");
-        assert!(!text.contains("s3cr3t") && !format!("{:?}", world.record).contains("s3cr3t"));
-        let hashes: BTreeSet<_> = world
-            .record
-            .users
-            .values()
-            .map(|one| &one.keyed_hash)
-            .collect();
-        assert_eq!(hashes.len(), 2);
-    }
-
-    #[test]
-    fn a_record_that_was_stored_before_is_still_read() {
-        let stored = r#"{"juliet":{"print":"0f","made":true},"nurse":{"made":false}}"#;
-        let users: BTreeMap<String, Entry> = serde_json::from_str(stored).expect("a record");
-        assert_eq!(users["juliet"].keyed_hash.as_deref(), Some("0f"));
-        assert_eq!(serde_json::to_string(&users).expect("plain data"), stored);
-    }
-}
+mod tests;

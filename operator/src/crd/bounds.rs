@@ -1,5 +1,7 @@
 //! Resources and limits in the spec: those of the members, and those of one bridge.
 
+use std::collections::BTreeMap;
+
 use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -61,7 +63,22 @@ pub struct LimitsSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 5, max = 3_600))]
     pub detach_timeout_seconds: Option<i64>,
+    /// Memory that modules may use, by their names, such as `roster: 256Mi`. The memory limit must be at least twice their sum. A change
+    /// replaces no pod. Budgets that are not named here keep their values, by default a quarter of `config.limits.state_bytes`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(extend("maxProperties" = 32))]
+    pub budgets: BTreeMap<String, Size>,
 }
+
+/// A quantity of bytes.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
+pub struct Size(
+    #[schemars(
+        length(min = 1, max = 32),
+        regex(pattern = r"^[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|k|M|G|T)?$")
+    )]
+    pub String,
+);
 
 /// Limits of one bridge.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]

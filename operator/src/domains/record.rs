@@ -1,13 +1,16 @@
 //! The operator's record of the domains, the room services and the Jitsi that the spec has asked for.
 //!
 //! The operator removes only what it has made, and so notes that it makes something before it does. What was there before follows the
-//! spec as long as that names it, and then stays.
+//! spec as long as that names it, and then stays. Removals stay in the record, since a restore may undo them.
 
 use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use xmpp_node_api::admin::Request;
+use xmpp_node_api::admin::{ErasureTarget, Request};
+
+/// The maximum number of removals in the record.
+const REMOVALS: usize = 256;
 
 /// The record. It has no secrets.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -42,6 +45,10 @@ pub enum Origin {
     Making,
     /// The operator has made it.
     Made,
+    /// The operator has made it, and later removed it.
+    Removed,
+    /// The operator had removed it, and the state has gone back in time since.
+    Restored,
 }
 
 impl Record {
@@ -51,6 +58,26 @@ impl Record {
         let all: Vec<(Kind, String, Origin)> = serde_json::from_str(text).unwrap_or_default();
         let entry = |(kind, name, origin)| (Thing { kind, name }, origin);
         Self(all.into_iter().map(entry).collect())
+    }
+
+    /// The things that the operator has removed.
+    pub fn removed(&self) -> impl Iterator<Item = &Thing> {
+        let all = self.0.iter();
+        all.filter_map(|(thing, origin)| (*origin == Origin::Removed).then_some(thing))
+    }
+
+    /// Notes that the operator has removed a thing. A full record forgets another removal for it.
+    pub fn note_removal(&mut self, thing: Thing) {
+        let surplus = self.removed().nth(REMOVALS - 1).cloned();
+        self.0.retain(|it, _| Some(it) != surplus.as_ref());
+        self.0.insert(thing, Origin::Removed);
+    }
+
+    /// Notes that the state has gone back in time, so that what was removed may be there again.
+    pub fn rewind(&mut self) {
+        for origin in self.0.values_mut().filter(|it| **it == Origin::Removed) {
+            *origin = Origin::Restored;
+        }
     }
 
     /// The record as text; `None` if it is empty.
@@ -82,7 +109,18 @@ impl Thing {
         }
     }
 
-    /// The request that removes it. It never erases the users of a domain.
+    /// Its data, if it has any: Jitsi's conferences are temporary.
+    #[must_use]
+    pub fn target(&self) -> Option<ErasureTarget> {
+        let name = self.name.clone();
+        match self.kind {
+            Kind::Jitsi => None,
+            Kind::RoomService => Some(ErasureTarget::RoomService { domain: name }),
+            Kind::Domain => Some(ErasureTarget::Domain { name }),
+        }
+    }
+
+    /// The request that removes it without a grace period. It never erases the users of a domain.
     #[must_use]
     pub fn removal(&self) -> Request {
         let name = self.name.clone();

@@ -306,6 +306,7 @@ fn the_record_of_users_is_read_as_it_was_written() {
     let entry = crate::users::Entry {
         keyed_hash: Some(keyed_hash),
         made: true,
+        ..crate::users::Entry::default()
     };
     record.users.insert("juliet".to_owned(), entry);
     store(&mut secrets, vec![record_secret(&cluster, &record)]);

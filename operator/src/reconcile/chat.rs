@@ -3,21 +3,23 @@
 //! What the leader refuses becomes a condition, and holds back no other step: a database that is away must not keep members from being
 //! repaired.
 
+mod retention;
+
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
 use serde::Serialize;
 use serde_json::json;
-use xmpp_node_api::admin::{Chat, ErrorCode, Request, Response};
+use xmpp_node_api::admin::{Chat, ErasureTarget, ErrorCode, Request, Response};
 use xmpp_node_api::status::{NodeStatus, StoreBackend};
 use xmpp_node_client::admin::ClientError;
 
-use super::domains::{LEVEL, level, needs_level};
+use super::domains::{LEVEL, level, needs_level, ports_in_force, refused};
 use super::{ReconcileContext, Reconciler, Result};
 use crate::api::NewEvent;
 use crate::backup::Told;
 use crate::chat::{self, Record, Wanted};
-use crate::crd::RoomsSpec;
+use crate::crd::{RoomsSpec, XmppClusterSpec};
 use crate::domains::{self, Fault};
 
 /// Key of the cluster's record: the [`Record`] of chat.
@@ -41,6 +43,8 @@ pub(super) struct ChatResult {
     pub(super) told: Option<Told>,
     /// A request was fulfilled.
     pub(super) changed: bool,
+    /// The erasures that wait for the level.
+    pub(super) held_back: Vec<ErasureTarget>,
 }
 
 /// One run of this step.
@@ -51,15 +55,16 @@ struct Run<'a> {
     /// The reason and the note of an event for each change.
     events: Vec<(&'static str, String)>,
     changed: bool,
+    held_back: Vec<ErasureTarget>,
 }
 
 impl Reconciler {
     /// *Writes.* Brings the database and the services for chat in line with the spec.
     pub(super) async fn reconcile_chat(&self, ctx: &ReconcileContext<'_>) -> Result<ChatResult> {
-        let (spec, before) = (&ctx.cluster.spec, record(ctx));
+        let (spec, before) = (&with_volumes(ctx), record(ctx));
         let unchanged = |holds, fault| ChatResult {
             told: Some(told(holds, fault)),
-            changed: false,
+            ..ChatResult::default()
         };
         let wanted = match chat::wanted(spec, &ctx.observed.secrets) {
             Ok(None) if !before.is_on => return Ok(ChatResult::default()),
@@ -90,6 +95,7 @@ impl Reconciler {
             known,
             events: Vec::new(),
             changed: false,
+            held_back: Vec::new(),
         };
         let outcome = match &wanted {
             Some(wanted) => {
@@ -130,6 +136,7 @@ impl Reconciler {
         Ok(ChatResult {
             told,
             changed: run.changed,
+            held_back: run.held_back,
         })
     }
 
@@ -139,14 +146,9 @@ impl Reconciler {
         old: &Record,
         new: &Record,
     ) -> Result<()> {
-        let names = &ctx.cluster.names;
-        let map = ctx.observed.object("ConfigMap", &names.record());
-        if let Some(map) = map.filter(|_| old != new) {
-            let text = (*new != Record::default()).then(|| json!(new).to_string());
-            let what = ("ConfigMap", names.namespace.as_str(), map.name());
-            self.access
-                .patch(what, map.uid(), json!({ "data": { RECORD: text } }))
-                .await?;
+        if old != new {
+            let new = Some(new).filter(|it| **it != Record::default());
+            self.write_note(ctx, RECORD, new).await?;
         }
         Ok(())
     }
@@ -167,20 +169,22 @@ impl Run<'_> {
         if self.known.digest != Some(digest) {
             // The cluster shows no secrets, and may write settings in a normal form.
             let before = self.held().await?;
-            if self.known.services != Some(self.hash(&(&wanted.chat, &before))) {
-                self.change(
-                    "spec.chat",
-                    &Request::SetChat(Box::new(wanted.chat.clone())),
-                )
-                .await?;
+            let chat = self.shorten(&wanted.chat, &before).await?;
+            if self.known.services != Some(self.hash(&(&chat, &before))) {
+                if chat.upload.is_none() {
+                    self.keep(|it| matches!(it, ErasureTarget::Files { .. }))
+                        .await?;
+                }
+                self.change("spec.chat", &Request::SetChat(Box::new(chat.clone())))
+                    .await?;
                 let after = self.held().await?;
-                self.known.services = Some(self.hash(&(&wanted.chat, &after)));
+                self.known.services = Some(self.hash(&(&chat, &after)));
                 if before != after {
                     self.events.push(("ChatServed", served(self.ctx, wanted).1));
                 }
             }
             self.offer_rooms().await?;
-            self.known.digest = Some(digest);
+            self.known.digest = self.held_back.is_empty().then_some(digest);
         }
         moved
     }
@@ -194,7 +198,7 @@ impl Run<'_> {
         {
             return Ok(());
         }
-        let spec = &self.ctx.cluster.spec;
+        let spec = &with_volumes(self.ctx);
         let leaves_server = store
             .filter(|it| it.backend != wanted.backend && wanted.backend == StoreBackend::Sqlite);
         if leaves_server.is_some_and(|it| it.bytes >= chat::volume_bytes(spec)) {
@@ -243,6 +247,13 @@ impl Run<'_> {
 
     /// Switches the services off. Rooms and what is stored stay.
     async fn end(&mut self) -> Result<(), Fault> {
+        self.keep(|it| {
+            matches!(
+                it,
+                ErasureTarget::Archive { .. } | ErasureTarget::Files { .. }
+            )
+        })
+        .await?;
         let off = Request::SetChat(Box::new(chat::off(&self.held().await?)));
         self.change("spec.chat is gone", &off).await?;
         self.known = KnownChat::default();
@@ -272,13 +283,7 @@ impl Run<'_> {
             ClientError::Refused(refused) if refused.code == ErrorCode::NotLeader => {
                 ("NoQuorum", "the cluster changes its leader".to_owned())
             }
-            ClientError::Refused(refused) => {
-                let fix = refused.fix.as_ref().map(|fix| format!("; {fix}"));
-                (
-                    "Refused",
-                    format!("{field}: {refused}{}", fix.unwrap_or_default()),
-                )
-            }
+            ClientError::Refused(error) => refused(field, &error),
             _ => (
                 "NoAnswer",
                 format!(
@@ -299,20 +304,20 @@ impl Run<'_> {
     }
 }
 
-/// *Pure.* The ports to which members may connect for the database and the bucket.
+/// *Pure.* The ports to which members may connect for the database, the bucket and the directories in force.
 pub(super) fn outgoing_ports(ctx: &ReconcileContext<'_>) -> BTreeSet<u16> {
-    let wanted = chat::wanted(&ctx.cluster.spec, &ctx.observed.secrets);
+    let wanted = chat::wanted(&with_volumes(ctx), &ctx.observed.secrets);
     let wanted = wanted.ok().flatten().map(|it| it.ports);
-    record(ctx).ports_with(&wanted.unwrap_or_default())
+    &record(ctx).ports_with(&wanted.unwrap_or_default()) | &ports_in_force(ctx)
+}
+
+/// The spec with the size that the volumes really have.
+fn with_volumes(ctx: &ReconcileContext<'_>) -> XmppClusterSpec {
+    crate::volumes::with_real_size(&ctx.cluster.spec, &ctx.observed.claims)
 }
 
 fn record(ctx: &ReconcileContext<'_>) -> Record {
-    let map = ctx
-        .observed
-        .object("ConfigMap", &ctx.cluster.names.record());
-    let text = map.and_then(|map| map.0["data"][RECORD].as_str());
-    text.and_then(|it| serde_json::from_str(it).ok())
-        .unwrap_or_default()
+    ctx.noted(RECORD).unwrap_or_default()
 }
 
 /// The reason and the message of a cluster that has what it can have of `spec.chat`.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 
-use super::{Done, ReconcileContext, backups, volumes};
+use super::{Done, ReconcileContext, backups, erasure, volumes};
 use crate::chat::store_condition;
 use crate::dns::DnsFinding;
 use crate::keyring::{self, NOT_ISSUED};
@@ -26,6 +26,8 @@ pub(super) fn conclude<'a>(
     let (cluster, secrets, now) = (ctx.cluster, &ctx.observed.secrets, ctx.now);
     let cas = ctx.observed.cas(cluster);
     let mut backup_findings = backups::backup_findings(ctx, plan, done.backups.as_ref());
+    backup_findings.told.extend(erasure::condition(ctx, &done));
+    backup_findings.told.extend(done.limits.told);
     backup_findings.told.extend(done.rooms.told);
     backup_findings.told.extend(done.domains.told);
     backup_findings.told.extend(done.chat.told);

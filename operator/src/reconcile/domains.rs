@@ -1,18 +1,23 @@
 //! The step *reconcile*, for `spec.domains`, `spec.roomServices` and `spec.jitsi`: sends the requests of [`crate::domains`] to the
 //! leader, and removes what the operator has made and the spec no longer names.
 
-use std::collections::BTreeSet;
+mod directories;
+mod removal;
+
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
 use serde_json::json;
-use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response};
+use xmpp_node_api::admin::{AdminError, ErasureTarget, ErrorCode, Request, Rooms};
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_client::admin::ClientError;
 
+pub(super) use self::directories::{Trials, ports_in_force};
+use super::memory::Remembered;
 use super::{ReconcileContext, ReconcileError, Reconciler, Result};
 use crate::api::NewEvent;
 use crate::backup::Told;
 use crate::domains::{self, Fault, Kind, Origin, Record, Thing, Wanted};
+use crate::report::TOLERATED;
 
 /// The level of a cluster from which it has all this.
 pub(super) const LEVEL: u16 = 5;
@@ -26,6 +31,8 @@ pub(super) struct DomainsResult {
     pub(super) told: Vec<Told>,
     /// One of them was added or removed.
     pub(super) changed: bool,
+    /// The erasures that wait for the level.
+    pub(super) held_back: Vec<ErasureTarget>,
 }
 
 /// The progress of one reconciliation.
@@ -35,6 +42,9 @@ struct Progress {
     faults: Vec<(Kind, Fault)>,
     /// What was made (`true`) or removed.
     changes: Vec<(Thing, bool)>,
+    held_back: Vec<ErasureTarget>,
+    /// The rooms of the cluster, once they were needed.
+    rooms: Option<Rooms>,
 }
 
 impl Reconciler {
@@ -44,31 +54,39 @@ impl Reconciler {
         ctx: &ReconcileContext<'_>,
     ) -> Result<DomainsResult> {
         let cluster = ctx.cluster;
-        let wanted = domains::wanted(&cluster.spec, &ctx.observed.secrets, ctx.now);
-        let map = ctx.observed.object("ConfigMap", &cluster.names.record());
-        let text = map.and_then(|map| map.0["data"][RECORD].as_str());
+        let mut wanted = domains::wanted(&cluster.spec, &ctx.observed.secrets, ctx.now);
+        let able_leader = ctx.started_leader().filter(|it| level(it) >= LEVEL);
+        if let Some(leader) = able_leader {
+            self.try_directories(ctx, leader, &mut wanted).await?;
+        }
         let faults = wanted
             .iter()
             .filter_map(|it| Some((it.thing.kind, it.fault.clone()?)));
         let mut progress = Progress {
-            record: Record::read(text.unwrap_or_default()),
+            record: record(ctx),
             faults: faults.collect(),
             ..Progress::default()
         };
         match ctx.started_leader() {
             Some(leader) if level(leader) >= LEVEL => {
-                self.change(ctx, leader, &wanted, &mut progress).await?
+                self.change(ctx, leader, &wanted, &mut progress).await?;
+                if progress.faults.is_empty() {
+                    self.note_directory_ports(ctx).await?;
+                }
             }
             Some(leader) => progress
                 .faults
                 .extend(wanted.iter().map(|it| waits(it, leader))),
             None => {}
         }
-        progress.faults.extend(
-            wanted
-                .iter()
-                .filter_map(|it| lacks_keys(it, &ctx.view.statuses())),
-        );
+        let members = ctx.view.statuses();
+        for one in &wanted {
+            progress.faults.extend(lacks_keys(one, &members));
+            progress.faults.extend(directories::failing(one, &members));
+        }
+        // `Ready` goes by the first fault.
+        let faults = &mut progress.faults;
+        faults.sort_by_key(|(_, (reason, _))| TOLERATED.contains(reason));
         let mut told = conditions(&wanted, &progress.faults, ctx.started_leader().is_some());
         if cluster.spec.jitsi.is_some() {
             let jitsi = ctx.view.leader().and_then(|it| it.jitsi.as_ref());
@@ -78,8 +96,18 @@ impl Reconciler {
                 &ctx.view.statuses(),
             ));
         }
-        let changed = !progress.changes.is_empty();
-        Ok(DomainsResult { told, changed })
+        Ok(DomainsResult {
+            told,
+            changed: !progress.changes.is_empty(),
+            held_back: progress.held_back,
+        })
+    }
+
+    /// *Writes.* Notes that what the operator has removed may be there again.
+    pub(super) async fn rewind_domains(&self, ctx: &ReconcileContext<'_>) -> Result<()> {
+        let mut rewound = record(ctx);
+        rewound.rewind();
+        self.write_domains(ctx, &record(ctx), &rewound).await
     }
 
     async fn change(
@@ -90,13 +118,22 @@ impl Reconciler {
         progress: &mut Progress,
     ) -> Result<()> {
         let before = progress.record.clone();
-        progress.note_new(ctx, leader, wanted).await?;
+        let pending = ctx.pending_erasures(leader).await?;
+        progress.note_new(ctx, leader, (wanted, &pending)).await?;
+        let digest = Some(leader.configuration_digest.clone());
+        let checked =
+            |it: &mut Remembered| std::mem::replace(&mut it.removals_checked, digest.clone());
+        if self.memory.of(ctx.cluster, checked) != digest {
+            progress.forget_returned(ctx, leader).await?;
+        }
         self.write_domains(ctx, &before, &progress.record).await?;
         let noted = progress.record.clone();
-        let mut result = progress.remove(ctx, leader, wanted).await;
-        if result.is_ok() {
-            result = self.send(ctx, leader, wanted, progress).await;
-        }
+        let result = async {
+            progress.put_back(ctx, leader, (wanted, &pending)).await?;
+            progress.remove(ctx, leader, wanted).await?;
+            self.send(ctx, leader, wanted, progress).await
+        };
+        let result = result.await;
         // Successful changes are recorded and reported even if a later one failed.
         self.write_domains(ctx, &noted, &progress.record).await?;
         for (thing, is_added) in &progress.changes {
@@ -125,22 +162,23 @@ impl Reconciler {
                 continue;
             };
             let hash = hash(request, leader);
-            if !before.contains(&hash)
-                && let Some(refused) = refusal(ctx, leader, request).await?
-            {
-                let fix = refused.fix.as_ref().map(|fix| format!("; {fix}"));
-                let message = format!(
-                    "{}: {refused}{}",
-                    one.thing.field(),
-                    fix.unwrap_or_default()
-                );
-                progress.faults.push((one.thing.kind, ("Refused", message)));
-                continue;
+            if !before.contains(&hash) {
+                let mut fault = progress
+                    .spare_rooms(ctx, leader, &one.thing, request)
+                    .await?;
+                if fault.is_none() {
+                    let error = refusal(ctx, leader, request).await?;
+                    fault = error.map(|it| refused(&one.thing.field(), &it));
+                }
+                if let Some(fault) = fault {
+                    progress.faults.push((one.thing.kind, fault));
+                    continue;
+                }
             }
             self.memory
                 .of(ctx.cluster, |memory| memory.sent.insert(hash));
             for thing in one.things() {
-                if progress.record.0.get(thing) == Some(&Origin::Making) {
+                if let Some(Origin::Making | Origin::Restored) = progress.record.0.get(thing) {
                     progress.record.0.insert(thing.clone(), Origin::Made);
                     progress.changes.push((thing.clone(), true));
                 }
@@ -166,94 +204,16 @@ impl Reconciler {
     }
 }
 
-impl Progress {
-    /// Notes of each thing that the spec names for the first time whether it is there already.
-    async fn note_new(
-        &mut self,
-        ctx: &ReconcileContext<'_>,
-        leader: &NodeStatus,
-        wanted: &[Wanted],
-    ) -> Result<()> {
-        let sent = wanted.iter().filter(|it| it.request.is_some());
-        let things = sent.flat_map(Wanted::things);
-        let new: Vec<&Thing> = things
-            .filter(|it| !self.record.0.contains_key(it))
-            .collect();
-        let mut held = BTreeSet::new();
-        held.extend(leader.jitsi.as_ref().map(|_| Thing::new(Kind::Jitsi, "")));
-        for (kind, request) in [
-            (Kind::Domain, Request::ListDomains {}),
-            (Kind::RoomService, Request::ListRooms {}),
-        ] {
-            if !new.iter().any(|it| it.kind == kind) {
-                continue;
-            }
-            let names: Vec<String> = match ctx.ask(&leader.name, &request).await? {
-                Response::Domains(all) => all
-                    .into_iter()
-                    .filter(|it| it.replicated)
-                    .map(|it| it.name)
-                    .collect(),
-                Response::Rooms(rooms) => rooms.services.into_iter().map(|it| it.domain).collect(),
-                _ => Vec::new(),
-            };
-            held.extend(names.into_iter().map(|name| Thing { kind, name }));
-        }
-        for thing in new {
-            let origin = if held.contains(thing) {
-                Origin::Found
-            } else {
-                Origin::Making
-            };
-            self.record.0.insert(thing.clone(), origin);
-        }
-        Ok(())
-    }
-
-    /// Removes what the operator has made and the spec no longer names, and forgets what is not the operator's.
-    async fn remove(
-        &mut self,
-        ctx: &ReconcileContext<'_>,
-        leader: &NodeStatus,
-        wanted: &[Wanted],
-    ) -> Result<()> {
-        let taken = domains::taken(&ctx.cluster.spec);
-        let of_jitsi = leader
-            .jitsi
-            .as_ref()
-            .map(|it| Thing::new(Kind::Domain, &it.domain));
-        for (thing, origin) in self.record.0.clone() {
-            // Jitsi's former domain has its turn once Jitsi has left it.
-            if wanted
-                .iter()
-                .flat_map(Wanted::things)
-                .chain(&of_jitsi)
-                .any(|it| *it == thing)
-            {
-                continue;
-            }
-            if origin != Origin::Found && !taken.contains(&thing.name) {
-                match refusal(ctx, leader, &thing.removal()).await? {
-                    None => self.changes.push((thing.clone(), false)),
-                    Some(refused) if refused.code == ErrorCode::UnknownDomain => {}
-                    // The first domain has the settings of the members' files already.
-                    Some(refused)
-                        if refused.code == ErrorCode::Conflict
-                            && thing.name == ctx.cluster.spec.domain => {}
-                    Some(refused) => {
-                        self.faults.push((thing.kind, stays(ctx, &thing, &refused)));
-                        continue;
-                    }
-                }
-            }
-            self.record.0.remove(&thing);
-        }
-        Ok(())
-    }
+fn record(ctx: &ReconcileContext<'_>) -> Record {
+    let map = ctx
+        .observed
+        .object("ConfigMap", &ctx.cluster.names.record());
+    let text = map.and_then(|map| map.0["data"][RECORD].as_str());
+    Record::read(text.unwrap_or_default())
 }
 
 /// Sends a request, and returns why the leader refuses it. An error that concerns the whole cluster ends the reconciliation.
-async fn refusal(
+pub(super) async fn refusal(
     ctx: &ReconcileContext<'_>,
     leader: &NodeStatus,
     request: &Request,
@@ -270,20 +230,13 @@ async fn refusal(
     }
 }
 
-/// Why something stays that the spec no longer names.
-fn stays(ctx: &ReconcileContext<'_>, thing: &Thing, refused: &AdminError) -> Fault {
-    let what = format!("the spec no longer names {thing}, but it stays: {refused}");
-    if refused.code != ErrorCode::Conflict || !refused.message.contains(" user") {
-        return ("Refused", what);
-    }
-    let names = &ctx.cluster.names;
-    let message = format!(
-        "{what}; name it in spec.domains, or erase it with all its users: kubectl exec -it -n {} {} -- xmpp domain remove {} --users",
-        names.namespace,
-        names.pod(0),
-        thing.name
-    );
-    ("DomainHasUsers", message)
+/// The fault of a field whose request the leader has refused.
+pub(super) fn refused(field: &str, error: &AdminError) -> Fault {
+    let fix = error.fix.as_ref().map(|fix| format!("; {fix}"));
+    (
+        "Refused",
+        format!("{field}: {error}{}", fix.unwrap_or_default()),
+    )
 }
 
 pub(super) fn level(leader: &NodeStatus) -> u16 {

@@ -7,7 +7,7 @@ use xmpp_node_api::status::{ClientRefusalCause, NodeRole};
 use crate::members::Answers;
 
 /// *Pure.* A hash of everything in the answers that calls for a new reconciliation: roles, readiness, versions and certificates of the members,
-/// where bridges are connected, which ones are refused, the domains, the stores, and which of Jitsi's programs are there.
+/// where bridges are connected, which ones are refused, the domains, the stores, pending erasures, and which of Jitsi's programs are there.
 #[must_use]
 pub fn fingerprint(answers: &Answers) -> u64 {
     let mut hasher = DefaultHasher::new();
@@ -47,7 +47,8 @@ pub fn fingerprint(answers: &Answers) -> u64 {
             stranger.name.hash(&mut hasher);
         }
         for domain in &node.domains {
-            (&domain.name, domain.keys_fault.is_some()).hash(&mut hasher);
+            let fails = domain.directory.as_ref().map(|it| it.fault.is_some());
+            (&domain.name, domain.keys_fault.is_some(), fails).hash(&mut hasher);
         }
         let mut causes = node.client_refusals.iter().map(|it| it.cause);
         causes
@@ -59,6 +60,7 @@ pub fn fingerprint(answers: &Answers) -> u64 {
                 .as_ref()
                 .map(|level| level.current)
                 .hash(&mut hasher);
+            node.erasures.as_ref().map(|it| it.count).hash(&mut hasher);
             if let Some(jitsi) = &node.jitsi {
                 jitsi.focus_connected.hash(&mut hasher);
                 for bridge in &jitsi.videobridges {

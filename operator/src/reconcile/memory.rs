@@ -9,6 +9,7 @@ use tokio::time::Instant;
 
 use super::chat::KnownChat;
 use super::conflicts::Writes;
+use super::domains::Trials;
 use super::rooms::KnownRooms;
 use crate::cluster::Cluster;
 
@@ -25,6 +26,12 @@ pub(super) struct Remembered {
     pub(super) reconciled_bridges: Option<u64>,
     /// Hash of wanted and existing users when they were last found equal.
     pub(super) reconciled_users: Option<u64>,
+    /// Hash of wanted and existing limits when they were last found equal.
+    pub(super) reconciled_limits: Option<u64>,
+    /// The cluster's configuration when it was last searched for domains and room services that the operator has removed.
+    pub(super) removals_checked: Option<String>,
+    /// The recent trials of directories.
+    pub(super) trials: Trials,
     /// The chat rooms when they were last found or made as the spec says.
     pub(super) rooms: KnownRooms,
     /// What the leader has fulfilled of `spec.chat`.
@@ -41,6 +48,16 @@ pub(super) struct Remembered {
     pub(super) status_written: Option<Instant>,
     /// Bridges that the spec does not name, and for which an event was written.
     pub(super) unknown_bridges: BTreeSet<String>,
+}
+
+impl Remembered {
+    /// Forgets what the cluster's state was found to have.
+    pub(super) fn forget_state(&mut self) {
+        (self.reconciled_bridges, self.reconciled_users) = (None, None);
+        (self.reconciled_limits, self.removals_checked) = (None, None);
+        (self.rooms, self.chat) = (KnownRooms::default(), KnownChat::default());
+        self.sent.clear();
+    }
 }
 
 impl Memory {

@@ -1,9 +1,12 @@
 //! The step *reconcile*, for chat rooms: offers them as `spec.rooms` says, by the same requests as `xmpp room serve`.
+//!
+//! Those requests end the rooms of a former domain, so its [erasure](crate::erasure) is scheduled first.
 
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
-use xmpp_node_api::admin::{Request, Response, Rooms};
+use xmpp_node_api::admin::{ErasureTarget, Request, Response, Rooms};
+use xmpp_node_api::status::NodeStatus;
 use xmpp_node_client::admin::ClientError;
 
 use super::memory::Remembered;
@@ -11,9 +14,12 @@ use super::{ReconcileContext, ReconcileError, Reconciler, Result};
 use crate::api::NewEvent;
 use crate::backup::Told;
 use crate::crd::{RoomsSpec, XmppClusterSpec};
+use crate::erasure::{self, Method, Policy};
 
 /// The level of a cluster from which there are rooms.
 const LEVEL: u16 = 2;
+/// Key of the cluster's record: the default service that the cluster had before the spec named one.
+const NOTE: &str = "rooms";
 
 /// What was last found or made, as hashes together with the spec.
 #[derive(Clone, Copy, Debug, Default)]
@@ -31,18 +37,50 @@ pub(super) struct RoomsResult {
     pub(super) told: Option<Told>,
     /// They were switched on or off, or changed.
     pub(super) changed: bool,
+    /// The erasures that wait for the level.
+    pub(super) held_back: Vec<ErasureTarget>,
 }
 
 impl Reconciler {
     /// *Writes.* Asks the leader to offer chat rooms as the spec says.
     pub(super) async fn reconcile_rooms(&self, ctx: &ReconcileContext<'_>) -> Result<RoomsResult> {
-        let spec = &ctx.cluster.spec;
-        let Some(asked) = &spec.rooms else {
+        match &ctx.cluster.spec.rooms {
+            Some(asked) => self.offer_rooms(ctx, asked).await,
+            None => self.revert_rooms(ctx).await,
+        }
+    }
+
+    /// After the field was removed, goes back to the service that the cluster had before it, if that still waits for its erasure.
+    async fn revert_rooms(&self, ctx: &ReconcileContext<'_>) -> Result<RoomsResult> {
+        let Some((before, leader)) = ctx.noted::<RoomsSpec>(NOTE).zip(ctx.started_leader()) else {
             return Ok(RoomsResult::default());
         };
+        let target = before
+            .domain
+            .clone()
+            .map(|domain| ErasureTarget::RoomService { domain });
+        let pending = ctx.pending_erasures(leader).await?;
+        let result = match target.is_some_and(|it| pending.contains(&it)) {
+            true => self.offer_rooms(ctx, &before).await?,
+            false => RoomsResult::default(),
+        };
+        if result.told.as_ref().is_none_or(|it| it.holds == Some(true)) {
+            self.write_note(ctx, NOTE, None::<&RoomsSpec>).await?;
+            self.memory
+                .of(ctx.cluster, |it| it.rooms = KnownRooms::default());
+        }
+        Ok(result)
+    }
+
+    async fn offer_rooms(
+        &self,
+        ctx: &ReconcileContext<'_>,
+        asked: &RoomsSpec,
+    ) -> Result<RoomsResult> {
+        let spec = &ctx.cluster.spec;
         let result = |holds, reason: &str, message: String| RoomsResult {
             told: Some(told(holds, reason, message)),
-            changed: false,
+            ..RoomsResult::default()
         };
         let Some(leader) = ctx.started_leader() else {
             let message = "the cluster has no leader".to_owned();
@@ -63,6 +101,15 @@ impl Reconciler {
             return Ok(result(Some(true), in_force(asked), describe(spec, asked)));
         }
         let held = service(ctx, &leader.name).await?;
+        if ctx.noted::<RoomsSpec>(NOTE).is_none() {
+            let before = RoomsSpec {
+                enabled: held.domain.is_some(),
+                domain: held.domain.clone(),
+                creators: held.creators.clone(),
+                owners: held.owners.clone(),
+            };
+            self.write_note(ctx, NOTE, Some(&before)).await?;
+        }
         // The cluster writes addresses in their normal form, so what it made of the spec counts as that.
         let same = known.service == Some(hash(asked, &held));
         let Some(request) = change(spec, asked, &held).filter(|_| !same) else {
@@ -70,19 +117,44 @@ impl Reconciler {
             self.memory.of(ctx.cluster, learn);
             return Ok(result(Some(true), in_force(asked), describe(spec, asked)));
         };
-        match ctx.ask(&leader.name, &request).await {
-            Ok(_) => {}
-            // The spec is wrong, and nothing else is.
-            Err(
-                ref error @ ReconcileError::Member {
-                    error: ClientError::Refused(ref refused),
-                    ..
-                },
-            ) if !error.is_race() => {
-                let message = format!("spec.rooms: {refused}");
-                return Ok(result(Some(false), "Refused", message));
+        let Some(requests) = requests(
+            spec,
+            ctx.erasure_policy(leader),
+            held.domain.as_deref(),
+            request,
+        ) else {
+            let domain = held.domain.unwrap_or_default();
+            let message = format!(
+                "spec.rooms: the rooms stay at {domain}, since they would be erased without a grace period: see the condition {}",
+                erasure::CONDITION
+            );
+            return Ok(RoomsResult {
+                held_back: vec![ErasureTarget::RoomService { domain }],
+                ..result(Some(false), "WaitsForLevel", message)
+            });
+        };
+        if let Some(other) = holder(spec, asked, leader) {
+            let message = format!(
+                "spec.rooms.domain: {} is {other}: choose another one",
+                asked.domain_in(spec)
+            );
+            return Ok(result(Some(false), "Refused", message));
+        }
+        for request in &requests {
+            match ctx.ask(&leader.name, request).await {
+                Ok(_) => {}
+                // The spec is wrong, and nothing else is.
+                Err(
+                    ref error @ ReconcileError::Member {
+                        error: ClientError::Refused(ref refused),
+                        ..
+                    },
+                ) if !error.is_race() => {
+                    let message = format!("spec.rooms: {refused}");
+                    return Ok(result(Some(false), "Refused", message));
+                }
+                Err(error) => return Err(error),
             }
-            Err(error) => return Err(error),
         }
         let made = hash(asked, &service(ctx, &leader.name).await?);
         let learn = |memory: &mut Remembered| memory.rooms.service = Some(made);
@@ -175,6 +247,52 @@ fn change(spec: &XmppClusterSpec, asked: &RoomsSpec, held: &Rooms) -> Option<Req
         creators: asked.creators.clone(),
         owners: asked.owners.clone(),
     })
+}
+
+/// *Pure.* The requests that make a change while the rooms at `old` keep their grace period; `None` if the level has none.
+fn requests(
+    spec: &XmppClusterSpec,
+    policy: Policy,
+    old: Option<&str>,
+    change: Request,
+) -> Option<Vec<Request>> {
+    let new = match &change {
+        Request::ServeRooms { domain, .. } => domain.as_deref(),
+        _ => None,
+    };
+    let Some(old) = old.filter(|old| Some(*old) != new) else {
+        return Some(vec![change]);
+    };
+    let target = ErasureTarget::RoomService {
+        domain: old.to_owned(),
+    };
+    // A service whose erasure is cancelled stays as a further one.
+    let stays = spec.room_services.iter().any(|it| it.domain == old);
+    let policy = if stays { policy.cautious() } else { policy };
+    match policy.method(target.clone()) {
+        Method::Schedule(first) => {
+            let (kept, serves) = (stays.then(|| erasure::cancel(target)), new.is_some());
+            Some(
+                [Some(first), kept, serves.then_some(change)]
+                    .into_iter()
+                    .flatten()
+                    .collect(),
+            )
+        }
+        Method::Immediate => Some(vec![change]),
+        Method::HoldBack => None,
+    }
+}
+
+/// *Pure.* What else has the wanted domain. The leader would refuse it only after the present rooms have gone out of service.
+fn holder(spec: &XmppClusterSpec, asked: &RoomsSpec, leader: &NodeStatus) -> Option<&'static str> {
+    let wanted = asked.enabled.then(|| asked.domain_in(spec))?;
+    let mut bridges = leader.bridges.iter();
+    if bridges.any(|it| format!("{}.{}", it.name, spec.domain) == wanted) {
+        return Some("the address of a bridge");
+    }
+    let has_users = wanted == spec.domain || leader.domains.iter().any(|it| it.name == wanted);
+    has_users.then_some("the XMPP domain, or another domain of users")
 }
 
 #[cfg(test)]

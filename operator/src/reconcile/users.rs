@@ -1,9 +1,11 @@
 //! The step *reconcile*, for users: brings the cluster's users in line with the Secrets that the fields `usersFrom` name.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
-use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response};
+use xmpp_node_api::admin::{
+    AdminError, ErasureTarget, ErrorCode, MAX_PAGE, Only, Request, Response, Search,
+};
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_client::admin::ClientError;
 
@@ -11,9 +13,10 @@ use super::memory::Remembered;
 use super::{ReconcileContext, ReconcileError, Reconciler, Result};
 use crate::api::{ApiError, NewEvent};
 use crate::cluster::Cluster;
+use crate::erasure::{DISABLING_LEVEL, Policy};
 use crate::keyring::{self, WantedUsers};
 use crate::report::UsersState;
-use crate::users::{Change, Record, changes};
+use crate::users::{Change, Entry, Held, Record, Removal, changes};
 
 /// The state of the cluster's users after this step.
 #[derive(Default)]
@@ -21,6 +24,8 @@ pub(super) struct UsersResult {
     pub(super) state: UsersState,
     /// A user was created, changed or removed.
     pub(super) changed: bool,
+    /// The erasures that wait for the level.
+    pub(super) held_back: Vec<ErasureTarget>,
 }
 
 impl UsersResult {
@@ -55,19 +60,25 @@ impl Reconciler {
             return Ok(unchanged(UsersState::NoQuorum));
         };
         let waiting = leave_alone(&mut wanted, &record, leader);
-        let both = hash(&wanted, &record, &leader.configuration_digest);
+        let policy = ctx.erasure_policy(leader);
+        let both = hash(&wanted, &record, (&leader.configuration_digest, policy));
         let known = |memory: &mut Remembered| memory.reconciled_users == Some(both);
         if unusable.is_none() && waiting == 0 && self.memory.of(cluster, known) {
-            return Ok(unchanged(all_there(cluster, &wanted)));
+            return Ok(UsersResult {
+                held_back: record.held_back().collect(),
+                ..unchanged(all_there(cluster, &wanted))
+            });
         }
-        let Response::Users(held) = ctx.ask(&leader.name, &Request::ListUsers {}).await? else {
+        let has_left =
+            |(name, entry): (&String, &Entry)| entry.made && !wanted.users.contains_key(name);
+        let may_disable = policy.level == DISABLING_LEVEL
+            && (record.users.iter()).any(|it| has_left(it) || it.1.removal == Some(Removal::Due));
+        let Some(held) = held(ctx, leader, may_disable).await? else {
             return Ok(unchanged(UsersState::NoQuorum));
         };
         // The users of a domain whose Secret the spec no longer names are forgotten, and so never removed.
-        let is_managed = |name: &String| sources.iter().any(|it| it.domain == domain_of(name));
-        let held = held.into_iter().map(|user| user.name);
-        let held: BTreeSet<String> = held.filter(is_managed).collect();
-        let changes = changes(&wanted.users, &record, &held);
+        let is_managed = |name: &str| sources.iter().any(|it| it.domain == domain_of(name));
+        let changes = changes(&wanted.users, &record, &held, policy, is_managed);
 
         let mut progress = Progress {
             record: record.clone(),
@@ -104,11 +115,20 @@ impl Reconciler {
             None if left > 0 => UsersState::Changing { left },
             None => all_there(cluster, &wanted),
         };
-        Ok(UsersResult { state, changed })
+        let held_back = progress.record.held_back().collect();
+        Ok(UsersResult {
+            state,
+            changed,
+            held_back,
+        })
     }
 
     /// Writes the operator's record of users.
-    async fn write_users(&self, ctx: &ReconcileContext<'_>, record: &Record) -> Result<()> {
+    pub(super) async fn write_users(
+        &self,
+        ctx: &ReconcileContext<'_>,
+        record: &Record,
+    ) -> Result<()> {
         let secret = keyring::record_secret(ctx.cluster, record);
         let name = ctx.cluster.names.user_record();
         let found = ctx.observed.object("Secret", &name);
@@ -143,6 +163,7 @@ const fn unchanged(state: UsersState) -> UsersResult {
     UsersResult {
         state,
         changed: false,
+        held_back: Vec::new(),
     }
 }
 
@@ -165,8 +186,8 @@ impl Progress {
         changes: Vec<Change>,
     ) -> Result<()> {
         for change in changes {
-            match ctx.ask(leader, &change.request).await {
-                Ok(_) => self.note(change),
+            match send(ctx, leader, &change.requests).await {
+                Ok(()) => self.note(change),
                 Err(ReconcileError::Member {
                     error: ClientError::Refused(error),
                     ..
@@ -184,18 +205,53 @@ impl Progress {
     }
 
     fn note(&mut self, change: Change) {
-        let reason = match (&change.after, change.known) {
-            (None, _) => "UsersRemoved",
-            (Some(_), true) => "PasswordsChanged",
-            (Some(_), false) => "UsersAdded",
-        };
-        let names = self.changed.entry(reason).or_default();
+        let names = self.changed.entry(change.reason).or_default();
         names.push(change.name.clone());
-        match change.after {
-            Some(entry) => self.record.users.insert(change.name, entry),
-            None => self.record.users.remove(&change.name),
-        };
+        self.record.users.insert(change.name, change.after);
     }
+}
+
+async fn send(ctx: &ReconcileContext<'_>, leader: &str, requests: &[Request]) -> Result<()> {
+    for request in requests {
+        ctx.ask(leader, request).await?;
+    }
+    Ok(())
+}
+
+/// *Reads.* The users of the cluster; the disabled ones only if they are `needed`.
+async fn held(
+    ctx: &ReconcileContext<'_>,
+    leader: &NodeStatus,
+    needed: bool,
+) -> Result<Option<Held>> {
+    let Response::Users(users) = ctx.ask(&leader.name, &Request::ListUsers {}).await? else {
+        return Ok(None);
+    };
+    let pending = ctx.pending_erasures(leader).await?.into_iter();
+    let pending = pending.filter_map(|target| match target {
+        ErasureTarget::User { name } => Some(name),
+        _ => None,
+    });
+    let mut held = Held {
+        users: users.into_iter().map(|user| user.name).collect(),
+        pending: pending.collect(),
+        ..Held::default()
+    };
+    let mut next = needed.then_some(None);
+    while let Some(after) = next.take() {
+        let search = Request::FindUsers(Search {
+            only: Some(Only::Disabled),
+            after,
+            limit: Some(MAX_PAGE),
+            ..Search::default()
+        });
+        if let Response::UserPage(page) = ctx.ask(&leader.name, &search).await? {
+            held.disabled
+                .extend(page.users.into_iter().map(|user| user.name));
+            next = page.next.map(Some);
+        }
+    }
+    Ok(Some(held))
 }
 
 /// An event that names some of the changed users. The first one is its subject, so that later events of the same reason stay apart.
@@ -245,7 +301,7 @@ fn all_there(cluster: &Cluster, wanted: &WantedUsers) -> UsersState {
 }
 
 /// A hash of the wanted users, the record, and the leader's configuration, by which a reconciliation notices that none has changed.
-fn hash(wanted: &WantedUsers, record: &Record, configuration: &str) -> u64 {
+fn hash(wanted: &WantedUsers, record: &Record, configuration: (&str, Policy)) -> u64 {
     let mut hasher = DefaultHasher::new();
     for (name, password) in &wanted.users {
         let keyed_hash = password.as_ref().map(|one| record.keyed_hash(name, one));

@@ -51,7 +51,7 @@ def login(cluster, name, password):
             try:
                 client.authenticate("PLAIN", f"\0{name}\0{password}")
             except Refused as refused:
-                assert str(refused) == "not-authorized"
+                assert str(refused) in ("not-authorized", "account-disabled")
                 return False
             return True
 
@@ -124,8 +124,10 @@ def test_a_changed_value_is_a_new_password(cluster):
 def test_who_is_taken_out_is_removed_and_who_was_made_by_hand_stays(cluster):
     cluster.xmpp("user", "add", "nurse", given="angelica")
     set_users(cluster, romeo=None)
-    eventually(lambda: names(cluster) == {"juliet", "nurse"}, "romeo is gone", within=CHANGE)
-    assert not login(cluster, "romeo", "a new one")
+    told(cluster, "ErasureScheduled", "xmpp erasure now user/romeo")
+    assert "romeo" in names(cluster) and not login(cluster, "romeo", "a new one")
+    cluster.xmpp("erasure", "now", "user/romeo")
+    assert names(cluster) == {"juliet", "nurse"}
     # Adopted, and let go again: the operator did not make that user.
     set_users(cluster, nurse="peter")
     told(cluster, "PasswordsChanged", "nurse")

@@ -37,6 +37,7 @@ const DOCUMENTS: [&str; 45] = [
     "docs/operator.md",
     "docs/operator-bridges.md",
     "docs/operator-chat.md",
+    "docs/operator-edits.md",
     "docs/operator-clients.md",
     "docs/operator-customizing.md",
     "docs/operator-jitsi.md",

@@ -6,13 +6,11 @@ use super::domains::{requests, started};
 use super::*;
 
 async fn changes(world: &mut World, chat: Value) -> Vec<String> {
-    let mut sent = requests(
+    requests(
         world,
         &json!({ "chat": chat, "storage": { "size": "10Gi" } }),
     )
-    .await;
-    sent.retain(|it| it != "show_chat");
-    sent
+    .await
 }
 
 fn may_reach(world: &World, port: u16) -> bool {

@@ -1,12 +1,12 @@
 //! Domains, their users, room services and Jitsi come and go with the spec.
 
 use serde_json::Value;
-use tokio_util::sync::DropGuard;
 
+use super::member::Member;
 use super::*;
 
 /// A cluster at rest whose member has this address. The member has the domain `found.test` from the start.
-pub(super) async fn started(ip: &str) -> (World, DropGuard) {
+pub(super) async fn started(ip: &str) -> (World, Member) {
     let mut world = World::new();
     world.image = "xmpp-node:0.3.0";
     for _ in 0..2 {
@@ -30,7 +30,7 @@ pub(super) async fn requests(world: &mut World, fields: &Value) -> Vec<String> {
         for line in world.reconcile().await.0 {
             let request = line
                 .strip_prefix("xmpp-0: ")
-                .filter(|it| !it.starts_with("list_"));
+                .filter(|it| !it.starts_with("list_") && !it.starts_with("show_"));
             let new = request.map(str::to_owned).filter(|it| !all.contains(it));
             all.extend(new);
         }
@@ -38,7 +38,7 @@ pub(super) async fn requests(world: &mut World, fields: &Value) -> Vec<String> {
     all
 }
 
-fn secret(world: &World, name: &str, keys: &[&str]) {
+pub(super) fn secret(world: &World, name: &str, keys: &[&str]) {
     let data: serde_json::Map<_, _> = keys
         .iter()
         .map(|key| ((*key).to_owned(), json!("czNjcjN0")))
@@ -48,7 +48,8 @@ fn secret(world: &World, name: &str, keys: &[&str]) {
 
 #[tokio::test]
 async fn only_what_the_operator_made_is_removed_and_never_with_its_users() {
-    let (mut world, _member) = started("127.88.0.2").await;
+    let (mut world, member) = started("127.88.0.2").await;
+    member.state().level = 6;
     secret(&world, "people", &["ann"]);
     let people = json!({ "name": "b.test", "usersFrom": { "secretRef": { "name": "people" } } });
     let asked = json!({
@@ -78,9 +79,9 @@ async fn only_what_the_operator_made_is_removed_and_never_with_its_users() {
     );
 
     let removed = [
-        "remove_room_service rooms.test",
-        "remove_domain a.test",
-        "remove_domain b.test",
+        "schedule_erasure room-service/rooms.test",
+        "schedule_erasure domain/a.test",
+        "schedule_erasure domain/b.test",
     ];
     assert_eq!(
         requests(&mut world, &json!({ "domains": [], "roomServices": [] })).await,
@@ -92,7 +93,10 @@ async fn only_what_the_operator_made_is_removed_and_never_with_its_users() {
         "{message}"
     );
     let record = world.server.get("configmaps", "xmpp-cluster");
-    assert_eq!(record["data"]["domains"], r#"[["Domain","b.test","Made"]]"#);
+    assert_eq!(
+        record["data"]["domains"],
+        r#"[["RoomService","rooms.test","Removed"],["Domain","a.test","Removed"],["Domain","b.test","Made"]]"#
+    );
 }
 
 #[tokio::test]
@@ -129,5 +133,4 @@ async fn jitsi_waits_for_its_secrets_and_outlasts_them() {
     let removed = requests(&mut world, &json!({ "jitsi": null })).await;
     assert_eq!(removed, ["remove_jitsi", "remove_domain meet.jitsi"]);
     assert!(world.server.get("daemonsets", "xmpp-jitsi-proxy").is_null());
-    assert!(world.server.get("configmaps", "xmpp-cluster")["data"]["domains"].is_null());
 }

@@ -1,11 +1,12 @@
 //! A member as far as reconciliations need one: the admin API over TLS, which notes its requests at the API server.
 
-use std::collections::{BTreeMap, BTreeSet};
+mod state;
+
 use std::io;
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use axum::extract::{Path, State};
+use axum::extract::{self, Path};
 use axum::http::StatusCode;
 use axum::{Json, Router};
 use base64::Engine as _;
@@ -18,34 +19,32 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 use tokio_util::sync::{CancellationToken, DropGuard};
-use xmpp_node_api::admin::{DomainStatus, JitsiStatus};
-use xmpp_node_api::status::{LevelStatus, NodeStatus, StoreBackend, StoreStatus};
+use xmpp_node_api::admin::ErasureTarget;
 use xmpp_web::server::{Welcome, serve};
 
+use self::state::State;
 use super::server::Server;
 use crate::names::ADMIN_PORT;
-use crate::plan::tests::node;
 
 /// An address of this machine's loopback that no other program uses.
 pub(super) const IP: &str = "127.88.0.1";
 
-/// What the member knows.
-#[derive(Default)]
-struct Content {
-    cluster_id: Option<String>,
-    bridges: BTreeMap<String, Value>,
-    users: BTreeMap<String, Value>,
-    domains: BTreeSet<String>,
-    jitsi: Option<String>,
-    chat: Option<Value>,
-    store: Option<StoreBackend>,
-    rooms: Option<&'static str>,
+type Shared = (Server, Arc<Mutex<State>>);
+
+/// The running member. It stops when this is dropped.
+pub(super) struct Member {
+    state: Arc<Mutex<State>>,
+    _running: DropGuard,
 }
 
-type Shared = (Server, Arc<Mutex<Content>>);
+impl Member {
+    pub(super) fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
 
-/// Starts the member `xmpp-0` with the certificate that the operator made. It runs until the guard is dropped.
-pub(super) async fn start(server: &Server, ip: &str) -> DropGuard {
+/// Starts the member `xmpp-0` with the certificate that the operator made. Its cluster is at level 5.
+pub(super) async fn start(server: &Server, ip: &str) -> Member {
     let listener = TcpListener::bind((ip, ADMIN_PORT)).await;
     let listener = listener.expect("the port is free");
     let secret = server.get("secrets", "xmpp-node-certificates");
@@ -59,13 +58,20 @@ pub(super) async fn start(server: &Server, ip: &str) -> DropGuard {
         .with_no_client_auth()
         .with_single_cert(chain.expect("certificates"), key)
         .expect("a pair");
+    let state = Arc::new(Mutex::new(State {
+        level: 5,
+        ..State::default()
+    }));
     let router = Router::new()
         .route("/v1/{request}", axum::routing::post(answer))
-        .with_state(Shared::from((server.clone(), Arc::default())));
+        .with_state(Shared::from((server.clone(), Arc::clone(&state))));
     let stop = CancellationToken::new();
     let tls = Tls(TlsAcceptor::from(Arc::new(config)));
     tokio::spawn(serve(listener, tls, router, 16, stop.clone()));
-    stop.drop_guard()
+    Member {
+        state,
+        _running: stop.drop_guard(),
+    }
 }
 
 struct Tls(TlsAcceptor);
@@ -80,15 +86,18 @@ impl Welcome<TcpStream, SocketAddr> for Tls {
 }
 
 async fn answer(
-    State((server, content)): State<Shared>,
+    extract::State((server, state)): extract::State<Shared>,
     Path(request): Path<String>,
     Json(fields): Json<Value>,
 ) -> (StatusCode, Json<Value>) {
-    let mut content = content.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut state = state.lock().unwrap_or_else(PoisonError::into_inner);
+    let target = serde_json::from_value::<ErasureTarget>(fields["targets"][0].clone());
+    let target = json!(target.ok().map(|it| it.to_string()));
     let places = [
         &fields["name"],
         &fields["domain"]["name"],
         &fields["domain"],
+        &target,
     ];
     let name = places
         .into_iter()
@@ -99,96 +108,8 @@ async fn answer(
         let line = format!("xmpp-0: {request} {name}");
         server.note(line.trim().to_owned());
     }
-    let all = |known: &BTreeMap<String, Value>| json!(known.values().collect::<Vec<_>>());
-    if request == "remove_domain" && content.users.keys().any(|it| it.ends_with(&name)) {
-        let error = json!({ "code": "conflict", "message": "it has users" });
-        return (StatusCode::CONFLICT, Json(error));
-    }
-    let answer = match request.as_str() {
-        "status" => json!(content.status()),
-        "initialize" => {
-            content.cluster_id = fields["cluster_id"].as_str().map(str::to_owned);
-            json!({})
-        }
-        "list_bridges" => all(&content.bridges),
-        "put_bridge" => {
-            let secrets = [json!({ "generation": 1, "secret": fields["secret"] })];
-            let bridge = json!({ "name": name, "domain": "example.test", "secrets": secrets });
-            content.bridges.insert(name, bridge.clone());
-            bridge
-        }
-        "list_users" => all(&content.users),
-        "put_user" => {
-            let user = json!({ "name": name, "jid": "", "resources": [], "waiting": 0 });
-            content.users.insert(name, user);
-            json!({})
-        }
-        "list_domains" => json!(content.status().domains),
-        "list_rooms" => json!({ "rooms": [], "domain": content.rooms }),
-        "show_chat" => content.chat.clone().unwrap_or_else(|| json!({})),
-        "set_chat" => {
-            content.chat = Some(fields);
-            json!({})
-        }
-        "move_store" => {
-            let is_own = fields["postgresql"].is_null();
-            content.store = Some(if is_own {
-                StoreBackend::Sqlite
-            } else {
-                StoreBackend::Postgresql
-            });
-            json!({})
-        }
-        other => {
-            content.change(other, name);
-            json!({})
-        }
-    };
-    (StatusCode::OK, Json(answer))
-}
-
-impl Content {
-    fn change(&mut self, request: &str, name: String) {
-        match request {
-            "put_domain" => drop(self.domains.insert(name)),
-            "remove_domain" => drop(self.domains.remove(&name)),
-            "set_jitsi" => self.jitsi = Some(name),
-            "remove_jitsi" => self.jitsi = None,
-            "serve_rooms" => self.rooms = Some("conference.example.test"),
-            "put_room_service" | "remove_room_service" => {}
-            other => panic!("no pass of these tests asks for {other}"),
-        }
-    }
-
-    fn status(&self) -> NodeStatus {
-        let started = self.cluster_id.is_some();
-        let mut status = node("xmpp-0", 1, started, started, &[]);
-        status.cluster_id.clone_from(&self.cluster_id);
-        status.configuration_digest = format!("{} {}", self.bridges.len(), self.users.len());
-        status.level = Some(LevelStatus {
-            current: 5,
-            supported: 5,
-            blocked_by: Vec::new(),
-        });
-        let domains = self
-            .domains
-            .iter()
-            .cloned()
-            .chain(["found.test".to_owned()]);
-        let domain = |name| DomainStatus {
-            name,
-            replicated: true,
-            ..DomainStatus::default()
-        };
-        status.domains = domains.map(domain).collect();
-        status.jitsi = self.jitsi.clone().map(|domain| JitsiStatus {
-            domain,
-            ..JitsiStatus::default()
-        });
-        status.store = self.store.map(|backend| StoreStatus {
-            backend,
-            ..StoreStatus::default()
-        });
-        status
+    match state.answer(&request, &name, &fields) {
+        Ok(answer) => (StatusCode::OK, Json(answer)),
+        Err(error) => (StatusCode::CONFLICT, Json(json!(error))),
     }
 }

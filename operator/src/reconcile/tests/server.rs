@@ -33,6 +33,10 @@ struct Content {
     refused: Option<&'static str>,
     /// Changes each StatefulSet before it is stored, as an admission webhook does.
     webhook: Option<fn(&mut Value)>,
+    /// The kinds of [`NOT_INSTALLED`] are there too.
+    has_all_kinds: bool,
+    /// The last server-side apply of each object.
+    applied: BTreeMap<(String, String), Value>,
 }
 
 impl Server {
@@ -68,6 +72,24 @@ impl Server {
     /// From now on changes each StatefulSet that is written.
     pub(super) fn install(&self, webhook: fn(&mut Value)) {
         self.content().webhook = Some(webhook);
+    }
+
+    /// From now on knows the kinds of other programs.
+    pub(super) fn install_all_kinds(&self) {
+        self.content().has_all_kinds = true;
+    }
+
+    /// All objects, by resource and name with a blank between them.
+    pub(super) fn all(&self) -> BTreeMap<String, Value> {
+        let all = self.content().objects.clone().into_iter();
+        all.map(|((resource, name), it)| (format!("{resource} {name}"), it))
+            .collect()
+    }
+
+    /// Replaces all objects by those of another server.
+    pub(super) fn copy_from(&self, other: &Self) {
+        let (mut this, other) = (self.content(), other.content());
+        (this.objects, this.applied) = (other.objects.clone(), other.applied.clone());
     }
 
     /// Adds a line to the list of what was written.
@@ -124,7 +146,7 @@ async fn answer(State(server): State<Server>, method: Method, uri: Uri, body: St
         let items: Vec<&Value> = own.map(|(_, one)| one).collect();
         return Json(json!({ "metadata": {}, "items": items })).into_response();
     };
-    if NOT_INSTALLED.contains(&resource) {
+    if NOT_INSTALLED.contains(&resource) && !content.has_all_kinds {
         // This is all that an API server says about a group that it does not know.
         return (StatusCode::NOT_FOUND, "404 page not found\n").into_response();
     }
@@ -156,6 +178,12 @@ async fn answer(State(server): State<Server>, method: Method, uri: Uri, body: St
     }
     let before = content.objects.get(&key).cloned().unwrap_or_default();
     let mut object = before.clone();
+    let is_apply = verb == "patch"
+        && part.is_none()
+        && uri.query().is_some_and(|it| it.contains("force=true"));
+    if is_apply && let Some(last) = content.applied.insert(key.clone(), body.clone()) {
+        prune(&mut object, &last, &body);
+    }
     match part {
         Some(part) => object[part] = body[part].clone(),
         None => merge(&mut object, &body),
@@ -182,6 +210,19 @@ fn failure(code: StatusCode, reason: &str, message: &str) -> Response {
         "status": "Failure", "code": code.as_u16(), "reason": reason, "message": message,
     });
     (code, Json(status)).into_response()
+}
+
+/// Removes the fields that the `last` apply had and the `next` one lacks.
+fn prune(object: &mut Value, last: &Value, next: &Value) {
+    let (Some(fields), Some(last)) = (object.as_object_mut(), last.as_object()) else {
+        return;
+    };
+    for (key, value) in last {
+        match (fields.get_mut(key), next.get(key)) {
+            (Some(field), Some(next)) => prune(field, value, next),
+            _ => drop(fields.remove(key)),
+        }
+    }
 }
 
 /// Fields that are missing from the patch stay, like those of other field managers.

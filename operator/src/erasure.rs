@@ -1,0 +1,144 @@
+//! Decides how the operator removes what the spec no longer has, and reports what is going to be erased. Pure.
+//!
+//! An edit alone destroys nothing. The members take a removed user, room service or domain, and what lies beyond a shorter retention, out
+//! of service, and keep its data for the grace period. While their level has no grace period, the operator holds the erasure back.
+
+use xmpp_node_api::admin::{ErasureStatus, ErasureTarget, Request};
+
+use crate::backup::Told;
+use crate::crd::XmppClusterSpec;
+use crate::names::Names;
+
+/// The level of a cluster from which it has grace periods.
+pub const LEVEL: u16 = 6;
+/// The level of a cluster from which it can disable users.
+pub const DISABLING_LEVEL: u16 = 5;
+/// The default grace period, seven days, in seconds.
+pub const DEFAULT_GRACE_SECONDS: u64 = 7 * 86_400;
+/// The type of the condition.
+pub const CONDITION: &str = "ErasurePending";
+/// The maximum number of targets that the condition names.
+const NAMED: usize = 8;
+
+/// What decides how something is removed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct Policy {
+    /// The level of the cluster.
+    pub level: u16,
+    /// The grace period.
+    pub grace_seconds: u64,
+}
+
+/// How something is removed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Method {
+    /// By this request, which schedules its erasure.
+    Schedule(Request),
+    /// By the request that erases it at once: the spec asks for no grace period, and the level cannot schedule.
+    Immediate,
+    /// Not before the level has risen.
+    HoldBack,
+}
+
+impl Policy {
+    /// The policy of a spec at this level.
+    #[must_use]
+    pub fn new(spec: &XmppClusterSpec, level: u16) -> Self {
+        let asked = spec.erasure_grace_period_seconds;
+        let asked = asked.and_then(|it| u64::try_from(it).ok());
+        Self {
+            level,
+            grace_seconds: asked.unwrap_or(DEFAULT_GRACE_SECONDS),
+        }
+    }
+
+    /// The same with at least the default grace period. It applies to what a restore has brought back, which may be why it was made.
+    #[must_use]
+    pub fn cautious(self) -> Self {
+        Self {
+            grace_seconds: self.grace_seconds.max(DEFAULT_GRACE_SECONDS),
+            ..self
+        }
+    }
+
+    /// How a target is removed.
+    #[must_use]
+    pub fn method(self, target: ErasureTarget) -> Method {
+        match (self.level >= LEVEL, self.grace_seconds) {
+            (true, grace_seconds) => Method::Schedule(Request::ScheduleErasure {
+                targets: vec![target],
+                grace_seconds,
+            }),
+            (false, 0) => Method::Immediate,
+            (false, _) => Method::HoldBack,
+        }
+    }
+}
+
+/// The request that puts a target back into service.
+#[must_use]
+pub fn cancel(target: ErasureTarget) -> Request {
+    let targets = vec![target];
+    Request::CancelErasure { targets }
+}
+
+/// *Pure.* The condition of a cluster at this level, with the erasures that are `pending` there and those that the operator holds back.
+#[must_use]
+pub fn condition(
+    names: &Names,
+    level: u16,
+    pending: Option<&ErasureStatus>,
+    held_back: &[ErasureTarget],
+) -> Told {
+    let (holds, reason, message) = match pending {
+        Some(pending) => (true, "ErasureScheduled", scheduled(names, pending)),
+        None if held_back.is_empty() => {
+            (false, "NothingPending", "no erasure is pending".to_owned())
+        }
+        None => (true, "ErasureHeldBack", waiting(level, held_back)),
+    };
+    Told {
+        kind: CONDITION,
+        holds: Some(holds),
+        reason: reason.to_owned(),
+        message,
+    }
+}
+
+fn scheduled(names: &Names, pending: &ErasureStatus) -> String {
+    let each = pending.next.iter();
+    let each = each.map(|it| format!("{} at {}", it.target.described(), it.due));
+    let count = usize::try_from(pending.count).unwrap_or(usize::MAX);
+    let first = pending.next.first().map(|it| it.target.to_string());
+    format!(
+        "out of service, and to be erased: {}. To keep the data, revert the edit. To erase the first now: kubectl exec -it -n {} {} -- xmpp \
+         erasure now {}; `xmpp erasure list` shows all",
+        some_of(each, count),
+        names.namespace,
+        names.pod(0),
+        first.unwrap_or_default()
+    )
+}
+
+fn waiting(level: u16, held_back: &[ErasureTarget]) -> String {
+    let each = held_back.iter().map(ErasureTarget::described);
+    let users = match level >= DISABLING_LEVEL {
+        true => "are disabled",
+        false => "have lost their passwords",
+    };
+    format!(
+        "removed from the spec, but not erased: {}. The grace period needs level {LEVEL} of the cluster, which members of release 0.4.0 reach, \
+         and it is at level {level}. Until then, removed users {users}, and everything else stays in service. To erase all of it now, set \
+         spec.erasureGracePeriodSeconds to 0",
+        some_of(each, held_back.len())
+    )
+}
+
+/// The first of `count` items, and the number of the others.
+pub(crate) fn some_of(items: impl Iterator<Item = String>, count: usize) -> String {
+    let named: Vec<String> = items.take(NAMED).collect();
+    match count.saturating_sub(named.len()) {
+        0 => named.join(", "),
+        more => format!("{} and {more} more", named.join(", ")),
+    }
+}

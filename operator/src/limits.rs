@@ -1,0 +1,134 @@
+//! Compares the cluster's limits and budgets with those that the spec names, and checks them against the memory of a member. Pure.
+//!
+//! What the spec does not name keeps its value. What it stops naming gets back the value that it had before.
+
+use std::collections::BTreeMap;
+
+use xmpp_node_api::admin::{ClusterLimits, LimitChange};
+use xmpp_node_api::config::Limits;
+
+use crate::api::quantity;
+use crate::crd::XmppClusterSpec;
+
+const QUEUE_STANZAS: &str = "session_queue_stanzas";
+const QUEUE_BYTES: &str = "session_queue_bytes";
+const STATE_BYTES: &str = "state_bytes";
+/// Precedes the name of a module.
+const BUDGET: &str = "budgets.";
+/// A budget has this part of `state_bytes` by default.
+const BUDGET_SHARE: u64 = 4;
+
+/// Limits and budgets by their keys.
+pub type Values = BTreeMap<String, u64>;
+
+/// The values that limits had before the spec named them; `None` is the default.
+pub type Former = BTreeMap<String, Option<u64>>;
+
+/// *Pure.* The values that the spec names. As in the members' files, `spec.config` overrides `spec.limits`.
+#[must_use]
+pub fn wanted(spec: &XmppClusterSpec) -> Values {
+    let asked = spec.limits.clone().unwrap_or_default();
+    let limits = [
+        (QUEUE_STANZAS, asked.session_queue_stanzas),
+        (QUEUE_BYTES, asked.session_queue_bytes),
+        (STATE_BYTES, None),
+    ];
+    let limits = limits.into_iter().filter_map(|(key, own)| {
+        let section = spec.config.as_ref().and_then(|it| it.get("limits"));
+        let value = section.and_then(|it| it[key].as_i64()).or(own)?;
+        Some((key.to_owned(), u64::try_from(value).ok()?))
+    });
+    let budgets = asked.budgets.iter();
+    let budgets = budgets.map(|(module, size)| (format!("{BUDGET}{module}"), bytes(&size.0)));
+    limits.chain(budgets).collect()
+}
+
+/// *Pure.* The change that gives the cluster the `wanted` values, and the `former` ones of all others; `None` if it has them.
+#[must_use]
+pub fn change(wanted: &Values, former: &Former, held: &ClusterLimits) -> Option<LimitChange> {
+    let mut all = former.clone();
+    all.extend(wanted.iter().map(|(key, it)| (key.clone(), Some(*it))));
+    let mut change = LimitChange::default();
+    for (key, value) in all {
+        let present = value_of(&key, held);
+        let is_unknown = present.is_none() && !wanted.contains_key(&key);
+        // A budget that equals its default by chance would change with `state_bytes`.
+        if is_unknown || (value.is_some() && value == present) {
+            continue;
+        }
+        let limit = usize::try_from(value.unwrap_or_else(|| default_of(&key, held))).ok();
+        match key.as_str() {
+            QUEUE_STANZAS => change.session_queue_stanzas = limit,
+            QUEUE_BYTES => change.session_queue_bytes = limit,
+            STATE_BYTES => change.state_bytes = limit,
+            _ => {
+                let module = key.trim_start_matches(BUDGET);
+                change.budgets.insert(module.to_owned(), value);
+            }
+        }
+    }
+    (change != LimitChange::default()).then_some(change)
+}
+
+/// *Pure.* Adds the present values of the limits that the spec names for the first time. A cluster that has the wanted value already may
+/// have got it from the spec when it was initialised.
+#[must_use]
+pub fn with_new(former: &Former, wanted: &Values, held: &ClusterLimits) -> Former {
+    let mut all = former.clone();
+    for (key, value) in wanted {
+        let own = value_of(key, held).filter(|it| it != value && *it != default_of(key, held));
+        all.entry(key.clone()).or_insert(own);
+    }
+    all
+}
+
+/// *Pure.* Whether the spec raises a value that takes memory.
+#[must_use]
+pub fn takes_more_memory(wanted: &Values, held: &ClusterLimits) -> bool {
+    in_memory(wanted).any(|(key, value)| value_of(key, held).is_some_and(|it| it < value))
+}
+
+/// *Pure.* Why the values do not fit into a member's memory, if they do not. A snapshot needs as much again as the state.
+#[must_use]
+pub fn memory_fault(spec: &XmppClusterSpec, wanted: &Values) -> Option<String> {
+    let sum = in_memory(wanted).fold(0, |sum: u64, (_, value)| sum.saturating_add(value));
+    let (needed, limit) = (sum.saturating_mul(2), spec.memory_limit());
+    (needed > bytes(limit)).then(|| {
+        format!(
+            "spec.limits.budgets and spec.config.limits.state_bytes add up to {}Mi, for which a member needs {}Mi, and \
+             spec.resources.limits.memory is {limit}: raise that, or lower them",
+            sum.div_ceil(1 << 20),
+            needed.div_ceil(1 << 20)
+        )
+    })
+}
+
+fn in_memory(values: &Values) -> impl Iterator<Item = (&str, u64)> {
+    let all = values.iter().map(|(key, value)| (key.as_str(), *value));
+    all.filter(|(key, _)| *key == STATE_BYTES || key.starts_with(BUDGET))
+}
+
+fn value_of(key: &str, held: &ClusterLimits) -> Option<u64> {
+    match key {
+        QUEUE_STANZAS => Some(held.session_queue_stanzas),
+        QUEUE_BYTES => Some(held.session_queue_bytes),
+        STATE_BYTES => Some(held.state_bytes),
+        _ => Some(held.budgets.get(key.strip_prefix(BUDGET)?)?.limit),
+    }
+}
+
+fn default_of(key: &str, held: &ClusterLimits) -> u64 {
+    let default = Limits::default();
+    match key {
+        QUEUE_STANZAS => default.session_queue_stanzas as u64,
+        QUEUE_BYTES => default.session_queue_bytes as u64,
+        STATE_BYTES => default.state_bytes as u64,
+        _ => held.state_bytes / BUDGET_SHARE,
+    }
+}
+
+fn bytes(size: &str) -> u64 {
+    // The API server accepts only quantities.
+    let thousandths = quantity(size).unwrap_or_default();
+    u64::try_from(thousandths / 1000).unwrap_or(u64::MAX)
+}

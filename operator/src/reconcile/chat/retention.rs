@@ -1,0 +1,71 @@
+//! Gives a shorter retention of messages or files its grace period, or holds it back.
+
+use xmpp_node_api::admin::{Chat, ErasureTarget, Request, Response};
+
+use super::Run;
+use crate::domains::Fault;
+use crate::erasure::{self, Method};
+
+/// The longest retention, in days.
+const LONGEST: u32 = 36_500;
+
+impl Run<'_> {
+    /// Schedules the erasure of what `wanted` keeps for a shorter time than `held`. Returns the settings that may be sent now.
+    pub(super) async fn shorten(&mut self, wanted: &Chat, held: &Chat) -> Result<Chat, Fault> {
+        let mut allowed = wanted.clone();
+        if self.leader.store.is_none() {
+            return Ok(allowed);
+        }
+        if let Some(days) = wanted.archive_days
+            && held.archive_days.is_none_or(|kept| days < kept)
+            && !self.may_shorten(ErasureTarget::Archive { days }).await?
+        {
+            allowed.archive_days = held.archive_days;
+        }
+        if let Some(upload) = &mut allowed.upload
+            && let Some(kept) = self.file_days(held).await?
+            && upload.days < kept
+            && !(self.may_shorten(ErasureTarget::Files { days: upload.days })).await?
+        {
+            upload.days = kept;
+        }
+        Ok(allowed)
+    }
+
+    /// Cancels the pending erasures of the kind that `is_dropped` selects: the spec no longer has a retention for it.
+    pub(super) async fn keep(
+        &mut self,
+        is_dropped: fn(&ErasureTarget) -> bool,
+    ) -> Result<(), Fault> {
+        if self.leader.erasures.is_some()
+            && let Response::Erasures(all) =
+                self.ask("spec.chat", &Request::ListErasures {}).await?
+        {
+            for target in all.into_iter().map(|it| it.target).filter(is_dropped) {
+                self.change("spec.chat", &erasure::cancel(target)).await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn may_shorten(&mut self, target: ErasureTarget) -> Result<bool, Fault> {
+        match self.ctx.erasure_policy(self.leader).method(target.clone()) {
+            Method::Schedule(request) => self.change("spec.chat", &request).await.map(|()| true),
+            Method::Immediate => Ok(true),
+            Method::HoldBack => {
+                self.held_back.push(target);
+                Ok(false)
+            }
+        }
+    }
+
+    /// The days for which the cluster may keep its files; `None` if it has none to lose. It does not show them while upload is off.
+    async fn file_days(&self, held: &Chat) -> Result<Option<u32>, Fault> {
+        if let Some(upload) = &held.upload {
+            return Ok(Some(upload.days));
+        }
+        let storage = self.ask("spec.chat", &Request::ShowStorage {}).await?;
+        let has_none = matches!(storage, Response::Storage(it) if it.files.is_none());
+        Ok((!has_none).then_some(LONGEST))
+    }
+}

@@ -1,0 +1,192 @@
+//! Tries the settings of directories before they replace working ones, and reports directories that fail.
+//!
+//! Bound: a failed trial is repeated after [`RETRY`] at the earliest, since a directory may lock an account after some failed binds.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::time::Duration;
+
+use futures::future::try_join_all;
+use serde_json::json;
+use tokio::time::Instant;
+use xmpp_node_api::admin::{
+    Directory, DirectoryFault, DomainPart, JitsiLogin, Request, Response, TryDirectory,
+};
+use xmpp_node_api::status::NodeStatus;
+use xmpp_node_client::admin::ClientError;
+
+use crate::build::port_of;
+use crate::domains::{Fault, Kind, Wanted, field_of};
+use crate::reconcile::{ReconcileContext, ReconcileError, Reconciler, Result};
+
+const RETRY: Duration = Duration::from_secs(30);
+/// Key of the cluster's record: the ports of the directories in force.
+const NOTE: &str = "directoryPorts";
+
+/// The outcomes of trials with their times, by a hash of the member and the request.
+pub(in crate::reconcile) type Trials = BTreeMap<u64, (Instant, Option<DirectoryFault>)>;
+
+impl Reconciler {
+    /// *Reads.* Gives each entry whose directory fails its trial a fault, and a request that leaves the directory in force as it is.
+    pub(super) async fn try_directories(
+        &self,
+        ctx: &ReconcileContext<'_>,
+        leader: &NodeStatus,
+        wanted: &mut [Wanted],
+    ) -> Result<()> {
+        let known = self.memory.of(ctx.cluster, |it| it.trials.clone());
+        let each = wanted.iter_mut().map(|it| vet(ctx, leader, it, &known));
+        let outcomes = try_join_all(each).await?;
+        let trials = outcomes.into_iter().flatten().collect();
+        self.memory.of(ctx.cluster, |it| it.trials = trials);
+        Ok(())
+    }
+
+    /// *Writes.* Notes the ports of the spec's directories, once these are all in force.
+    pub(super) async fn note_directory_ports(&self, ctx: &ReconcileContext<'_>) -> Result<()> {
+        let urls = ctx.cluster.spec.directory_urls();
+        let ports: BTreeSet<u16> = urls.filter_map(port_of).collect();
+        if ports != ports_in_force(ctx) {
+            let ports = Some(&ports).filter(|it| !it.is_empty());
+            self.write_note(ctx, NOTE, ports).await?;
+        }
+        Ok(())
+    }
+}
+
+/// *Pure.* The ports that members need for the directories in force, whatever the spec says now.
+pub(in crate::reconcile) fn ports_in_force(ctx: &ReconcileContext<'_>) -> BTreeSet<u16> {
+    ctx.noted(NOTE).unwrap_or_default()
+}
+
+/// Tries the directory of one entry. Returns the outcomes that are worth remembering.
+async fn vet(
+    ctx: &ReconcileContext<'_>,
+    leader: &NodeStatus,
+    entry: &mut Wanted,
+    known: &Trials,
+) -> Result<Trials> {
+    let mut trials = Trials::new();
+    let Some((domain, directory)) = entry.request.as_ref().and_then(directory_of) else {
+        return Ok(trials);
+    };
+    let mut trial = Trial {
+        ctx,
+        domain: &domain,
+        known,
+        made: &mut trials,
+    };
+    let failure = trial.run(&leader.name, Some(directory)).await?;
+    let in_force = |node: &NodeStatus| {
+        let status = node.domains.iter().find(|it| it.name == domain)?;
+        status.directory.clone()
+    };
+    let (at, has_one) = (entry.thing.field(), in_force(leader).is_some());
+    let Some(failure) = failure else {
+        // A member notices the end of a failure only when it calls the directory.
+        for node in ctx.view.statuses() {
+            if in_force(node).is_some_and(|it| it.fault.is_some()) {
+                trial.run(&node.name, None).await?;
+            }
+        }
+        return Ok(trials);
+    };
+    let is_outage = has_one && trial.run(&leader.name, None).await?.is_some();
+    let reason = match is_outage {
+        true => "DirectoryUnavailable",
+        false => "DirectoryRefused",
+    };
+    let what = described(&at, &failure);
+    let kept = match &mut entry.request {
+        Some(Request::PutDomain { keep, .. }) if has_one => {
+            keep.push(DomainPart::Directory);
+            "the domain keeps the directory settings that it has".to_owned()
+        }
+        request => {
+            *request = None;
+            format!("nothing changes about {}", entry.thing)
+        }
+    };
+    entry.fault = Some((reason, format!("{what}; until then, {kept}")));
+    Ok(trials)
+}
+
+struct Trial<'a> {
+    ctx: &'a ReconcileContext<'a>,
+    domain: &'a str,
+    known: &'a Trials,
+    made: &'a mut Trials,
+}
+
+impl Trial<'_> {
+    /// What a member finds wrong with these settings, or with those in force. Settings that have passed are not tried again.
+    async fn run(
+        &mut self,
+        pod: &str,
+        directory: Option<Directory>,
+    ) -> Result<Option<DirectoryFault>> {
+        let is_new = directory.is_some();
+        let request = Request::TryDirectory(Box::new(TryDirectory {
+            domain: self.domain.to_owned(),
+            directory,
+        }));
+        let mut hasher = DefaultHasher::new();
+        (json!(request).to_string(), (!is_new).then_some(pod)).hash(&mut hasher);
+        let key = hasher.finish();
+        let outcome = match self.known.get(&key) {
+            Some(known @ (at, fault)) if at.elapsed() < RETRY || (is_new && fault.is_none()) => {
+                known.clone()
+            }
+            _ => (Instant::now(), self.ask(pod, &request).await?),
+        };
+        self.made.insert(key, outcome.clone());
+        Ok(outcome.1)
+    }
+
+    async fn ask(&self, pod: &str, request: &Request) -> Result<Option<DirectoryFault>> {
+        match self.ctx.ask(pod, request).await {
+            Ok(Response::DirectoryReport(report)) => Ok(report.faults.into_iter().next()),
+            Ok(_) => Ok(None),
+            Err(ReconcileError::Member {
+                error: ClientError::Refused(refused),
+                ..
+            }) => Ok(Some(DirectoryFault {
+                field: String::new(),
+                what: refused.to_string(),
+                fix: "correct the settings".to_owned(),
+            })),
+            Err(error) => Err(error),
+        }
+    }
+}
+
+fn directory_of(request: &Request) -> Option<(String, Directory)> {
+    match request {
+        Request::PutDomain { domain, .. } => Some((domain.name.clone(), domain.directory.clone()?)),
+        Request::SetJitsi(jitsi) => match &jitsi.login {
+            JitsiLogin::Directory(it) => Some((jitsi.domain.clone(), it.clone())),
+            _ => None,
+        },
+        _ => None,
+    }
+}
+
+/// *Pure.* The fault of a member whose last call to the directory of an entry has failed.
+pub(super) fn failing(entry: &Wanted, members: &[&NodeStatus]) -> Option<(Kind, Fault)> {
+    let domain = entry.things().find(|it| it.kind == Kind::Domain)?;
+    members
+        .iter()
+        .filter(|_| entry.fault.is_none())
+        .find_map(|node| {
+            let status = node.domains.iter().find(|it| it.name == domain.name)?;
+            let fault = status.directory.as_ref()?.fault.as_ref()?;
+            let what = described(&entry.thing.field(), fault);
+            let message = format!("{what} (reported by {})", node.name);
+            Some((entry.thing.kind, ("DirectoryUnavailable", message)))
+        })
+}
+
+fn described(at: &str, fault: &DirectoryFault) -> String {
+    let field = field_of(format!("directory.{}", fault.field).trim_end_matches('.'));
+    format!("{at}.{field}: {}; {}", fault.what, fault.fix)
+}

@@ -1,0 +1,35 @@
+//! Decides when the next reconciliation is due.
+
+use super::{Requeue, route};
+use crate::backup::Told;
+use crate::model::{Step, Waiting};
+use crate::report::{Findings, SERVED};
+
+/// *Pure.* Decides when the next reconciliation is due. `complete` tells whether everything was reported.
+pub(super) fn requeue(found: &Findings<'_>, changed: bool, complete: bool) -> Requeue {
+    let pods = || found.view.pods.iter();
+    let starting = pods().any(|pod| pod.running && pod.node.is_none());
+    let ending = pods().any(|pod| pod.terminating);
+    let dns = found.dns.as_ref();
+    // The operator watches neither routes, whose kind may be missing, nor DaemonSets, nor the users of a domain.
+    let is_unwatched = |it: &Told| {
+        it.kind == route::KIND || (SERVED.contains(&it.kind) && it.holds == Some(false))
+    };
+    match &found.plan.step {
+        _ if changed => Requeue::Soon,
+        _ if found.refused_object.is_some() || !found.conflicts.is_empty() => Requeue::Slowly,
+        // Time alone turns these into trouble.
+        Step::Rest | Step::Wait(Waiting::Paused) if starting || ending => Requeue::Later,
+        Step::Wait(Waiting::Paused) => Requeue::Rest,
+        Step::Wait(Waiting::Hibernated) if found.view.pods.is_empty() => Requeue::Rest,
+        // Nobody tells of an open window, or of the end of another cluster's update.
+        Step::Rest if found.waits_for_time() => Requeue::Slowly,
+        Step::Rest if !found.rotating.is_empty() || !complete => Requeue::Later,
+        Step::Rest if dns.is_some_and(|dns| dns.holds != Some(true)) => Requeue::Slowly,
+        Step::Rest if found.backup_findings.told.iter().any(is_unwatched) => Requeue::Slowly,
+        Step::Rest => Requeue::Rest,
+        Step::Wait(Waiting::Drain | Waiting::Controllers) => Requeue::Soon,
+        Step::Wait(_) if starting => Requeue::Soon,
+        _ => Requeue::Later,
+    }
+}

@@ -1,0 +1,371 @@
+# One row for each mutable field of the spec: its path, and a new value. `0` in a path is the first entry of a list.
+# fields.rs explains the other keys, and fails if a field has no row.
+secrets:
+  one: {a: first value of one, b: second value of one, secret: secret of one, AWS_ACCESS_KEY_ID: one, AWS_SECRET_ACCESS_KEY: key of one}
+  two: {a: first value of two, b: second value of two, secret: secret of two, AWS_ACCESS_KEY_ID: two, AWS_SECRET_ACCESS_KEY: key of two}
+  ann: {ann: correct horse}
+  bob: {bob: correct horse}
+  db1: {uri: "postgres://first/xmpp", other: "postgres://other/xmpp"}
+  db2: {uri: "postgres://second/xmpp"}
+  tls1: &certificates {tls.crt: CERTIFICATE, tls.key: KEY, ca.crt: CERTIFICATE, other.crt: ANOTHER CERTIFICATE}
+  tls2: *certificates
+  keys1:
+    a: 0123456789abcdef0123456789abcdef-a1
+    b: 0123456789abcdef0123456789abcdef-b1
+    c: '{"keys":[{"kty":"oct","kid":"c1","k":"MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY"}]}'
+    d: '{"keys":[{"kty":"oct","kid":"d1","k":"MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY"}]}'
+  keys2:
+    a: 0123456789abcdef0123456789abcdef-a2
+    c: '{"keys":[{"kty":"oct","kid":"c2","k":"MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY"}]}'
+  jitsi-jitsi-meet-jicofo-secret: {JICOFO_AUTH_PASSWORD: of jicofo}
+  jitsi-jitsi-meet-jvb-secret: {JVB_AUTH_PASSWORD: of jvb}
+  other-jitsi-meet-jicofo-secret: &accounts
+    {JICOFO_AUTH_PASSWORD: x1, JVB_AUTH_PASSWORD: x2, JIBRI_XMPP_PASSWORD: x3, JIBRI_RECORDER_PASSWORD: x4, JIGASI_XMPP_PASSWORD: x5, JIGASI_TRANSCRIBER_PASSWORD: x6}
+  other-jitsi-meet-jvb-secret: *accounts
+  accounts: *accounts
+
+claim:
+  metadata: {labels: {}}
+  spec: {storageClassName: standard, resources: {requests: {storage: 1Gi}}}
+  status: {phase: Bound, capacity: {storage: 1Gi}}
+
+groups:
+  # Members and their pods
+  - at: {"": {}}
+    rows:
+      drainSeconds: 7
+      hibernated: true
+      image: xmpp-node:0.3.1
+      imagePullPolicy: Always
+      config: {limits: {state_bytes: 134217728}}
+      limits.budgets: {roster: 100Mi}
+      limits.connections: 2000
+      limits.detachTimeoutSeconds: 77
+      limits.maxStanzaBytes: 20000
+      limits.sessionQueueBytes: 33554432
+      limits.sessionQueueStanzas: 50000
+      resources.limits.cpu: "2"
+      resources.limits.memory: 2Gi
+      resources.requests.cpu: 200m
+      resources.requests.memory: 256Mi
+      serviceTemplate.metadata.annotations: {team: a}
+      serviceTemplate.metadata.labels: {team: a}
+      storage.whenDeleted: Delete
+      replicas: 3
+  - at: {"": {}}
+    says: [Progressing, Paused]
+    rows: {paused: true}
+  - at: {storage: {}}
+    says: [VolumesReady, VolumeNotGrown]
+    rows: {size: 2Gi}
+  - at: {storage: {}}
+    says: [VolumesReady, StorageClassDiffers]
+    rows: {storageClassName: fast}
+  - at: {podTemplate: {}, jitsi.proxy.podTemplate: &jitsi {jitsi: {release: jitsi}}}
+    rows:
+      metadata.annotations: {team: a}
+      metadata.labels: {team: a}
+      spec: {priorityClassName: high}
+  # These two show only when there is something to update or to remove.
+  - at: {"": {updateWindow: {days: "Mon", hours: "3", timeZone: Etc/UTC}}}
+    newOperator: true
+    says: [UpdateAvailable, WaitsForTurn]
+    rows: {updatePolicy: Automatic}
+  - at: {updateWindow: {updatePolicy: Automatic}}
+    given: {days: "Mon", hours: "3", timeZone: Etc/UTC}
+    newOperator: true
+    says: [UpdateAvailable, WaitsForTurn]
+    rows: {days: Tue, hours: "4", timeZone: Europe/Oslo}
+  - at: {"": {}}
+    together: {clients.usersFrom.secretRef.name: ann}
+    says: [ErasurePending, "the user juliet at 1970-01-01T00:01:00"]
+    rows: {erasureGracePeriodSeconds: 60}
+
+  # Bridges
+  - at: {bridges.0: {}}
+    given: {name: cb1, secretRef: {name: one, key: a}}
+    rows:
+      name: cb2
+      shared: true
+      secretRef.name: two
+      secretRef.key: b
+      limits.bytesPerSecond: 4096
+      limits.queueBytes: 100000
+      limits.queueStanzas: 10
+      limits.stanzasPerSecond: 10
+  - at: {expose: {}}
+    given: {type: nodePort, members: [{host: a.example.test}]}
+    rows:
+      type: loadBalancer
+      annotations: {team: a}
+      members.0.annotations: {team: a}
+      members.0.host: b.example.test
+      dnsEndpoint: true
+
+  # Certificates
+  - at: {tls.secretRef: {}, domains.0.tls.secretRef: &domain {domains.0.name: staff.example.test}}
+    given: {name: tls1}
+    rows: {name: tls2}
+  - at: {tls.issuerRef: {}}
+    given: {name: own}
+    rows: {name: other, kind: ClusterIssuer, group: other.example.test}
+  - at: {tls: {}}
+    says: [CertificatesReady, Valid]
+    rows: {generated: {}}
+  - at: &cas
+      tls.bridgeCA: {}
+      clients.clientCA: {}
+      chat.postgresql.ca: {chat.postgresql.secretName: db1}
+      chat.upload.s3.ca: {chat.upload.s3: {bucket: first, credentialsRef: {name: one}}}
+      backup.s3.ca: {backup: {schedule: "0 3 * * *", passphraseRef: {name: one}, s3: {bucket: first}}}
+    given: {secretRef: {name: tls1}}
+    rows: {secretRef.name: tls2, secretRef.key: other.crt}
+  - at: *cas
+    given: {configMapRef: {name: tls1}}
+    rows: {configMapRef.name: tls2, configMapRef.key: other.crt}
+
+  # Clients
+  - at: {clients: {}}
+    given: {enabled: true, usersFrom: {secretRef: {name: ann}}, anonymous: {enabled: true}, webSocket: {enabled: true}}
+    rows:
+      enabled: false
+      plain: true
+      detachTimeoutSeconds: 77
+      idleTimeoutSeconds: 77
+      usersFrom.secretRef.name: bob
+      anonymous.enabled: false
+      anonymous.users: 7
+      webSocket.enabled: false
+      webSocket.appProtocol: kubernetes.io/wss
+      webSocket.origins: ["https://web.example.test"]
+      webSocket.plainHttp: true
+      webSocket.port: 8443
+  - at: {clients.webSocket: {}}
+    given: {enabled: true, ingress: {}}
+    rows:
+      ingress.annotations: {team: a}
+      ingress.className: nginx
+      ingress.host: web.example.test
+      ingress.tlsSecretName: tls1
+  - at: {clients.webSocket: {}}
+    given: {enabled: true, httpRoute: {parentRefs: [{name: public}]}}
+    rows:
+      httpRoute.host: web.example.test
+      httpRoute.parentRefs.0.name: other
+      httpRoute.parentRefs.0.namespace: other
+      httpRoute.parentRefs.0.sectionName: https
+  - at: {clients.relays.0: {}, jitsi.relays.0: *jitsi}
+    given: {type: turn, host: turn.example.test, secretName: one}
+    rows: {type: turns, host: other.example.test, port: 3479, secretName: two, transport: tcp, ttl: 2h}
+
+  # Tokens
+  - at: &tokens
+      clients.token: {image: "xmpp-node:0.4.0"}
+      domains.0.tokens: *domain
+      jitsi.tokens: {jitsi: {release: jitsi, login: Tokens}}
+    given: {keyRef: {name: keys1, key: a}}
+    rows:
+      keyRef.name: keys2
+      keyRef.key: b
+      algorithm: HS256
+      audiences: [xmpp]
+      issuers: [portal]
+      roomOptional: true
+  - at: *tokens
+    given: {jwksRef: {name: keys1, key: c}}
+    rows: {jwksRef.name: keys2, jwksRef.key: d}
+  - at: *tokens
+    given: {jwksUrl: "https://login.example.test/a"}
+    rows: {jwksUrl: "https://login.example.test/b"}
+  - at: *tokens
+    given: {keyServer: "https://login.example.test/a"}
+    rows: {keyServer: "https://login.example.test/b"}
+  - at: *tokens
+    given: {secretName: keys1, key: a}
+    rows: {secretName: keys2, key: b, audience: xmpp, issuer: portal}
+  - at: *tokens
+    given: {secretName: keys1, jwks: c}
+    rows: {jwks: d}
+
+  # Domains and their directories
+  - at: {domains.0: {}}
+    given: {name: staff.example.test, anonymous: true}
+    rows: {name: other.example.test, passwords: false, resources: 3, anonymous: false}
+  - at: {domains.0.usersFrom: *domain, jitsi.usersFrom: {jitsi: {release: jitsi, login: Passwords}}}
+    given: {secretRef: {name: ann}}
+    rows: {secretRef.name: bob}
+  - at: &directories
+      domains.0.directory: *domain
+      jitsi.directory: {jitsi: {release: jitsi, login: Directory}}
+    given:
+      caRef: {name: tls1, key: ca.crt}
+      ldap: {urls: ["ldaps://ldap.example.test"], base: dc=a, bindDn: cn=a, bindPasswordRef: {name: one, key: a}}
+    rows:
+      caRef.name: tls2
+      caRef.key: other.crt
+      ldap.activeDirectory: true
+      ldap.base: dc=b
+      ldap.bindDn: cn=b
+      ldap.bindPasswordRef.name: two
+      ldap.bindPasswordRef.key: b
+      ldap.filter: (mail={user})
+      ldap.groupBase: ou=groups,dc=a
+      ldap.idAttribute: uuid
+      ldap.loginGroups: (cn=staff)
+      ldap.sharedGroups: (cn=team-*)
+      ldap.syncSeconds: 777
+      ldap.tls: Unverified
+      ldap.urls: ["ldaps://other.example.test"]
+  - at: *directories
+    given: {oidc: {issuer: "https://a.example.test", audiences: [a]}}
+    rows:
+      oidc.issuer: https://b.example.test
+      oidc.audiences: [b]
+      oidc.displayClaim: title
+      oidc.groupsClaim: teams
+      oidc.nameClaim: email
+      oidc.loginGroups: [staff]
+      oidc.sharedGroups: [team]
+  - at: *directories
+    given: {hook: {url: "https://a.example.test", secretRef: {name: keys1, key: a}}}
+    rows: {hook.url: "https://b.example.test", hook.secretRef.name: keys2, hook.secretRef.key: b}
+
+  # Rooms
+  - at: {rooms: {}}
+    given: {enabled: true}
+    rows: {enabled: false, domain: other.example.test, creators: [ann@example.test], owners: [ann@example.test]}
+  - at: {roomServices.0: {}}
+    given: {domain: rooms.example.test}
+    rows:
+      domain: other.example.test
+      creators: [ann@example.test]
+      owners: [ann@example.test]
+      senders: [example.test]
+      fixed: [publicroom]
+      unlocked: true
+      defaults.allowInvites: true
+      defaults.changeSubject: true
+      defaults.logged: true
+      defaults.maxOccupants: 7
+      defaults.membersOnly: true
+      defaults.moderated: true
+      defaults.nonAnonymous: true
+      defaults.persistent: true
+      defaults.public: true
+  - at: {roomServices.0: {}}
+    given: {domain: rooms.example.test, wildcard: "rooms.*.example.test"}
+    says: [RoomServicesReady, WouldEraseRooms]
+    rows: {wildcard: "other.*.example.test"}
+
+  # Chat
+  - at: {chat: {}}
+    given: {}
+    rows:
+      archive: false
+      archiveDailySize: 1Mi
+      archiveDays: 3
+      passwordChange: false
+      pep: false
+      push: false
+      upload.enabled: false
+      upload.dailySize: 50Mi
+      upload.days: 3
+      upload.fileSize: 1Mi
+      upload.totalSize: 200Mi
+      upload.url: https://files.example.test
+  - at: {chat.postgresql: {}}
+    given: {secretName: db1}
+    rows: {secretName: db2, key: other}
+  - at:
+      chat.upload.s3: {}
+      backup.s3: &backup {backup: {schedule: "0 3 * * *", passphraseRef: {name: one}}}
+    given: {bucket: first, endpoint: "https://s3.example.test", credentialsRef: {name: one}}
+    rows: {bucket: second, endpoint: "https://other.example.test", region: north, prefix: xmpp, credentialsRef.name: two}
+  - at: {chat.upload.s3: {}}
+    given: {bucket: first, credentialsRef: {name: one}}
+    refused: true
+    rows: {env: {AWS_ALLOW_HTTP: "true"}}
+
+  # Jitsi
+  - at: {jitsi: {}}
+    given: {release: jitsi}
+    rows:
+      release: other
+      fullname: other-jitsi-meet
+      admins: [ann@example.test]
+      authDomain: auth.other.test
+      guestDomain: guest.other.test
+      hiddenDomain: hidden.other.test
+      internalMucDomain: internal.other.test
+      mucDomain: muc.other.test
+      domain: other.test
+      login: Passwords
+      proxy.image: haproxy:other
+      secrets.jibri: accounts
+      secrets.jicofo: accounts
+      secrets.jigasi: accounts
+      secrets.jvb: accounts
+      secrets.recorder: accounts
+      secrets.transcriber: accounts
+  - at: {jitsi: {}}
+    given: {release: jitsi, login: Tokens, tokens: {keyRef: {name: keys1, key: a}}}
+    rows:
+      guests: true
+      allowEmptyToken: true
+      features.allModerators: true
+      features.avModeration: false
+      features.breakoutRooms: false
+      features.endConference: false
+      features.fileSharing: false
+      features.filterMessages: true
+      features.hostsAreModerators: true
+      features.lobby: false
+      features.maxParticipants: 7
+      features.polls: false
+      features.tenants: false
+      features.tokenAffiliation: true
+      features.validateNicks: true
+      features.verifySubject: true
+      features.waitForHost: true
+
+  # Backups
+  - at: {backup: {}}
+    given: {schedule: "0 3 * * *", passphraseRef: {name: one}, volume: {claimName: first}}
+    rows:
+      schedule: 0 4 * * *
+      timeZone: Europe/Oslo
+      keep: 3
+      passphraseRef.name: two
+      passphraseRef.key: a
+      volume.claimName: second
+  - at: {backup: {}}
+    given: {schedule: "0 3 * * *", recipients: [age1first], s3: {bucket: first}}
+    rows: {recipients: [age1second], s3.env: {AWS_ALLOW_HTTP: "true"}}
+  - at: {backup.volume: *backup}
+    given: {size: 2Gi}
+    says: [VolumesReady, VolumeNotGrown]
+    rows: {size: 4Gi}
+  - at: {backup.volume: *backup}
+    given: {size: 2Gi}
+    says: [VolumesReady, StorageClassDiffers]
+    rows: {storageClassName: fast}
+  - at: {restoreFrom: {}}
+    given: {passphraseRef: {name: one}, identityRef: {name: one}, s3: {bucket: first, ca: {secretRef: {name: tls1}, configMapRef: {name: tls1}}}}
+    says: [Restored, HasData]
+    rows:
+      name: backup
+      passphraseRef.name: two
+      passphraseRef.key: a
+      identityRef.name: two
+      identityRef.key: a
+      volume.claimName: first
+      s3.bucket: second
+      s3.endpoint: https://other.example.test
+      s3.region: north
+      s3.prefix: xmpp
+      s3.env: {AWS_ALLOW_HTTP: "true"}
+      s3.credentialsRef.name: two
+      s3.ca.secretRef.name: tls2
+      s3.ca.secretRef.key: other.crt
+      s3.ca.configMapRef.name: tls2
+      s3.ca.configMapRef.key: other.crt

@@ -1,0 +1,310 @@
+//! The replicated state of the member of these tests. Requests change it as they do that of a node, and it notes what they erase.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::Serialize;
+use serde_json::{Value, json};
+use xmpp_node_api::admin::{
+    AdminError, DirectoryFault, DirectoryStatus, DomainStatus, ErasureStatus, ErasureTarget,
+    ErrorCode, JitsiStatus, PendingErasure,
+};
+use xmpp_node_api::status::{LevelStatus, NodeStatus, StoreBackend, StoreStatus};
+use xmpp_node_api::time::Timestamp;
+
+use crate::plan::tests::node;
+
+/// What the member knows.
+#[derive(Clone, Debug, Default)]
+pub(in crate::reconcile) struct State {
+    pub(in crate::reconcile) cluster_id: Option<String>,
+    pub(in crate::reconcile) level: u16,
+    /// The number of changes.
+    pub(in crate::reconcile) index: u64,
+    pub(in crate::reconcile) settings: Settings,
+    /// Pending erasures with their grace periods.
+    pub(in crate::reconcile) pending: BTreeMap<ErasureTarget, u64>,
+    /// What was erased, as targets.
+    pub(in crate::reconcile) erased: Vec<String>,
+    /// Whether all directories fail. Otherwise only those do whose settings contain `typo`.
+    pub(in crate::reconcile) directories_fail: bool,
+}
+
+/// Everything that requests set, mostly as the fields of the last one.
+#[derive(Clone, Debug, Default, Serialize)]
+pub(in crate::reconcile) struct Settings {
+    bridges: BTreeMap<String, Value>,
+    pub(in crate::reconcile) passwords: BTreeMap<String, Value>,
+    pub(in crate::reconcile) disabled: BTreeSet<String>,
+    pub(in crate::reconcile) domains: BTreeMap<String, Value>,
+    pub(in crate::reconcile) services: BTreeMap<String, Value>,
+    pub(in crate::reconcile) default_service: Option<String>,
+    jitsi: Option<Value>,
+    pub(in crate::reconcile) chat: Option<Value>,
+    store: Option<Value>,
+    pub(in crate::reconcile) limits: BTreeMap<String, u64>,
+}
+
+impl State {
+    pub(super) fn answer(
+        &mut self,
+        request: &str,
+        name: &str,
+        fields: &Value,
+    ) -> Result<Value, AdminError> {
+        let held = &self.settings;
+        let users = |names: Vec<&String>| -> Vec<Value> {
+            let user = |name| json!({ "name": name, "jid": "", "resources": [], "keys": [], "devices": [], "waiting": 0 });
+            names.into_iter().map(user).collect()
+        };
+        Ok(match request {
+            "status" => json!(self.status()),
+            "list_bridges" => json!(held.bridges.values().collect::<Vec<_>>()),
+            "list_users" => json!(users(held.passwords.keys().collect())),
+            "find_users" => json!({ "users": users(held.disabled.iter().collect()), "total": 0 }),
+            "list_domains" => json!(self.status().domains),
+            "list_rooms" => self.rooms(),
+            "list_erasures" => json!(self.erasures()),
+            "show_chat" => held.chat.clone().unwrap_or_else(|| json!({})),
+            "show_limits" => self.limits(),
+            "show_storage" => {
+                let files = json!({ "store_bytes": 1, "bucket_bytes": 0 });
+                json!({ "users": 0, "max_users": 0, "stores": {}, "budgets": {}, "files": files })
+            }
+            "try_directory" => {
+                let fails = self.directories_fail || fields.to_string().contains("typo");
+                json!({ "faults": Vec::from_iter(fails.then(fault)) })
+            }
+            "schedule_erasure" | "remove_domain" if self.has_users(name) => {
+                return Err(AdminError::new(ErrorCode::Conflict, "it has users"));
+            }
+            _ => {
+                self.index += 1;
+                self.change(request, name.to_owned(), fields);
+                match request {
+                    "put_bridge" | "rotate_bridge" => self.settings.bridges[name].clone(),
+                    "set_limits" => self.limits(),
+                    _ => json!({}),
+                }
+            }
+        })
+    }
+
+    fn change(&mut self, request: &str, name: String, fields: &Value) {
+        let held = &mut self.settings;
+        match request {
+            "initialize" => self.cluster_id = fields["cluster_id"].as_str().map(str::to_owned),
+            "put_bridge" | "rotate_bridge" => {
+                let secrets = [json!({ "generation": 1, "secret": fields["secret"] })];
+                let bridge = json!({ "name": name, "domain": "example.test", "secrets": secrets });
+                held.bridges.insert(name, bridge);
+            }
+            "limit_bridge" | "share_bridge" => {
+                let key = if request == "limit_bridge" {
+                    "limits"
+                } else {
+                    "shared"
+                };
+                held.bridges.get_mut(&name).expect("a bridge")[key] = fields[key].clone();
+            }
+            "remove_bridge" => drop(held.bridges.remove(&name)),
+            "put_user" => drop(held.passwords.insert(name, fields["password"].clone())),
+            "disable_user" => drop(held.disabled.insert(name)),
+            "enable_user" => drop(held.disabled.remove(&name)),
+            "remove_user" => self.erase(&ErasureTarget::User { name }),
+            "put_domain" => {
+                let mut domain = fields["domain"].clone();
+                if fields["keep"].to_string().contains("directory") {
+                    domain["directory"] = held.domains[&name]["directory"].clone();
+                }
+                held.domains.insert(name, domain);
+            }
+            "remove_domain" => drop(held.domains.remove(&name)),
+            "put_room_service" => drop(held.services.insert(name, fields.clone())),
+            "remove_room_service" => self.erase(&ErasureTarget::RoomService { domain: name }),
+            "serve_rooms" | "stop_rooms" => self.serve_rooms(request == "serve_rooms", fields),
+            "set_jitsi" => held.jitsi = Some(fields.clone()),
+            "remove_jitsi" => held.jitsi = None,
+            "set_chat" => self.set_chat(fields),
+            "move_store" => held.store = Some(fields.clone()),
+            "set_limits" => {
+                let limits = fields.as_object().expect("fields").iter();
+                let limits = limits.filter(|(_, value)| value.is_u64());
+                for (key, value) in limits.chain(fields["budgets"].as_object().expect("budgets")) {
+                    held.limits.remove(key);
+                    held.limits
+                        .extend(value.as_u64().map(|it| (key.clone(), it)));
+                }
+            }
+            "cancel_erasure" => drop(self.pending.remove(&name.parse().expect("a target"))),
+            "schedule_erasure" => {
+                assert!(self.level >= 6, "the level has no grace periods");
+                let target = name.parse().expect("a target");
+                if let ErasureTarget::RoomService { domain } = &target {
+                    held.default_service.take_if(|it| it == domain);
+                }
+                match fields["grace_seconds"].as_u64().expect("a number") {
+                    0 => self.erase(&target),
+                    grace => drop(self.pending.insert(target, grace)),
+                }
+            }
+            other => panic!("no pass of these tests asks for {other}"),
+        }
+    }
+
+    /// Erases a target, as the end of its grace period does.
+    pub(in crate::reconcile) fn erase(&mut self, target: &ErasureTarget) {
+        self.index += 1;
+        self.pending.remove(target);
+        self.erased.push(target.to_string());
+        match target {
+            ErasureTarget::User { name } => drop(self.settings.passwords.remove(name)),
+            ErasureTarget::RoomService { domain } => drop(self.settings.services.remove(domain)),
+            ErasureTarget::Domain { name } => drop(self.settings.domains.remove(name)),
+            ErasureTarget::Archive { .. } | ErasureTarget::Files { .. } => {}
+        }
+    }
+
+    fn serve_rooms(&mut self, is_on: bool, fields: &Value) {
+        let domain = fields["domain"]
+            .as_str()
+            .unwrap_or("conference.example.test");
+        let new = is_on.then(|| domain.to_owned());
+        let old = std::mem::replace(&mut self.settings.default_service, new.clone());
+        if let Some(domain) = old.filter(|it| Some(it) != new.as_ref()) {
+            self.erase(&ErasureTarget::RoomService { domain });
+        }
+        if let Some(domain) = new {
+            let mut service = fields.clone();
+            service["domain"] = domain.as_str().into();
+            self.settings.services.insert(domain.clone(), service);
+            self.pending.remove(&ErasureTarget::RoomService { domain });
+        }
+    }
+
+    /// A shorter retention erases at once, unless it is pending. A longer one ends a pending erasure.
+    fn set_chat(&mut self, new: &Value) {
+        let old = self.settings.chat.replace(new.clone());
+        for (kind, field) in [("archive", "/archive_days"), ("files", "/upload/days")] {
+            let days = |chat: &Value| {
+                chat.pointer(field)
+                    .map(|it| it.as_u64().unwrap_or(u64::MAX))
+            };
+            let Some(wanted) = days(new) else { continue };
+            let target = format!("{kind}/{wanted}");
+            self.pending
+                .retain(|it, _| it.to_string() == target || !it.to_string().starts_with(kind));
+            let is_pending = self.pending.keys().any(|it| it.to_string() == target);
+            if old
+                .as_ref()
+                .and_then(days)
+                .is_some_and(|kept| wanted < kept)
+                && !is_pending
+            {
+                self.erased.push(target);
+            }
+        }
+        self.settings.store.get_or_insert_with(|| json!({}));
+    }
+
+    fn has_users(&self, domain: &str) -> bool {
+        let ending = format!("@{}", domain.trim_start_matches("domain/"));
+        let mut users = self.settings.passwords.keys();
+        users.any(|it| it.ends_with(&ending) && self.is_in_service("user", it))
+    }
+
+    pub(in crate::reconcile) fn is_in_service(&self, kind: &str, name: &str) -> bool {
+        let target = format!("{kind}/{name}");
+        self.pending.keys().all(|it| it.to_string() != target)
+    }
+
+    /// Each service with a wildcard has one persistent room of a tenant.
+    fn rooms(&self) -> Value {
+        let all = self.settings.services.iter();
+        let all = all.filter(|(domain, _)| self.is_in_service("room-service", domain));
+        let services: Vec<&Value> = all.map(|(_, service)| service).collect();
+        let room = |wildcard: &str| {
+            json!({ "name": "", "jid": format!("team@{}", wildcard.replace('*', "tenant")), "occupants": 0, "created": "2026-01-01T00:00:00Z",
+                "persistent": true, "members_only": false, "password": false, "public": true, "locked": false, "ownerless": false })
+        };
+        let rooms = services
+            .iter()
+            .filter_map(|it| it["wildcard"].as_str().map(room));
+        let default = self.settings.default_service.as_ref();
+        let mut answer = default.map_or_else(|| json!({}), |it| self.settings.services[it].clone());
+        (answer["rooms"], answer["services"]) = (rooms.collect(), json!(services));
+        answer
+    }
+
+    pub(in crate::reconcile) fn limits(&self) -> Value {
+        let of =
+            |key: &str, default: u64| self.settings.limits.get(key).copied().unwrap_or(default);
+        let state_bytes = of("state_bytes", 256 << 20);
+        let budget = |module| json!({ "used": 0, "limit": of(module, state_bytes / 4) });
+        json!({
+            "session_queue_stanzas": of("session_queue_stanzas", 10_000),
+            "session_queue_bytes": of("session_queue_bytes", 16 << 20),
+            "state_bytes": state_bytes,
+            "budgets": { "roster": budget("roster"), "muc": budget("muc") },
+        })
+    }
+
+    fn erasures(&self) -> Vec<PendingErasure> {
+        let one = |(target, grace): (&ErasureTarget, &u64)| PendingErasure {
+            target: target.clone(),
+            since: Timestamp::from_unix_ms(0),
+            due: Timestamp::from_unix_ms(grace * 1000),
+        };
+        self.pending.iter().map(one).collect()
+    }
+
+    fn status(&self) -> NodeStatus {
+        let (started, held) = (self.cluster_id.is_some(), &self.settings);
+        let mut status = node("xmpp-0", 1, started, started, &[]);
+        status.cluster_id.clone_from(&self.cluster_id);
+        status.committed = self.index;
+        status.configuration_digest = format!("{} {:?}", json!(held), self.pending);
+        status.level = Some(LevelStatus {
+            current: self.level,
+            supported: self.level,
+            blocked_by: Vec::new(),
+        });
+        let found = ("found.test".to_owned(), Value::Null);
+        let domains = held.domains.clone().into_iter().chain([found]);
+        let domains = domains.filter(|(name, _)| self.is_in_service("domain", name));
+        let domain = |(name, settings): (String, Value)| DomainStatus {
+            name,
+            replicated: true,
+            directory: settings["directory"].is_object().then(|| DirectoryStatus {
+                fault: self.directories_fail.then(fault),
+                ..DirectoryStatus::default()
+            }),
+            ..DomainStatus::default()
+        };
+        status.domains = domains.map(domain).collect();
+        status.jitsi = held.jitsi.as_ref().map(|jitsi| JitsiStatus {
+            domain: jitsi["domain"].as_str().unwrap_or_default().to_owned(),
+            ..JitsiStatus::default()
+        });
+        status.store = held.store.as_ref().map(|store| StoreStatus {
+            backend: match store["postgresql"].is_null() {
+                true => StoreBackend::Sqlite,
+                false => StoreBackend::Postgresql,
+            },
+            ..StoreStatus::default()
+        });
+        // With more than one, the operator has to ask for the list.
+        status.erasures = (!self.pending.is_empty()).then(|| ErasureStatus {
+            count: self.pending.len() as u64,
+            next: self.erasures().into_iter().take(1).collect(),
+        });
+        status
+    }
+}
+
+fn fault() -> DirectoryFault {
+    DirectoryFault {
+        field: "ldap.base".to_owned(),
+        what: "no such object".to_owned(),
+        fix: "correct it".to_owned(),
+    }
+}

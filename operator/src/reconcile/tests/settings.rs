@@ -1,0 +1,85 @@
+//! Limits, budgets and directories follow the spec, or a condition says why not.
+
+use serde_json::Value;
+
+use super::domains::{requests, started};
+use super::*;
+
+#[tokio::test]
+async fn limits_that_the_spec_names_are_enforced_and_others_keep_their_values() {
+    let (mut world, member) = started("127.88.0.27").await;
+    let by_hand = [("muc".to_owned(), 7 << 20), ("roster".to_owned(), 9 << 20)];
+    member.state().settings.limits.extend(by_hand);
+    let before = member.state().limits();
+    let asked = json!({
+        "limits": { "sessionQueueStanzas": 50_000, "budgets": { "roster": "100Mi" } },
+        "config": { "limits": { "state_bytes": 300 << 20 } },
+    });
+    requests(&mut world, &asked).await;
+    let mut expected = before.clone();
+    expected["session_queue_stanzas"] = 50_000.into();
+    expected["state_bytes"] = (300 << 20).into();
+    expected["budgets"]["roster"]["limit"] = (100 << 20).into();
+    assert_eq!(member.state().limits(), expected);
+    assert_eq!(world.condition("LimitsReady").0, "True");
+    assert_eq!(world.reconcile().await.0, [""; 0], "it rests");
+
+    member
+        .state()
+        .settings
+        .limits
+        .remove("session_queue_stanzas");
+    requests(&mut world, &json!({})).await;
+    assert_eq!(member.state().limits(), expected);
+
+    requests(
+        &mut world,
+        &json!({ "limits": { "budgets": { "roster": "1Gi" } } }),
+    )
+    .await;
+    let (_, reason, message) = world.condition("LimitsReady");
+    assert!(
+        reason == "ExceedsMemory" && message.contains("2648Mi"),
+        "{message}"
+    );
+    assert_eq!(member.state().limits(), expected);
+
+    requests(&mut world, &json!({ "limits": null, "config": null })).await;
+    assert_eq!(member.state().limits(), before);
+}
+
+fn directory(url: &str, base: &str) -> Value {
+    json!({ "domains": [{ "name": "staff.test", "directory": { "ldap": { "urls": [url], "base": base } } }] })
+}
+
+#[tokio::test]
+async fn directory_settings_that_fail_replace_no_working_ones() {
+    let (mut world, member) = started("127.88.0.28").await;
+    let working = directory("ldaps://ldap.test:1636", "dc=staff");
+    requests(&mut world, &working).await;
+    let before = member.state().settings.domains.clone();
+
+    requests(&mut world, &directory("ldaps://ldap.test:2636", "dc=typo")).await;
+    assert_eq!(member.state().settings.domains, before);
+    let (_, reason, message) = world.condition("DomainsReady");
+    let begins = "spec.domains[staff.test].directory.ldap.base: no such object";
+    assert!(
+        reason == "DirectoryRefused" && message.starts_with(begins),
+        "{message}"
+    );
+    assert_eq!(world.condition("Ready").0, "False");
+    let policy = world.server.get("networkpolicies", "xmpp");
+    assert!(policy["spec"]["egress"].to_string().contains("1636"));
+    assert_eq!(
+        world.reconcile().await.0,
+        [""; 0],
+        "the trial is not repeated at once"
+    );
+
+    requests(&mut world, &working).await;
+    assert_eq!(world.condition("DomainsReady").0, "True");
+    member.state().directories_fail = true;
+    requests(&mut world, &working).await;
+    assert_eq!(world.condition("DomainsReady").1, "DirectoryUnavailable");
+    assert_ne!(world.condition("Ready").1, "DirectoryUnavailable");
+}

@@ -1,0 +1,185 @@
+"""Wrong edits of the manifest are applied and reverted, and nothing is missing; a restore undoes no edit."""
+
+import json
+import xml.etree.ElementTree as ET
+from collections.abc import Callable, Iterator
+from contextlib import closing, contextmanager
+
+import pytest
+from client import Client, Refused
+from clusters import CHANGE, Cluster
+
+from bed import Bed, eventually
+
+DOMAIN = "example.test"
+#: Port of clients that begin with TLS.
+DIRECT = 5221
+PASSWORD = "correct horse battery"
+ROOMS = [f"team@conference.{DOMAIN}", f"board@rooms.{DOMAIN}"]
+SPEC = {
+    "domain": DOMAIN,
+    "replicas": 1,
+    "drainSeconds": 1,
+    "clients": {"enabled": True, "plain": True, "usersFrom": {"secretRef": {"name": "users"}}},
+    "chat": {"archiveDays": 36500},
+    "roomServices": [{"domain": f"rooms.{DOMAIN}"}],
+}
+OLD_HISTORY = f"""<server-data xmlns='urn:xmpp:pie:0'><host jid='{DOMAIN}'><user name='ann' password='{PASSWORD}'>
+<query xmlns='jabber:iq:roster'><item jid='bob@{DOMAIN}' subscription='none'/></query>
+<archive xmlns='urn:xmpp:pie:0#mam'><result xmlns='urn:xmpp:mam:2' id='first'><forwarded xmlns='urn:xmpp:forward:0'>
+<delay xmlns='urn:xmpp:delay' stamp='2020-01-01T00:00:00Z'/>
+<message xmlns='jabber:client' type='chat' from='bob@{DOMAIN}/a' to='ann@{DOMAIN}'><body>long ago</body></message>
+</forwarded></result></archive></user></host></server-data>"""
+EVERYTHING = {"roster": [f"bob@{DOMAIN}"], f"ann@{DOMAIN}": ["long ago"]} | {room: [f"minutes of {room}"] for room in ROOMS}
+
+
+def put_secret(cluster: Cluster, name: str, **keys: str) -> None:
+    """Gives a Secret exactly these keys."""
+    secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name, "namespace": cluster.namespace}}
+    cluster.bed.apply(secret)
+    patch = [{"op": "add", "path": "/data", "value": {}}, {"op": "add", "path": "/stringData", "value": keys}]
+    cluster.bed.kubectl("patch", "secret", name, "--namespace", cluster.namespace, "--type=json", "--patch", json.dumps(patch))
+
+
+@contextmanager
+def session(cluster: Cluster, name: str = "ann", password: str = PASSWORD) -> Iterator[Client]:
+    trusted = cluster.bed.read("configmap", "xmpp-trust", namespace=cluster.namespace)["data"]["ca.crt"]
+    with cluster.bed.port(cluster.namespace, "pod/xmpp-0", DIRECT) as port, closing(Client(port, DOMAIN, trusted)) as client:
+        client.authenticate("PLAIN", f"\0{name}\0{password}")
+        client.bind()
+        yield client
+
+
+def ask(client: Client, attributes: str, payload: str) -> ET.Element:
+    """All that arrives until the answer to a request, below one element."""
+    client.send(f"<iq id='asked' {attributes}>{payload}</iq>")
+    arrived = ET.Element("arrived")
+    while arrived.find("*[@id='asked']") is None:
+        arrived.append(client.next())
+    return arrived
+
+
+def readable(cluster: Cluster) -> dict[str, list[str]]:
+    """The roster and the archives that ann can read; nothing if she cannot log in."""
+    try:
+        with session(cluster) as ann:
+            roster = ask(ann, "type='get'", "<query xmlns='jabber:iq:roster'/>")
+            found = {"roster": [item.get("jid") for item in roster.iterfind(".//{*}item")]}
+            for owner in (f"ann@{DOMAIN}", *ROOMS):
+                archive = ask(ann, f"type='set' to='{owner}'", "<query xmlns='urn:xmpp:mam:2'/>")
+                found[owner] = [body.text for body in archive.iterfind(".//{*}body")]
+            return found
+    except Refused:
+        return {}
+
+
+def pending(cluster: Cluster) -> set[str]:
+    """The names or days of the pending erasures."""
+    targets = (next(iter(one["target"].values())) for one in cluster.xmpp("erasure", "list"))
+    return {str(value) for target in targets for value in target.values()}
+
+
+@pytest.fixture(scope="module")
+def cluster(bed: Bed, served: str) -> Cluster:
+    """A cluster with a user of a Secret who has a roster and old history, and with two persistent rooms for members only."""
+    cluster = Cluster(bed, served)
+    put_secret(cluster, "users", ann=PASSWORD, bob=PASSWORD)
+    put_secret(cluster, "database", password="of something else")
+    cluster.create(**SPEC).becomes_whole(1)
+    eventually(lambda: cluster.condition("UsersReady")["status"] == "True", "there are users", within=CHANGE)
+    cluster.xmpp("data", "import", "--temp-dir", "/var/lib/xmpp", "-", given=OLD_HISTORY)
+    with session(cluster) as ann:
+        for room in ROOMS:
+            ann.send(f"<presence to='{room}/ann'><x xmlns='http://jabber.org/protocol/muc'/></presence>")
+            fields = "".join(f"<field var='muc#roomconfig_{it}'><value>1</value></field>" for it in ("persistentroom", "membersonly"))
+            form = f"<query xmlns='http://jabber.org/protocol/muc#owner'><x xmlns='jabber:x:data' type='submit'>{fields}</x></query>"
+            assert ask(ann, f"type='set' to='{room}'", form)[-1].get("type") == "result"
+            ann.send(f"<message type='groupchat' to='{room}'><body>minutes of {room}</body></message>")
+        ask(ann, "type='get'", "<ping xmlns='urn:xmpp:ping'/>")
+    assert readable(cluster) == EVERYTHING
+    return cluster
+
+
+def recreate_without_room_service(cluster: Cluster) -> None:
+    cluster.bed.kubectl("delete", "xmc", cluster.name, "--namespace", cluster.namespace, "--cascade=foreground", within=CHANGE)
+    cluster.create(**(SPEC | {"roomServices": []})).becomes_whole(1)
+
+
+EDITS = {
+    "rooms.domain": (lambda it: it.change(rooms={"enabled": True, "domain": f"conferense.{DOMAIN}"}), f"conference.{DOMAIN}"),
+    "roomServices.domain": (lambda it: it.change(roomServices=[{"domain": f"roms.{DOMAIN}"}]), f"rooms.{DOMAIN}"),
+    "rooms.enabled": (lambda it: it.change(rooms={"enabled": False}), f"conference.{DOMAIN}"),
+    "new resource": (recreate_without_room_service, f"rooms.{DOMAIN}"),
+    "another Secret": (lambda it: it.change(clients={"usersFrom": {"secretRef": {"name": "database"}}}), "ann"),
+    "empty Secret": (lambda it: put_secret(it, "users"), "ann"),
+    "archiveDays": (lambda it: it.change(chat={"archiveDays": 3}), "3"),
+}
+
+
+@pytest.mark.parametrize(("edit", "target"), EDITS.values(), ids=EDITS)
+def test_a_reverted_edit_loses_nothing(cluster: Cluster, edit: Callable[[Cluster], object], target: str) -> None:
+    edit(cluster)
+    eventually(lambda: target in pending(cluster), "the erasure is pending", within=CHANGE)
+    assert readable(cluster) != EVERYTHING
+
+    def is_announced() -> bool:
+        found = cluster.condition("ErasurePending")
+        return f" {target} " in found["message"] and found["message"] in cluster.told("ErasureScheduled")
+
+    eventually(is_announced, "the condition and an Event name it", within=CHANGE)
+
+    put_secret(cluster, "users", ann=PASSWORD, bob=PASSWORD)
+    cluster.change(rooms=None, **SPEC)
+    eventually(lambda: target not in pending(cluster), "the erasure is cancelled", within=CHANGE)
+    cluster.becomes_whole(1)
+    # What the typo has made goes, and must take nothing else along.
+    if pending(cluster):
+        cluster.xmpp("erasure", "now", "--all")
+    assert readable(cluster) == EVERYTHING
+
+
+def test_limits_and_budgets_follow_the_manifest_and_a_faulty_directory_is_not_applied(cluster: Cluster) -> None:
+    def budget() -> int:
+        return cluster.xmpp("cluster", "limits")["budgets"]["roster"]["limit"]
+
+    before, pods = budget(), cluster.uids()
+    cluster.change(limits={"budgets": {"roster": "100Mi"}})
+    eventually(lambda: budget() == 100 << 20, "the budget is in force", within=CHANGE)
+    cluster.change(limits={"budgets": {"roster": "1Gi"}})
+    eventually(lambda: cluster.condition("Ready")["reason"] == "ExceedsMemory", "it does not fit", within=CHANGE)
+    assert budget() == 100 << 20
+    # Nothing listens at this port of the member's own loopback.
+    directory = {"ldap": {"urls": ["ldaps://127.0.0.1:1636"], "base": "dc=example,dc=test"}}
+    cluster.change(limits=None, domains=[{"name": DOMAIN, "passwords": False, "directory": directory}])
+    eventually(lambda: cluster.condition("DomainsReady")["reason"] == "DirectoryRefused", "the trial fails", within=CHANGE)
+    assert readable(cluster) == EVERYTHING
+    cluster.change(domains=None)
+    cluster.becomes_whole(1)
+    assert (budget(), cluster.uids()) == (before, pods)
+
+
+@pytest.mark.slow
+def test_a_restore_brings_back_no_old_password_and_no_removed_user(bed: Bed, cluster: Cluster) -> None:
+    put_secret(cluster, "passphrase", secret=PASSWORD)
+    backup = {"schedule": "* * * * *", "passphraseRef": {"name": "passphrase"}, "volume": {"size": "1Gi"}}
+    cluster.change(domains=[{"name": "guests.test", "anonymous": True}])
+    cluster.becomes_whole(1)
+    cluster.change(backup=backup)
+    eventually(lambda: cluster.status()["backup"]["lastSuccessTime"], "a backup was made", within=2 * CHANGE)
+    cluster.change(backup=None, domains=None, restoreFrom={"passphraseRef": {"name": "passphrase"}, "volume": {"claimName": "xmpp-backups"}})
+    put_secret(cluster, "users", ann="a new password")
+    eventually(lambda: pending(cluster) == {"bob", "guests.test"}, "both are out of service", within=CHANGE)
+    cluster.xmpp("erasure", "now", "--all")
+
+    where, former = ["--namespace", cluster.namespace], cluster.status()["clusterId"]
+    bed.kubectl("delete", "pvc/data-xmpp-0", "pod/xmpp-0", *where, "--wait=false")
+    eventually(lambda: cluster.condition("Degraded")["reason"] == "AllVolumesEmpty", "the data is lost", within=CHANGE)
+    bed.kubectl("annotate", "xmc", cluster.name, f"xmppcluster.dev/start-empty={former}", *where)
+    eventually(lambda: cluster.condition("Restored")["status"] == "True", "it is restored", within=2 * CHANGE)
+    cluster.becomes_whole(1)
+    eventually(lambda: pending(cluster) == {"bob", "guests.test"}, "both are out of service again", within=CHANGE)
+    with session(cluster, password="a new password"):
+        pass
+    for name in ("ann", "bob"):
+        with pytest.raises(Refused), session(cluster, name):
+            pass
