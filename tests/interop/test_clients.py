@@ -32,6 +32,8 @@ async def test_a_client_comes_in_and_talks_with_a_component(cluster, mechanism, 
     assert "urn:xmpp:ping" in info["disco_info"]["features"]
     version = await client.plugin["xep_0092"].get_version(cluster.domain, timeout=10)
     assert version["software_version"]["name"] == "xmpp-node"
+    release = cluster.xmpp(cluster.nodes[0], "status")["version"]
+    assert version["software_version"]["version"] == ".".join(release.split(".")[:2]), "the newest level has the name of this release"
     await asyncio.gather(client.end(), component.end())
 
 

@@ -416,6 +416,21 @@ def test_bridges_and_clients_are_served_at_each_interface_that_is_named(deployme
     assert "also_at" not in (tmp_path / "node.toml").read_text()
 
 
+def test_a_lone_node_gives_up_a_persistent_room_only_with_discard(deployment, tmp_path):
+    host = deployment.hosts[0]
+    other = {"XMPP_NODE": str(tmp_path)}
+    for name in ("own1.key", "own1.crt"):
+        shutil.copy(host.directory / name, tmp_path)
+    lines = [f"domain {DOMAIN} --name xmpp9", "listen 127.0.3.1", "certs own1.key own1.crt", "enable", "room serve", "room create hall"]
+    try:
+        for line in [*lines, "disable", "cluster enable", "enable"]:
+            deployment.xmpp(host, line, **other)
+        done = deployment.try_xmpp(host, "cluster join 127.0.3.9", **other)
+        assert done.returncode == 1 and "1 persistent room" in done.stderr and "--discard" in done.stderr, done
+    finally:
+        deployment.xmpp(host, "disable", **other)
+
+
 def test_a_lone_node_that_is_not_taken_in_has_all_that_it_had(deployment, tmp_path):
     host = deployment.hosts[0]
     other = {"XMPP_NODE": str(tmp_path)}

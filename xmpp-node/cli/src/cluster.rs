@@ -53,7 +53,7 @@ pub(super) enum ClusterCommand {
         /// Address of a member of the cluster.
         #[arg(value_name = "HOST[:PORT]", value_parser = peer_address)]
         address: HostPort,
-        /// Join even if the users and waiting stanzas of this node are lost.
+        /// Join even if the users, rooms and waiting stanzas of this node are lost.
         #[arg(long)]
         discard: bool,
     },

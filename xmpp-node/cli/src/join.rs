@@ -113,8 +113,8 @@ pub(super) async fn until_voter(
     Err(error.into())
 }
 
-/// Leaves the cluster that the node began by itself and keeps only its bridges. Refuses if users or stanzas would be
-/// lost, unless `discard` allows it.
+/// Leaves the cluster that the node began by itself and keeps only its bridges. Refuses if users, persistent rooms or
+/// stanzas would be lost, unless `discard` allows it.
 async fn give_up(
     home: &Home,
     client: &AdminClient,
@@ -126,10 +126,12 @@ async fn give_up(
         other => return Err(odd(&other)),
     };
     let waiting = status.ledger.queued;
-    if !discard && (users > 0 || waiting > 0) {
+    let rooms = super::room::list(client).await?.rooms;
+    let rooms = rooms.iter().filter(|room| room.persistent).count();
+    if !discard && (users > 0 || rooms > 0 || waiting > 0) {
         return Err(Failure::refused(
             format!(
-                "this node was alone until now, and its {users} user(s) and {waiting} waiting stanza(s) would be lost"
+                "this node was alone until now, and its {users} user(s), {rooms} persistent room(s) and {waiting} waiting stanza(s) would be lost"
             ),
             "--discard gives them up; to keep them, begin the cluster here: xmpp cluster initialize",
         ));

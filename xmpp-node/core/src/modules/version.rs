@@ -24,7 +24,11 @@ impl Module for Version {
             return None;
         }
         // Nodes of two releases must answer alike, so the level decides, and not the build. The answer of release 0.2 is "0.1" too.
-        let version = if cx.level().is_legacy() { "0.1" } else { "0.3" };
+        let version = match cx.level() {
+            level if level.is_legacy() => "0.1",
+            Level::V0_3 => "0.3",
+            _ => "0.4",
+        };
         let content = [element("name").text(NAME), element("version").text(version)];
         iq.result(&element("query").ns(ns::VERSION).children(content))
     }
