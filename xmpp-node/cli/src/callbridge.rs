@@ -2,6 +2,8 @@
 //!
 //! While a node has no cluster, its bridges are kept in its directory, see [`super::home::bridge_file`].
 
+mod limits;
+
 use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
 
@@ -10,6 +12,7 @@ use xmpp_files::secret::Readings;
 use xmpp_node_api::admin::{Bridge, BridgeLimits, ErrorCode, Request, Response, Secret};
 use zeroize::Zeroizing;
 
+use self::limits::{bounds, limits_after};
 use super::home::Home;
 use super::home::bridge_file::{self, BridgeFile};
 use super::prompt::{self, first_reading, readings};
@@ -267,31 +270,6 @@ impl CallbridgeCommand {
     }
 }
 
-/// The limits of a bridge with those that are `named` replaced; none if none is named.
-async fn limits_after(
-    client: &AdminClient,
-    name: &str,
-    named: BridgeLimits,
-) -> Result<BridgeLimits, Failure> {
-    if named.is_empty() {
-        return Ok(named);
-    }
-    let present = match client.call(&Request::ListBridges { reveal: false }).await? {
-        Response::Bridges(all) => all
-            .iter()
-            .find(|it| it.name == name)
-            .map(|it| it.limits)
-            .unwrap_or_default(),
-        other => return Err(odd(&other)),
-    };
-    Ok(BridgeLimits {
-        stanzas_per_second: named.stanzas_per_second.or(present.stanzas_per_second),
-        bytes_per_second: named.bytes_per_second.or(present.bytes_per_second),
-        queue_stanzas: named.queue_stanzas.or(present.queue_stanzas),
-        queue_bytes: named.queue_bytes.or(present.queue_bytes),
-    })
-}
-
 /// Reads or asks for the secret that a bridge has already.
 fn known_secret(file: Option<&Path>) -> Result<Readings, Failure> {
     if file.is_some() || !std::io::stdin().is_terminal() {
@@ -400,17 +378,6 @@ fn generations(bridge: &Bridge) -> String {
         "Generation : {}\n",
         generations.collect::<Vec<_>>().join(", ")
     )
-}
-
-fn bounds(limits: &BridgeLimits) -> String {
-    let bound = |value: Option<u64>, what: &str| value.map(|value| format!("{value} {what}"));
-    let bounds = [
-        bound(limits.stanzas_per_second.map(u64::from), "stanzas/s"),
-        bound(limits.bytes_per_second, "bytes/s"),
-        bound(limits.queue_stanzas.map(u64::from), "stanzas waiting"),
-        bound(limits.queue_bytes, "bytes waiting"),
-    ];
-    bounds.into_iter().flatten().collect::<Vec<_>>().join(", ")
 }
 
 /// The prompt for a secret.

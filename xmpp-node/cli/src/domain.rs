@@ -1,6 +1,7 @@
 //! `xmpp domain list`, `add`, `set` and `remove`: the domains of users, and how clients log in at each.
 
 pub(super) mod directory;
+mod shown;
 pub(super) mod tokens;
 
 use std::path::PathBuf;
@@ -14,11 +15,11 @@ use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::nearest::instead;
 
 use self::directory::DirectoryOptions;
+use self::shown::{render, ways};
 use self::tokens::{TokenOptions, described};
 use super::confirm::{self, Erasure, InScripts};
 use super::setup::FirstDomain;
 use super::target::Target;
-use super::terminal::inline;
 use super::{Answer, Failure, Output, done, managed, odd, prompt, typed_name};
 
 /// Arguments of `xmpp domain`.
@@ -303,102 +304,6 @@ pub(super) async fn list(client: &AdminClient) -> Result<Vec<DomainStatus>, Fail
         Response::Domains(domains) => Ok(domains),
         other => Err(odd(&other)),
     }
-}
-
-fn ways(
-    directory: Option<String>,
-    passwords: bool,
-    anonymous: bool,
-    tokens: Option<String>,
-) -> String {
-    let simple = [
-        (passwords, "users with passwords"),
-        (anonymous, "everybody without a password"),
-    ];
-    let simple = simple
-        .into_iter()
-        .filter(|(is, _)| *is)
-        .map(|(_, way)| way.to_owned());
-    let directory = directory.map(|place| format!("users of {place}"));
-    directory
-        .into_iter()
-        .chain(simple)
-        .chain(tokens)
-        .collect::<Vec<_>>()
-        .join("; ")
-}
-
-fn render(domain: &DomainStatus) -> String {
-    let kind = match (domain.first, domain.replicated) {
-        (true, false) => " (the first, as this node's file sets it)",
-        (true, true) if domain.anonymous_from_file => {
-            " (the first; this node's file sets anonymous login and tokens)"
-        }
-        (true, true) => " (the first)",
-        (false, _) => "",
-    };
-    let tokens = domain
-        .tokens
-        .as_ref()
-        .map(|keys| format!("tokens ({keys})"));
-    let directory = domain.directory.as_ref();
-    let rows = [
-        ("Domain", Some(format!("{}{kind}", domain.name))),
-        (
-            "Admits",
-            Some(ways(
-                directory.map(|it| it.place.clone()),
-                domain.passwords,
-                domain.anonymous,
-                tokens,
-            )),
-        ),
-        ("Keys fail", domain.keys_fault.clone()),
-        (
-            "Directory",
-            directory.and_then(|it| Some(format!("fails: {}", it.fault.as_ref()?))),
-        ),
-        (
-            "Compared",
-            directory.and_then(|it| Some(it.compared?.shown())),
-        ),
-        (
-            "No SHA-256",
-            (domain.lack_sha256 > 0 && directory.is_none()).then(|| {
-                format!(
-                    "{} imported users, until they get new passwords",
-                    domain.lack_sha256
-                )
-            }),
-        ),
-        (
-            "No SHA-1",
-            (domain.lack_sha1 > 0).then(|| {
-                format!(
-                    "{} imported users, until they get new passwords",
-                    domain.lack_sha1
-                )
-            }),
-        ),
-        (
-            "Certificate",
-            domain
-                .certificate_expires
-                .map(|at| format!("its own, until {}", at.shown())),
-        ),
-        (
-            "Relays",
-            (domain.relays > 0).then(|| format!("{} of its own", domain.relays)),
-        ),
-        (
-            "Resources",
-            domain.resources.map(|most| format!("{most} for each user")),
-        ),
-    ];
-    let rows = rows
-        .into_iter()
-        .filter_map(|(label, value)| Some(format!("{label:<11}: {}\n", inline(&value?))));
-    format!("***\n{}", rows.collect::<String>())
 }
 
 #[cfg(test)]

@@ -1,0 +1,101 @@
+//! What `xmpp domain` prints of a domain.
+
+use xmpp_node_api::admin::DomainStatus;
+
+use crate::terminal::inline;
+
+pub(super) fn ways(
+    directory: Option<String>,
+    passwords: bool,
+    anonymous: bool,
+    tokens: Option<String>,
+) -> String {
+    let simple = [
+        (passwords, "users with passwords"),
+        (anonymous, "everybody without a password"),
+    ];
+    let simple = simple
+        .into_iter()
+        .filter(|(is, _)| *is)
+        .map(|(_, way)| way.to_owned());
+    let directory = directory.map(|place| format!("users of {place}"));
+    directory
+        .into_iter()
+        .chain(simple)
+        .chain(tokens)
+        .collect::<Vec<_>>()
+        .join("; ")
+}
+
+pub(super) fn render(domain: &DomainStatus) -> String {
+    let kind = match (domain.first, domain.replicated) {
+        (true, false) => " (the first, as this node's file sets it)",
+        (true, true) if domain.anonymous_from_file => {
+            " (the first; this node's file sets anonymous login and tokens)"
+        }
+        (true, true) => " (the first)",
+        (false, _) => "",
+    };
+    let tokens = domain
+        .tokens
+        .as_ref()
+        .map(|keys| format!("tokens ({keys})"));
+    let directory = domain.directory.as_ref();
+    let rows = [
+        ("Domain", Some(format!("{}{kind}", domain.name))),
+        (
+            "Admits",
+            Some(ways(
+                directory.map(|it| it.place.clone()),
+                domain.passwords,
+                domain.anonymous,
+                tokens,
+            )),
+        ),
+        ("Keys fail", domain.keys_fault.clone()),
+        (
+            "Directory",
+            directory.and_then(|it| Some(format!("fails: {}", it.fault.as_ref()?))),
+        ),
+        (
+            "Compared",
+            directory.and_then(|it| Some(it.compared?.shown())),
+        ),
+        (
+            "No SHA-256",
+            (domain.lack_sha256 > 0 && directory.is_none()).then(|| {
+                format!(
+                    "{} imported users, until they get new passwords",
+                    domain.lack_sha256
+                )
+            }),
+        ),
+        (
+            "No SHA-1",
+            (domain.lack_sha1 > 0).then(|| {
+                format!(
+                    "{} imported users, until they get new passwords",
+                    domain.lack_sha1
+                )
+            }),
+        ),
+        (
+            "Certificate",
+            domain
+                .certificate_expires
+                .map(|at| format!("its own, until {}", at.shown())),
+        ),
+        (
+            "Relays",
+            (domain.relays > 0).then(|| format!("{} of its own", domain.relays)),
+        ),
+        (
+            "Resources",
+            domain.resources.map(|most| format!("{most} for each user")),
+        ),
+    ];
+    let rows = rows
+        .into_iter()
+        .filter_map(|(label, value)| Some(format!("{label:<11}: {}\n", inline(&value?))));
+    format!("***\n{}", rows.collect::<String>())
+}
