@@ -132,6 +132,10 @@ async def test_a_bucket_is_tried_first_and_its_key_is_never_shown(harness: Harne
         shown["upload"]["days"] = 7
         admin(node, "set_chat", **shown)
         assert admin(node, "show_chat") == shown
+        node.xmpp("chat", "disable")
+        assert admin(node, "show_upload") == {"enabled": False, "settings": shown["upload"]}
+        node.xmpp("chat", "enable")
+        assert admin(node, "show_chat") == shown
         await Web(node).upload(await person(node), b"the key has stayed")
         files = [path.read_bytes() for path in harness.directory.glob("data/**/*") if path.is_file()]
         assert not any(SECRET.encode() in it for it in [*files, json.dumps(shown).encode(), (harness.directory / "node.log").read_bytes()])

@@ -154,7 +154,15 @@ async def test_rooms_and_domains(harness: Harness) -> None:
         await reported(page, "The affiliation is saved.")
         await expect(page.locator("#occupants tbody tr")).to_contain_text(["<img src=x>"])
         await expect(page.locator("#affiliations tr", has_text=ann)).to_contain_text("member")
+        await follow(page, "Change settings")
+        await page.locator("[name='settings.persistent']").uncheck()
+        await send(page, "Save")
+        await faulty(page, "Erase the room and its archive when it is empty", "ends as soon as it is empty")
+        await expect(page.locator("form", has_text="This permanently erases 1 room.")).to_be_visible()
+        assert call(node, "show_room", name="hall")["settings"]["persistent"]
+        await follow(page, "Cancel")
         await follow(page, "Destroy")
+        await expect(page.get_by_text("This permanently erases 1 room.")).to_be_visible()
         await send(page, "Destroy the room")
         while (await occupant.next()).get("type") != "unavailable":
             pass
@@ -178,6 +186,7 @@ async def test_rooms_and_domains(harness: Harness) -> None:
         confirm = "Type the name of the domain to remove its users"
         await send(page, "Remove the domain")
         await faulty(page, confirm, "not the name")
+        await expect(page.get_by_text("This permanently erases 1 user.")).to_be_visible()
         await at.shot("domain-remove")
         await send(page, "Remove the domain", {confirm: "other.test"})
         await reported(page, "The domain is removed.")
