@@ -6,14 +6,12 @@ from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
 
 import pytest
+from chatting import DIRECT, DOMAIN
 from client import Client, Refused
 from clusters import CHANGE, Cluster
 
 from bed import Bed, eventually
 
-DOMAIN = "example.test"
-#: Port of clients that begin with TLS.
-DIRECT = 5221
 PASSWORD = "correct horse battery"
 ROOMS = [f"team@conference.{DOMAIN}", f"board@rooms.{DOMAIN}"]
 SPEC = {
@@ -166,7 +164,9 @@ def test_a_restore_brings_back_no_old_password_and_no_removed_user(bed: Bed, clu
     cluster.becomes_whole(1)
     cluster.change(backup=backup)
     eventually(lambda: cluster.status()["backup"]["lastSuccessTime"], "a backup was made", within=2 * CHANGE)
-    cluster.change(backup=None, domains=None, restoreFrom={"passphraseRef": {"name": "passphrase"}, "volume": {"claimName": "xmpp-backups"}})
+    cluster.change(
+        backup=None, domains=None, restoreFrom={"passphraseRef": {"name": "passphrase"}, "volume": {"claimName": "xmpp-backups"}}
+    )
     put_secret(cluster, "users", ann="a new password")
     eventually(lambda: pending(cluster) == {"bob", "guests.test"}, "both are out of service", within=CHANGE)
     cluster.xmpp("erasure", "now", "--all")

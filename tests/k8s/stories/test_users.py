@@ -1,17 +1,14 @@
 """Users of a Secret: they come, change and go with it, and keep their history and files; and CAs of what clients show, in a ConfigMap."""
 
 import base64
-import http.client
 import json
 import socket
 import ssl
-import urllib.parse
-import xml.etree.ElementTree as ET
-from collections.abc import Iterator
-from contextlib import closing, contextmanager
+from contextlib import closing
 
 import pytest
 from chart import Operator
+from chatting import DIRECT, DOMAIN, JULIET, ask, juliet_at, transfer
 from client import Client, Refused
 from clusters import Cluster
 from pki import Authority
@@ -24,10 +21,6 @@ CHANGE = 60
 REFRESHED = 180
 #: Tries at a time in which nothing happens to the members.
 TRIES = 3
-DOMAIN = "example.test"
-#: Port of clients that begin with TLS.
-DIRECT = 5221
-JULIET = "correct horse battery"
 
 
 @pytest.fixture(scope="module")
@@ -190,37 +183,6 @@ def test_an_operator_that_begins_anew_finds_all_as_it_should_be_and_writes_nothi
             break
         assert all("/status" in uri or "/events" in uri for uri in writes), writes
     assert writes == []
-
-
-@contextmanager
-def juliet_at(cluster: Cluster, pod: str) -> Iterator[Client]:
-    with cluster.bed.port(cluster.namespace, f"pod/{pod}", DIRECT) as port:
-        with closing(Client(port, DOMAIN, cluster.binding("cb1")["ca.crt"])) as client:
-            client.authenticate("PLAIN", f"\0juliet\0{JULIET}")
-            client.bind()
-            yield client
-
-
-def ask(client: Client, attributes: str, payload: str) -> ET.Element:
-    """All that arrives until the result of a request, below one element."""
-    client.send(f"<iq id='asked' {attributes}>{payload}</iq>")
-    arrived = ET.Element("arrived")
-    while arrived.find("*[@id='asked']") is None:
-        arrived.append(client.next())
-    assert arrived[-1].get("type") == "result", ET.tostring(arrived)
-    return arrived
-
-
-def transfer(cluster: Cluster, pod: str, method: str, place: ET.Element, body: bytes | None = None) -> tuple[int, bytes]:
-    """Sends the request for the URL of a slot to a member, as the Ingress would."""
-    url = urllib.parse.urlsplit(place.get("url"))
-    assert (url.scheme, url.netloc) == ("https", DOMAIN) and url.path.startswith("/upload/")
-    trust = ssl.create_default_context(cadata=cluster.binding("cb1")["ca.crt"])
-    with cluster.bed.port(cluster.namespace, f"pod/{pod}", 5443) as port, closing(http.client.HTTPConnection(DOMAIN)) as web:
-        web.sock = trust.wrap_socket(socket.create_connection(("127.0.0.1", port), CHANGE), server_hostname=DOMAIN)
-        web.request(method, url._replace(scheme="", netloc="").geturl(), body, {it.get("name"): it.text for it in place})
-        answer = web.getresponse()
-        return answer.status, answer.read()
 
 
 def test_history_and_files_reach_a_member_with_a_new_volume(bed: Bed, cluster: Cluster) -> None:
