@@ -104,7 +104,9 @@ async fn a_manifest_becomes_a_cluster_step_by_step() {
     claim("data-xmpp-1");
     world.server.remove("statefulsets", "xmpp");
     let (written, _) = world.reconcile().await;
-    assert_eq!(written[0], "patch statefulsets xmpp");
+    // The record gets the member's volume first.
+    let first = ["patch configmaps xmpp-cluster", "patch statefulsets xmpp"];
+    assert_eq!(written[..2], first);
     world.server.run_pod("xmpp", "xmpp-0", member::IP);
     let (written, _) = world.reconcile().await;
     assert!(written.contains(&"delete persistentvolumeclaims data-xmpp-1".to_owned()));
