@@ -25,6 +25,14 @@ CARD_FIELDS = "FN", "FAMILY", "GIVEN", "NICKNAME", "USERID", "NUMBER", "URL", "B
 SETTINGS = {"roomname": "Café", "roomdesc": "For all", "persistentroom": 1, "membersonly": 1, "moderatedroom": 1, "publicroom": 0}
 
 
+class Unconfirming(Client):
+    """Answers no ping. An answer would confirm the messages that it has got, and they would wait no longer."""
+
+    def send(self, text: str) -> None:
+        if not text.startswith("<iq type='result'"):
+            super().send(text)
+
+
 def fill(site: Site) -> None:
     for jid in ANN, BOB, CAT, DAN:
         site.add_user(jid.partition("@")[0])
@@ -121,9 +129,10 @@ def seen(site: Site, waiting: int = 3) -> dict[str, object]:
     card, private = bob.ask("get", "<vCard xmlns='vcard-temp'/>", ANN), "<query xmlns='jabber:iq:private'>{}</query>".format
     marks = ann.get(private("<storage xmlns='storage:bookmarks'/>")).iterfind(".//{*}conference")
     prefs = dan.get(f"<prefs xmlns='{MAM}'/>")[0]
-    # Prosody sends no waiting messages to a client that has read its archive.
-    asker, messages = cat.available().take(".[@type='subscribe']").get("from"), [cat.take("{*}body") for _ in range(waiting)]
-    assert not cat.gets("{*}body"), "more messages wait"
+    reader = Unconfirming(site, CAT).available()
+    asker, messages = reader.take(".[@type='subscribe']").get("from"), [reader.take("{*}body") for _ in range(waiting)]
+    assert not reader.gets("{*}body"), "more messages wait"
+    reader.end()
     found = {
         "request": asker,
         "waiting": [(it.get("from"), it.findtext("{*}body"), len(it.findall("{*}delay")), second(it)) for it in messages],
