@@ -155,8 +155,8 @@ spec:
                           rule: has(self.secretRef) != has(self.configMapRef)
                       credentialsRef:
                         description: |-
-                          A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`, and `AWS_SESSION_TOKEN` if there is one. Default: the
-                          identity that the cloud gives to the service account in `podTemplate.spec.serviceAccountName`.
+                          A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`, and `AWS_SESSION_TOKEN` if a backup needs one. Default, only for
+                          backups: the identity that the cloud gives to the service account in `podTemplate.spec.serviceAccountName`.
                         properties:
                           name:
                             description: Name of the Secret.
@@ -229,8 +229,8 @@ spec:
                         type: string
                       size:
                         description: >-
-                          Size of a new volume. The operator creates the claim `<cluster>-backups`, and
-                          never changes or deletes it.
+                          Size of a new volume. The operator creates the claim `<cluster>-backups`, lets
+                          it grow with this field, and never deletes its volume.
                         maxLength: 32
                         minLength: 1
                         nullable: true
@@ -484,7 +484,9 @@ spec:
                         pattern: ^[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|k|M|G|T)?$
                         type: string
                       s3:
-                        description: "A bucket for the files. Default: they are in the store."
+                        description: |-
+                          A bucket for the files, which members and clients must both reach. It needs `credentialsRef`, and has no `env`. Default:
+                          they are in the store.
                         nullable: true
                         properties:
                           bucket:
@@ -493,8 +495,58 @@ spec:
                             minLength: 1
                             pattern: ^[A-Za-z0-9._-]+$
                             type: string
+                          ca:
+                            description: "The CA of the store's certificate. Default: the usual public ones."
+                            nullable: true
+                            properties:
+                              configMapRef:
+                                description: The ConfigMap with the CAs.
+                                nullable: true
+                                properties:
+                                  key:
+                                    description: Key in the object. Its value may have at most 65 536 bytes. Default `ca.crt`.
+                                    maxLength: 253
+                                    minLength: 1
+                                    nullable: true
+                                    pattern: ^[-._a-zA-Z0-9]+$
+                                    type: string
+                                  name:
+                                    description: Name of the object.
+                                    maxLength: 253
+                                    minLength: 1
+                                    pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                                    type: string
+                                required:
+                                - name
+                                type: object
+                              secretRef:
+                                description: The Secret with the CAs.
+                                nullable: true
+                                properties:
+                                  key:
+                                    description: Key in the object. Its value may have at most 65 536 bytes. Default `ca.crt`.
+                                    maxLength: 253
+                                    minLength: 1
+                                    nullable: true
+                                    pattern: ^[-._a-zA-Z0-9]+$
+                                    type: string
+                                  name:
+                                    description: Name of the object.
+                                    maxLength: 253
+                                    minLength: 1
+                                    pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                                    type: string
+                                required:
+                                - name
+                                type: object
+                            type: object
+                            x-kubernetes-validations:
+                            - message: a CA must have exactly one of secretRef and configMapRef
+                              rule: has(self.secretRef) != has(self.configMapRef)
                           credentialsRef:
-                            description: A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`.
+                            description: |-
+                              A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`, and `AWS_SESSION_TOKEN` if a backup needs one. Default, only for
+                              backups: the identity that the cloud gives to the service account in `podTemplate.spec.serviceAccountName`.
                             properties:
                               name:
                                 description: Name of the Secret.
@@ -506,12 +558,26 @@ spec:
                             - name
                             type: object
                           endpoint:
-                            description: >-
-                              URL of the service, such as `https://s3.example.test`. Members and clients must
-                              both reach it.
+                            description: "URL of the store, such as `https://s3.example.test:9000`. Default: that of AWS."
                             maxLength: 512
                             minLength: 1
+                            nullable: true
                             pattern: ^https?://[^\s@]+$
+                            type: string
+                          env:
+                            additionalProperties:
+                              type: string
+                            description: >-
+                              Further variables for `xmpp backup`, at most 16, such as `HTTPS_PROXY` or
+                              `AWS_VIRTUAL_HOSTED_STYLE_REQUEST`. Not for secrets.
+                            maxProperties: 16
+                            type: object
+                          prefix:
+                            description: "Folder in the bucket, such as `xmpp/calls`. Default: none."
+                            maxLength: 512
+                            minLength: 1
+                            nullable: true
+                            pattern: ^[A-Za-z0-9._=-]+(/[A-Za-z0-9._=-]+)*$
                             type: string
                           region:
                             description: Region of the bucket. Default `us-east-1`.
@@ -522,8 +588,6 @@ spec:
                             type: string
                         required:
                         - bucket
-                        - credentialsRef
-                        - endpoint
                         type: object
                       totalSize:
                         description: "What all files may take together. Default: two fifths of a member's volume; `4Gi` with `postgresql`; no limit with `s3`."
@@ -542,6 +606,11 @@ spec:
                         pattern: ^https?://[^\s@?#]+$
                         type: string
                     type: object
+                    x-kubernetes-validations:
+                    - message: "upload.s3 needs credentialsRef: a workload identity has temporary credentials, and presigned URLs would expire with them"
+                      rule: "!has(self.s3) || has(self.s3.credentialsRef)"
+                    - message: upload.s3 cannot have env, which is only for the Jobs of backups
+                      rule: "!has(self.s3) || !has(self.s3.env)"
                 type: object
               clients:
                 description: "Lets XMPP clients connect too. Default: only bridges can connect."
@@ -707,44 +776,127 @@ spec:
                     description: "Requires a token of clients without a password. Default: they need none."
                     nullable: true
                     properties:
+                      algorithm:
+                        description: "The only algorithm that is accepted, such as `RS256`. Default: all that fit the key."
+                        maxLength: 5
+                        nullable: true
+                        pattern: ^((HS|RS|PS)(256|384|512)|ES256|ES384|EdDSA)$
+                        type: string
                       audience:
-                        description: "Audience (`aud`) that tokens must have. Default: any."
+                        description: One more value for `audiences`.
                         maxLength: 256
                         minLength: 1
                         nullable: true
                         type: string
+                      audiences:
+                        description: "Accepted audiences (`aud`), at most 100. Default: any."
+                        items:
+                          maxLength: 256
+                          minLength: 1
+                          type: string
+                        maxItems: 100
+                        type: array
                       issuer:
-                        description: "Issuer (`iss`) that tokens must have. Default: any."
+                        description: One more value for `issuers`.
                         maxLength: 256
                         minLength: 1
                         nullable: true
                         type: string
+                      issuers:
+                        description: "Accepted issuers (`iss`), at most 100. Default: any."
+                        items:
+                          maxLength: 256
+                          minLength: 1
+                          type: string
+                        maxItems: 100
+                        type: array
                       jwks:
-                        description: Key in the Secret whose value is a JSON Web Key Set.
+                        description: The older form of `jwksRef.key`.
                         maxLength: 253
                         minLength: 1
                         nullable: true
                         pattern: ^[-._a-zA-Z0-9]+$
+                        type: string
+                      jwksRef:
+                        description: A JSON Web Key Set.
+                        nullable: true
+                        properties:
+                          key:
+                            description: Key in the Secret. Its value may have at most 65 536 bytes.
+                            maxLength: 253
+                            minLength: 1
+                            pattern: ^[-._a-zA-Z0-9]+$
+                            type: string
+                          name:
+                            description: Name of the Secret.
+                            maxLength: 253
+                            minLength: 1
+                            pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                            type: string
+                        required:
+                        - key
+                        - name
+                        type: object
+                      jwksUrl:
+                        description: >-
+                          URL of a JSON Web Key Set. The members' NetworkPolicy lets them connect to its
+                          port.
+                        maxLength: 2048
+                        nullable: true
+                        pattern: ^https?://[^/@ ]+(/[!-~]*)?$
                         type: string
                       key:
-                        description: Key in the Secret whose value is a secret for HMAC, or a public key in PEM.
+                        description: The older form of `keyRef.key`.
                         maxLength: 253
                         minLength: 1
                         nullable: true
                         pattern: ^[-._a-zA-Z0-9]+$
                         type: string
+                      keyRef:
+                        description: A secret for HMAC, or a public key in PEM.
+                        nullable: true
+                        properties:
+                          key:
+                            description: Key in the Secret. Its value may have at most 65 536 bytes.
+                            maxLength: 253
+                            minLength: 1
+                            pattern: ^[-._a-zA-Z0-9]+$
+                            type: string
+                          name:
+                            description: Name of the Secret.
+                            maxLength: 253
+                            minLength: 1
+                            pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                            type: string
+                        required:
+                        - key
+                        - name
+                        type: object
+                      keyServer:
+                        description: |-
+                          URL of a key server, which has each public key at `<URL>/<SHA-256 of its kid>.pem`. The members' NetworkPolicy lets them connect
+                          to its port.
+                        maxLength: 2048
+                        nullable: true
+                        pattern: ^https?://[^/@ ]+(/[!-~]*)?$
+                        type: string
+                      roomOptional:
+                        description: A token without the claim `room` is valid, for all rooms. Default false.
+                        type: boolean
                       secretName:
-                        description: Name of the Secret with the key or the key set. The operator never changes it.
+                        description: With `key` or `jwks`, the older form of `keyRef.name` or `jwksRef.name`.
                         maxLength: 253
                         minLength: 1
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
-                    required:
-                    - secretName
                     type: object
                     x-kubernetes-validations:
-                    - message: token must have exactly one of key and jwks
-                      rule: has(self.key) != has(self.jwks)
+                    - message: >-
+                        tokens must have exactly one of keyRef, jwksRef, jwksUrl and keyServer, or else
+                        secretName
+                      rule: "[has(self.keyRef), has(self.jwksRef), has(self.jwksUrl), has(self.keyServer), has(self.secretName)].exists_one(given, given)"
+                    - message: secretName needs exactly one of key and jwks, and they need secretName
+                      rule: "has(self.secretName) ? has(self.key) != has(self.jwks) : !has(self.key) && !has(self.jwks)"
                   usersFrom:
                     description: >-
                       The source of users and their passwords. Without it the operator changes no
@@ -1199,6 +1351,12 @@ spec:
                           nullable: true
                           pattern: ^((HS|RS|PS)(256|384|512)|ES256|ES384|EdDSA)$
                           type: string
+                        audience:
+                          description: One more value for `audiences`.
+                          maxLength: 256
+                          minLength: 1
+                          nullable: true
+                          type: string
                         audiences:
                           description: "Accepted audiences (`aud`), at most 100. Default: any."
                           items:
@@ -1207,6 +1365,12 @@ spec:
                             type: string
                           maxItems: 100
                           type: array
+                        issuer:
+                          description: One more value for `issuers`.
+                          maxLength: 256
+                          minLength: 1
+                          nullable: true
+                          type: string
                         issuers:
                           description: "Accepted issuers (`iss`), at most 100. Default: any."
                           items:
@@ -1215,6 +1379,13 @@ spec:
                             type: string
                           maxItems: 100
                           type: array
+                        jwks:
+                          description: The older form of `jwksRef.key`.
+                          maxLength: 253
+                          minLength: 1
+                          nullable: true
+                          pattern: ^[-._a-zA-Z0-9]+$
+                          type: string
                         jwksRef:
                           description: A JSON Web Key Set.
                           nullable: true
@@ -1242,6 +1413,13 @@ spec:
                           maxLength: 2048
                           nullable: true
                           pattern: ^https?://[^/@ ]+(/[!-~]*)?$
+                          type: string
+                        key:
+                          description: The older form of `keyRef.key`.
+                          maxLength: 253
+                          minLength: 1
+                          nullable: true
+                          pattern: ^[-._a-zA-Z0-9]+$
                           type: string
                         keyRef:
                           description: A secret for HMAC, or a public key in PEM.
@@ -1274,10 +1452,20 @@ spec:
                         roomOptional:
                           description: A token without the claim `room` is valid, for all rooms. Default false.
                           type: boolean
+                        secretName:
+                          description: With `key` or `jwks`, the older form of `keyRef.name` or `jwksRef.name`.
+                          maxLength: 253
+                          minLength: 1
+                          pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                          type: string
                       type: object
                       x-kubernetes-validations:
-                      - message: tokens must have exactly one of keyRef, jwksRef, jwksUrl and keyServer
-                        rule: "[has(self.keyRef), has(self.jwksRef), has(self.jwksUrl), has(self.keyServer)].exists_one(given, given)"
+                      - message: >-
+                          tokens must have exactly one of keyRef, jwksRef, jwksUrl and keyServer, or else
+                          secretName
+                        rule: "[has(self.keyRef), has(self.jwksRef), has(self.jwksUrl), has(self.keyServer), has(self.secretName)].exists_one(given, given)"
+                      - message: secretName needs exactly one of key and jwks, and they need secretName
+                        rule: "has(self.secretName) ? has(self.key) != has(self.jwks) : !has(self.key) && !has(self.jwks)"
                     usersFrom:
                       description: >-
                         The source of its users and their passwords. Without it the operator changes no
@@ -1319,6 +1507,16 @@ spec:
                   30, as in most clusters.
                 format: int32
                 maximum: 600.0
+                minimum: 0.0
+                nullable: true
+                type: integer
+              erasureGracePeriodSeconds:
+                description: |-
+                  Seconds for which data is kept after an edit has removed it: users of a Secret, room services, domains, and history or files beyond
+                  a shorter retention. It goes out of service at once, and reverting the edit brings it back. With 0 it is erased at once. A change
+                  does not move the deadlines of pending erasures. Default 604800, which is seven days.
+                format: int64
+                maximum: 315360000.0
                 minimum: 0.0
                 nullable: true
                 type: integer
@@ -1947,6 +2145,12 @@ spec:
                         nullable: true
                         pattern: ^((HS|RS|PS)(256|384|512)|ES256|ES384|EdDSA)$
                         type: string
+                      audience:
+                        description: One more value for `audiences`.
+                        maxLength: 256
+                        minLength: 1
+                        nullable: true
+                        type: string
                       audiences:
                         description: "Accepted audiences (`aud`), at most 100. Default: any."
                         items:
@@ -1955,6 +2159,12 @@ spec:
                           type: string
                         maxItems: 100
                         type: array
+                      issuer:
+                        description: One more value for `issuers`.
+                        maxLength: 256
+                        minLength: 1
+                        nullable: true
+                        type: string
                       issuers:
                         description: "Accepted issuers (`iss`), at most 100. Default: any."
                         items:
@@ -1963,6 +2173,13 @@ spec:
                           type: string
                         maxItems: 100
                         type: array
+                      jwks:
+                        description: The older form of `jwksRef.key`.
+                        maxLength: 253
+                        minLength: 1
+                        nullable: true
+                        pattern: ^[-._a-zA-Z0-9]+$
+                        type: string
                       jwksRef:
                         description: A JSON Web Key Set.
                         nullable: true
@@ -1990,6 +2207,13 @@ spec:
                         maxLength: 2048
                         nullable: true
                         pattern: ^https?://[^/@ ]+(/[!-~]*)?$
+                        type: string
+                      key:
+                        description: The older form of `keyRef.key`.
+                        maxLength: 253
+                        minLength: 1
+                        nullable: true
+                        pattern: ^[-._a-zA-Z0-9]+$
                         type: string
                       keyRef:
                         description: A secret for HMAC, or a public key in PEM.
@@ -2022,10 +2246,20 @@ spec:
                       roomOptional:
                         description: A token without the claim `room` is valid, for all rooms. Default false.
                         type: boolean
+                      secretName:
+                        description: With `key` or `jwks`, the older form of `keyRef.name` or `jwksRef.name`.
+                        maxLength: 253
+                        minLength: 1
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                        type: string
                     type: object
                     x-kubernetes-validations:
-                    - message: tokens must have exactly one of keyRef, jwksRef, jwksUrl and keyServer
-                      rule: "[has(self.keyRef), has(self.jwksRef), has(self.jwksUrl), has(self.keyServer)].exists_one(given, given)"
+                    - message: >-
+                        tokens must have exactly one of keyRef, jwksRef, jwksUrl and keyServer, or else
+                        secretName
+                      rule: "[has(self.keyRef), has(self.jwksRef), has(self.jwksUrl), has(self.keyServer), has(self.secretName)].exists_one(given, given)"
+                    - message: secretName needs exactly one of key and jwks, and they need secretName
+                      rule: "has(self.secretName) ? has(self.key) != has(self.jwks) : !has(self.key) && !has(self.jwks)"
                   usersFrom:
                     description: "The source of participants and their passwords, for `login: Passwords`."
                     nullable: true
@@ -2059,9 +2293,23 @@ spec:
                 - message: jitsi.login Directory and jitsi.directory need each other
                   rule: (has(self.login) && self.login == 'Directory') == has(self.directory)
               limits:
-                description: Limits of stanzas, connections and queues, the same for all members.
+                description: >-
+                  Limits of stanzas, connections and queues, and the budgets of modules, the same
+                  for all members.
                 nullable: true
                 properties:
+                  budgets:
+                    additionalProperties:
+                      description: A quantity of bytes.
+                      maxLength: 32
+                      minLength: 1
+                      pattern: ^[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|k|M|G|T)?$
+                      type: string
+                    description: |-
+                      Memory that modules may use, by their names, such as `roster: 256Mi`. The memory limit must be at least twice their sum. A change
+                      replaces no pod. Budgets that are not named here keep their values, by default a quarter of `config.limits.state_bytes`.
+                    maxProperties: 32
+                    type: object
                   connections:
                     description: Most connections of a member, of bridges and clients together. Default 10000.
                     format: int64
@@ -2149,7 +2397,7 @@ spec:
                 - message: "replicas must be 1, 3, 5 or 7: an even number survives no more failures than the odd one below"
                   rule: self in [1, 3, 5, 7]
               resources:
-                description: "CPU and memory of a member. Default: requests of 100m and 128Mi, and a memory limit of 1Gi."
+                description: "CPU and memory of a member. Default: requests of 100m and 128Mi, and a memory limit of 1Gi, or of the request if that is higher."
                 nullable: true
                 properties:
                   limits:
@@ -2306,8 +2554,8 @@ spec:
                           rule: has(self.secretRef) != has(self.configMapRef)
                       credentialsRef:
                         description: |-
-                          A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`, and `AWS_SESSION_TOKEN` if there is one. Default: the
-                          identity that the cloud gives to the service account in `podTemplate.spec.serviceAccountName`.
+                          A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`, and `AWS_SESSION_TOKEN` if a backup needs one. Default, only for
+                          backups: the identity that the cloud gives to the service account in `podTemplate.spec.serviceAccountName`.
                         properties:
                           name:
                             description: Name of the Secret.
@@ -2373,8 +2621,8 @@ spec:
                   rule: has(self.identityRef) != has(self.passphraseRef)
               roomServices:
                 description: |-
-                  Further domains of chat rooms, at most 32. A change replaces no pod. Deleting an entry ends all its rooms, if the operator
-                  created the service.
+                  Further domains of chat rooms, at most 32. A change replaces no pod. Deleting an entry takes its rooms out of service, if
+                  the operator created the service, and erases them after `erasureGracePeriodSeconds`.
                 items:
                   description: A domain of chat rooms, and the rules for all rooms there.
                   properties:
@@ -2542,8 +2790,8 @@ spec:
                 properties:
                   size:
                     description: |-
-                      Size of each volume, at least `64Mi`. It can grow if the storage class allows that, and cannot shrink. Default `1Gi`, and
-                      `10Gi` with `chat`.
+                      Size of each volume, at least `64Mi`. Volumes grow if the storage class allows that, and never shrink; the condition
+                      `VolumesReady` reports a size that has not taken effect. Default `1Gi`, and `10Gi` with `chat`.
                     maxLength: 32
                     minLength: 1
                     nullable: true
@@ -2553,7 +2801,7 @@ spec:
                     - message: storage.size must be at least 64Mi
                       rule: quantity(self).compareTo(quantity('64Mi')) >= 0
                   storageClassName:
-                    description: "Storage class of the volumes. It cannot be changed or added later; without it, existing volumes stay as they are. Default: the default class of the Kubernetes cluster."
+                    description: "Storage class of new volumes. Existing ones keep their class until you have them replaced. Default: the default class of the Kubernetes cluster."
                     maxLength: 253
                     minLength: 1
                     nullable: true
@@ -2707,12 +2955,6 @@ spec:
             - domain
             type: object
             x-kubernetes-validations:
-            - fieldPath: .storage
-              message: "storage.storageClassName is immutable, and cannot be added later: volumes do not move between classes"
-              rule: "!has(self.storage) || !has(self.storage.storageClassName) || (has(oldSelf.storage) && has(oldSelf.storage.storageClassName) && self.storage.storageClassName == oldSelf.storage.storageClassName)"
-            - fieldPath: .storage
-              message: "storage.size must not shrink: volumes only grow; its default is 1Gi, and 10Gi with chat"
-              rule: "quantity(has(self.storage) && has(self.storage.size) ? self.storage.size : has(self.chat) ? '10Gi' : '1Gi').compareTo(quantity(has(oldSelf.storage) && has(oldSelf.storage.size) ? oldSelf.storage.size : has(oldSelf.chat) ? '10Gi' : '1Gi')) >= 0"
             - message: "jitsi needs clients: set clients.enabled to true, or remove clients"
               rule: "!has(self.jitsi) || !has(self.clients) || self.clients.enabled"
             - message: "chat needs clients: set clients.enabled to true, or remove clients"
