@@ -2,10 +2,13 @@
 
 import os
 import pty
+import socketserver
 import subprocess
+import threading
 
 from admin_api import call
 from harness import CEILING, Harness, SingleNode
+from test_capacity import NoNames
 from test_domain_commands import xmpp
 from test_upload_bucket import node_with_clock, set_clock
 from uploads import PASSWORD, Web, person
@@ -120,7 +123,13 @@ async def test_the_file_keeps_anonymous_login_until_a_command_names_it_and_then_
 
         xmpp(node, f"domain set {node.domain} --anonymous=false")
         assert [it["key"] for it in call(node, "status")["overridden"]] == ["clients.anonymous"]
-        assert "clients.anonymous has no effect" in xmpp(node, "status")
+        with socketserver.UDPServer(("127.0.0.1", 0), NoNames) as dns:
+            threading.Thread(target=dns.serve_forever, args=(0.05,), daemon=True).start()
+            try:
+                said = xmpp(node, f"doctor --dns 127.0.0.1:{dns.server_address[1]}", code=1)
+            finally:
+                dns.shutdown()
+        assert "clients.anonymous has no effect" in said
 
         xmpp(node, f"domain set {node.domain} --anonymous")
         file = node.directory / "node.toml"
