@@ -74,7 +74,9 @@ async fn create(admin: Admin, mut form: Form) -> Page {
 
 async fn configure(admin: Admin, mut form: Form) -> Page {
     let details = room(&admin, &form).await?;
+    // The request of a read-only account must reach the admin API, which refuses and logs it.
     let ends = form.is_sent()
+        && admin.may_change()
         && details.room.persistent
         && settings::change(&form).is_ok_and(|it| it.persistent == Some(false));
     let request = |form: &Form| {
