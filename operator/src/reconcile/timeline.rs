@@ -29,8 +29,7 @@ impl Reconciler {
             }
             return Ok(false);
         }
-        // A leader that is not ready may not know yet how much of its log is committed.
-        let Some(leader) = ctx.started_leader().filter(|it| it.ready.ok) else {
+        let Some(leader) = ctx.started_leader().filter(|it| knows_its_log(it)) else {
             return Ok(false);
         };
         let now = mark(ctx, leader);
@@ -64,7 +63,7 @@ impl Reconciler {
     /// *Writes.* Moves the mark behind the changes that this reconciliation has made.
     pub(super) async fn mark_changes(&self, ctx: &ReconcileContext<'_>) -> Result<()> {
         // Otherwise the old mark was not compared with this state.
-        let Some(leader) = ctx.started_leader().filter(|it| it.ready.ok) else {
+        let Some(leader) = ctx.started_leader().filter(|it| knows_its_log(it)) else {
             return Ok(());
         };
         if let Response::Status(leader) = ctx.ask(&leader.name, &Request::Status {}).await? {
@@ -73,6 +72,11 @@ impl Reconciler {
         }
         Ok(())
     }
+}
+
+/// A leader that has just started does not know yet how much of its log is committed.
+const fn knows_its_log(leader: &NodeStatus) -> bool {
+    leader.ready.ok && leader.committed > 0
 }
 
 fn mark(ctx: &ReconcileContext<'_>, leader: &NodeStatus) -> Mark {

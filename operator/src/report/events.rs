@@ -3,7 +3,7 @@
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
 use super::Findings;
-use crate::api::NewEvent;
+use crate::api::{NewEvent, hash};
 use crate::crd::status::XmppClusterStatus;
 
 /// Conditions with the status that means a fault. A change to it is an event. `Progressing` is not among them, as each step writes an
@@ -65,10 +65,12 @@ pub fn events(
         if !same && !young && !is_usual {
             let pod = new.message.split(':').next().unwrap_or_default();
             let pod = found.view.named(pod).map(|pod| pod.name.clone());
+            // Events with one subject are merged, and keep the first note. Each list of erasures needs its own.
+            let list = (kind == "ErasurePending").then(|| hash(&new.message.as_str().into()));
             events.push(NewEvent {
                 warning: true,
                 reason: new.reason,
-                subject: pod.unwrap_or_default(),
+                subject: list.or(pod).unwrap_or_default(),
                 note: new.message,
             });
         }

@@ -50,7 +50,7 @@ impl Run<'_> {
 
     async fn may_shorten(&mut self, target: ErasureTarget) -> Result<bool, Fault> {
         match self.ctx.erasure_policy(self.leader).method(target.clone()) {
-            Method::Schedule(request) => self.change("spec.chat", &request).await.map(|()| true),
+            Method::Schedule(request) => self.ask("spec.chat", &request).await.map(|_| true),
             Method::Immediate => Ok(true),
             Method::HoldBack => {
                 self.held_back.push(target);

@@ -171,7 +171,7 @@ async fn what_an_administrator_puts_back_stays() {
     member.state().pending.clear();
     requests(&mut world, &json!({})).await;
     // Not even a recovery makes them the operator's again.
-    member.state().index = 0;
+    member.state().index = 1;
     requests(&mut world, &json!({})).await;
     assert_eq!(pending(&member), []);
 }
