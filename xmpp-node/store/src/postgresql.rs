@@ -289,9 +289,12 @@ impl Database for Postgresql {
 
     fn purge(&self) -> Result<bool, Error> {
         let is_pending = self.pool.call(LOOKUP, async |client| {
-            let pending =
-                client.query_typed_opt("SELECT FROM xmpp_erasures WHERE pending LIMIT 1", &[]);
-            Ok(pending.await?.is_some())
+            let pending = "SELECT FROM xmpp_erasures WHERE pending LIMIT 1";
+            match client.query_typed_opt(pending, &[]).await {
+                // The first write makes the tables.
+                Err(error) if error.code() == Some(&SqlState::UNDEFINED_TABLE) => Ok(false),
+                found => Ok(found?.is_some()),
+            }
         })?;
         Ok(is_pending
             && self.writing((Tables::Leave, "COMMIT"), async |client, owner| {

@@ -12,7 +12,6 @@ pub(super) const VERSION: i32 = 1;
 /// `xmpp_store` has one row; its epoch is 0 while no cluster uses the database. An erasure is *pending* while rows that it hides may
 /// exist. The low scale factor lets autovacuum reach erased rows early.
 const TABLES: &str = "
-    SELECT pg_advisory_xact_lock(2020438128);
     CREATE TABLE IF NOT EXISTS xmpp_store (
         one boolean PRIMARY KEY DEFAULT true CHECK (one),
         version integer NOT NULL, cluster text NOT NULL, epoch bigint NOT NULL, cursor bigint NOT NULL);
@@ -69,7 +68,16 @@ pub(super) fn incomplete() -> Error {
 
 /// Makes the tables in the running transaction, unless another one has made them meanwhile.
 pub(super) async fn create(client: &Client) -> Result<(), Fault> {
-    Ok(client.batch_execute(TABLES).await?)
+    client
+        .batch_execute("SELECT pg_advisory_xact_lock(2020438128)")
+        .await?;
+    // `CREATE INDEX` locks its table even if the index exists, and would deadlock with a writer. The catalog cache may be outdated here.
+    let made =
+        "SELECT FROM pg_tables WHERE schemaname = current_schema() AND tablename = 'xmpp_store'";
+    if client.query_typed_opt(made, &[]).await?.is_none() {
+        client.batch_execute(TABLES).await?;
+    }
+    Ok(())
 }
 
 /// A number or a time as a column has it. Only the open end of a range is larger.
