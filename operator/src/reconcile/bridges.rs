@@ -45,6 +45,9 @@ impl Reconciler {
         if self.memory.of(ctx.cluster, known) {
             return Ok(result);
         }
+        // The hash does not cover what this step changes, so an edit that is reverted at once would look as if nothing had changed.
+        self.memory
+            .of(ctx.cluster, |memory| memory.reconciled_bridges = None);
         let list = Request::ListBridges { reveal: true };
         let Response::Bridges(held) = ctx.ask(&leader.name, &list).await? else {
             return Ok(result);
