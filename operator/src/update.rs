@@ -279,9 +279,13 @@ fn concerns_pods(spec: &XmppClusterSpec) -> Value {
             "chat",
             "domains",
             "roomServices",
+            "erasureGracePeriodSeconds",
         ] {
             fields.remove(other);
         }
+    }
+    if let Some(limits) = spec.get_mut("limits").and_then(Value::as_object_mut) {
+        limits.remove("budgets");
     }
     if let Some(jitsi) = spec.get_mut("jitsi") {
         *jitsi = true.into();
