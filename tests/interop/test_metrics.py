@@ -19,6 +19,8 @@ from web import ask, log_in, of_node
 ALWAYS_ZERO = {"xmpp_unaccounted"}
 #: What needs a broken disk or state, which other tests bring about. A sync under way is seen only by chance.
 OF_FAULTS = {"xmpp_disk_hangs", "xmpp_disk_pending_seconds", "xmpp_state_differs"}
+#: What needs a resource that fills up for days, which `test_capacity.py` brings about.
+OF_CAPACITY = {"xmpp_capacity_days_left", "xmpp_capacity_pressure"}
 #: What the names of samples have behind that of their metric.
 ENDINGS = ("", "_total", "_bucket", "_count", "_sum", "_info")
 #: A node takes a snapshot after so many bytes of log (`limits.snapshot_log_bytes`).
@@ -158,4 +160,4 @@ async def test_every_metric_moves(cluster):
         await stream.fence(sender.jid, cluster.domain)
         seen.look()
     seen.look()
-    assert seen.declared - seen.moved - OF_FAULTS == ALWAYS_ZERO
+    assert seen.declared - seen.moved - OF_FAULTS - OF_CAPACITY == ALWAYS_ZERO

@@ -1,6 +1,6 @@
 //! The step *reconcile*, for chat rooms: offers them as `spec.rooms` says, by the same requests as `xmpp room serve`.
 //!
-//! Those requests end the rooms of a former domain, so its [erasure](crate::erasure) is scheduled first.
+//! Those requests end the rooms of a former domain, so its [erasure] is scheduled first.
 
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};

@@ -148,7 +148,7 @@ fn without_a_grace_period_a_removed_user_is_locked_out_as_the_level_allows() {
         // The administrator has disabled this one.
         (5, 60, true, "disable_user ann", ""),
         (4, 60, false, "put_user ann", "put_user ann"),
-        (4, 0, false, "schedule_erasure ann", "put_user ann"),
+        (4, 0, false, "remove_user ann", "put_user ann"),
     ] {
         let mut world = World::new(&[]);
         world.policy = Policy {

@@ -111,9 +111,12 @@ def test_a_key_of_another_certificate(bed, served, make, authority):
 def test_a_volume_that_its_class_does_not_let_grow(make):
     cluster = make("small", storage={"size": "1Gi"})
     cluster.becomes_whole(1)
+    pods = cluster.uids()
     cluster.change(storage={"size": "2Gi"})
     names_the_cause(cluster, "VolumesReady", "False", "VolumeNotGrown", "data-small-0", "allowVolumeExpansion")
-    assert cluster.condition("Ready")["status"] == "True", "it goes on as it is"
+    # The StatefulSet is created anew around the pod, for its template of claims.
+    cluster.becomes_whole(1)
+    assert (cluster.uids(), cluster.condition("VolumesReady")["reason"]) == (pods, "VolumeNotGrown"), "it goes on as it is"
 
 
 def test_a_secret_of_a_bridge_that_is_not_there(make):

@@ -8,7 +8,7 @@ use kube::CustomResourceExt as _;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
-use super::domains::started;
+use super::domains::started_with;
 use super::member::Member;
 use super::*;
 
@@ -46,6 +46,12 @@ struct Group {
     /// The operator has another default image than the members.
     #[serde(default)]
     new_operator: bool,
+    /// The storage class lets no volume grow.
+    #[serde(default)]
+    fixed_volumes: bool,
+    /// The rows only change how long something takes, which the stories on Kubernetes test.
+    #[serde(default)]
+    only_timing: bool,
 }
 
 fn table() -> Table {
@@ -147,6 +153,11 @@ fn effects(world: &World, member: &Member) -> BTreeMap<String, Value> {
     all.remove("xmppclusters xmpp");
     for (name, object) in &mut all {
         object["metadata"]["resourceVersion"].take();
+        object["status"].take();
+        let owners = &mut object["metadata"]["ownerReferences"];
+        if *owners == json!([]) {
+            owners.take();
+        }
         if ["configmaps xmpp-cluster", "secrets xmpp-user-record"].contains(&name.as_str()) {
             object["data"].take();
         }
@@ -227,7 +238,7 @@ async fn change_and_revert(
             (_, found, message) if found == *reason || message.contains(reason) => Ok(()),
             found => Err(format!("{kind} says {found:?}")),
         },
-        None if effects(world, member) == before => {
+        None if effects(world, member) == before && !group.only_timing => {
             has_no_fault(world).and(Err("no effect".to_owned()))
         }
         None => has_no_fault(world),
@@ -257,8 +268,9 @@ async fn change_and_revert(
 #[tokio::test]
 async fn every_field_takes_effect_and_can_be_reverted_or_a_condition_says_why_not() {
     let table = table();
-    let (rest, member) = started("127.88.0.29").await;
+    let (rest, member) = started_with("127.88.0.29", "xmpp-node:0.4.0").await;
     member.state().level = 6;
+    member.state().is_current = true;
     put_secrets(&rest, &table.secrets);
     rest.server
         .put("persistentvolumeclaims", "data-xmpp-0", table.claim.clone());
@@ -268,7 +280,7 @@ async fn every_field_takes_effect_and_can_be_reverted_or_a_condition_says_why_no
         for (place, needs) in &group.at {
             let mut world = World::new();
             world.image = if group.new_operator {
-                "xmpp-node:0.3.1"
+                "xmpp-node:0.4.1"
             } else {
                 rest.image
             };
@@ -291,6 +303,10 @@ async fn every_field_takes_effect_and_can_be_reverted_or_a_condition_says_why_no
                     .err()
                     .map(|it| format!("{place}: does not rest: {it}")),
             );
+            world.server.bind_claims();
+            if group.fixed_volumes {
+                world.server.refuse("persistentvolumeclaims");
+            }
             for (path, value) in &group.rows {
                 let (path, mut edited) = (joined(place, path), base.clone());
                 for (path, value) in group.together.iter().chain([(&path, value)]) {

@@ -9,6 +9,7 @@ secrets:
   db2: {uri: "postgres://second/xmpp"}
   tls1: &certificates {tls.crt: CERTIFICATE, tls.key: KEY, ca.crt: CERTIFICATE, other.crt: ANOTHER CERTIFICATE}
   tls2: *certificates
+  xmpp-issued: *certificates
   keys1:
     a: 0123456789abcdef0123456789abcdef-a1
     b: 0123456789abcdef0123456789abcdef-b1
@@ -33,9 +34,8 @@ groups:
   # Members and their pods
   - at: {"": {}}
     rows:
-      drainSeconds: 7
       hibernated: true
-      image: xmpp-node:0.3.1
+      image: xmpp-node:0.4.1
       imagePullPolicy: Always
       config: {limits: {state_bytes: 134217728}}
       limits.budgets: {roster: 100Mi}
@@ -53,9 +53,13 @@ groups:
       storage.whenDeleted: Delete
       replicas: 3
   - at: {"": {}}
+    onlyTiming: true
+    rows: {drainSeconds: 7}
+  - at: {"": {}}
     says: [Progressing, Paused]
     rows: {paused: true}
   - at: {storage: {}}
+    fixedVolumes: true
     says: [VolumesReady, VolumeNotGrown]
     rows: {size: 2Gi}
   - at: {storage: {}}
@@ -94,13 +98,13 @@ groups:
       limits.queueStanzas: 10
       limits.stanzasPerSecond: 10
   - at: {expose: {}}
-    given: {type: nodePort, members: [{host: a.example.test}]}
+    given: {type: loadBalancer, dnsEndpoint: true, members: [{host: a.example.test}]}
     rows:
-      type: loadBalancer
+      type: nodePort
       annotations: {team: a}
       members.0.annotations: {team: a}
       members.0.host: b.example.test
-      dnsEndpoint: true
+      dnsEndpoint: false
 
   # Certificates
   - at: {tls.secretRef: {}, domains.0.tls.secretRef: &domain {domains.0.name: staff.example.test}}
@@ -160,7 +164,7 @@ groups:
 
   # Tokens
   - at: &tokens
-      clients.token: {image: "xmpp-node:0.4.0"}
+      clients.token: {}
       domains.0.tokens: *domain
       jitsi.tokens: {jitsi: {release: jitsi, login: Tokens}}
     given: {keyRef: {name: keys1, key: a}}
@@ -208,14 +212,16 @@ groups:
       ldap.bindDn: cn=b
       ldap.bindPasswordRef.name: two
       ldap.bindPasswordRef.key: b
-      ldap.filter: (mail={user})
+      ldap.filter: (mail=%u)
       ldap.groupBase: ou=groups,dc=a
       ldap.idAttribute: uuid
       ldap.loginGroups: (cn=staff)
       ldap.sharedGroups: (cn=team-*)
       ldap.syncSeconds: 777
-      ldap.tls: Unverified
       ldap.urls: ["ldaps://other.example.test"]
+  - at: *directories
+    given: {ldap: {urls: ["ldaps://ldap.example.test"], base: dc=a}}
+    rows: {ldap.tls: Unverified}
   - at: *directories
     given: {oidc: {issuer: "https://a.example.test", audiences: [a]}}
     rows:
@@ -343,6 +349,7 @@ groups:
     rows: {recipients: [age1second], s3.env: {AWS_ALLOW_HTTP: "true"}}
   - at: {backup.volume: *backup}
     given: {size: 2Gi}
+    fixedVolumes: true
     says: [VolumesReady, VolumeNotGrown]
     rows: {size: 4Gi}
   - at: {backup.volume: *backup}

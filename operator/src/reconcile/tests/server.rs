@@ -69,6 +69,16 @@ impl Server {
         self.content().refused = Some(resource);
     }
 
+    /// Gives each claim the volume that it requests, as a provisioner does.
+    pub(super) fn bind_claims(&self) {
+        for ((resource, _), claim) in &mut self.content().objects {
+            if resource == "persistentvolumeclaims" {
+                let capacity = claim["spec"]["resources"]["requests"].clone();
+                claim["status"] = json!({ "phase": "Bound", "capacity": capacity });
+            }
+        }
+    }
+
     /// From now on changes each StatefulSet that is written.
     pub(super) fn install(&self, webhook: fn(&mut Value)) {
         self.content().webhook = Some(webhook);

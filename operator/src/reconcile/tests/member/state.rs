@@ -27,6 +27,8 @@ pub(in crate::reconcile) struct State {
     pub(in crate::reconcile) erased: Vec<String>,
     /// Whether all directories fail. Otherwise only those do whose settings contain `typo`.
     pub(in crate::reconcile) directories_fail: bool,
+    /// Whether it is of release 0.4.0, and has a certificate that is valid today.
+    pub(in crate::reconcile) is_current: bool,
 }
 
 /// Everything that requests set, mostly as the fields of the last one.
@@ -262,6 +264,10 @@ impl State {
         let mut status = node("xmpp-0", 1, started, started, &[]);
         status.cluster_id.clone_from(&self.cluster_id);
         status.committed = self.index;
+        if self.is_current {
+            "0.4.0".clone_into(&mut status.version);
+            status.peer_certificate.not_after = Timestamp::from_unix_ms(1 << 42);
+        }
         status.configuration_digest = format!("{} {:?}", json!(held), self.pending);
         status.level = Some(LevelStatus {
             current: self.level,
