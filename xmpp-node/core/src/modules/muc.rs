@@ -28,7 +28,7 @@
 //! | `registration` | users become members, and reserve their nicks |
 //! | `owner` | rooms are configured and destroyed |
 //! | `commands` | an administrator creates and changes rooms |
-//! | `suspension` | a service whose erasure is pending |
+//! | `suspension` | the rooms of a service or a user whose erasure is pending |
 //! | `transfer` | imports and exports |
 //! | `discovery` | what a room, and the domain of the rooms, say of themselves |
 //! | `guards` | what is refused to protect occupants and owners |
@@ -163,7 +163,9 @@ impl Module for Muc {
         match event {
             Event::Unavailable(session, presence) => {
                 if let Some(client) = cx.jid_of(session) {
+                    let kept = suspension::pin_rooms_of(cx, &client);
                     departures::leave_rooms(cx, &client, presence);
+                    suspension::unpin(cx, &kept);
                 }
             }
             Event::BridgeGone(domain) => departures::leave_rooms_as_bridge(cx, domain),
@@ -201,6 +203,7 @@ impl Module for Muc {
     }
 
     fn user_removed(cx: &mut Effects<'_>, user: BareJid<'_>, (): ()) {
+        suspension::end_kept_rooms(cx, user);
         cx.change_state(THIS, |rooms| rooms.forget_affiliations(user.as_str()));
     }
 

@@ -184,6 +184,11 @@ impl Rooms {
         self.index_affiliation(address, room, changed.is_some() && new != Affiliation::None);
     }
 
+    /// The rooms in which a bare JID has an affiliation.
+    pub(super) fn affiliated_with(&self, address: &str) -> BTreeSet<Jid> {
+        self.affiliated.get(address).cloned().unwrap_or_default()
+    }
+
     /// Ends all affiliations of a removed user, so that the next user of that name inherits none.
     pub(super) fn forget_affiliations(&mut self, address: &str) {
         let rooms = self.affiliated.remove(address).unwrap_or_default();

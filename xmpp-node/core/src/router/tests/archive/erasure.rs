@@ -91,6 +91,20 @@ fn a_user_keeps_everything_until_the_deadline() {
 }
 
 #[test]
+fn a_temporary_room_keeps_its_archive_until_the_deadline_of_its_last_occupant() {
+    let mut chat = Chat::new();
+    chat.harness.has_empty_rooms = true;
+    chat.chat("ann", "minutes");
+    chat.leave("bob");
+    chat.schedule(&Target::User(jid("ann")), 7);
+    chat.wait(6);
+    assert!(chat.room().occupants.is_empty() && !chat.room().traits.pinned);
+    assert!(chat.is_stored("minutes"));
+    chat.wait(2);
+    assert!(chat.harness.router.room("hall").is_none() && !chat.is_stored("minutes"));
+}
+
+#[test]
 fn repeating_a_request_never_brings_the_deadline_nearer() {
     let mut chat = Chat::new();
     let cat = Target::User(jid("cat"));
