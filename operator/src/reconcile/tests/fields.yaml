@@ -35,7 +35,6 @@ groups:
   - at: {"": {}}
     rows:
       hibernated: true
-      image: xmpp-node:0.4.1
       imagePullPolicy: Always
       config: {limits: {state_bytes: 134217728}}
       limits.budgets: {roster: 100Mi}
@@ -52,6 +51,10 @@ groups:
       serviceTemplate.metadata.labels: {team: a}
       storage.whenDeleted: Delete
       replicas: 3
+  # Without this field, the members would keep their image until the owner consents.
+  - at: {image: {}}
+    given: xmpp-node:0.4.0
+    rows: {"": "mirror.example.test/xmpp-node:0.4.0"}
   - at: {"": {}}
     onlyTiming: true
     rows: {drainSeconds: 7}
@@ -87,10 +90,10 @@ groups:
 
   # Bridges
   - at: {bridges.0: {}}
-    given: {name: cb1, secretRef: {name: one, key: a}}
+    given: {name: cb1, secretRef: {name: one, key: a}, shared: true, limits: {queueStanzas: 5}}
     rows:
       name: cb2
-      shared: true
+      shared: false
       secretRef.name: two
       secretRef.key: b
       limits.bytesPerSecond: 4096
@@ -140,7 +143,7 @@ groups:
       anonymous.enabled: false
       anonymous.users: 7
       webSocket.enabled: false
-      webSocket.appProtocol: kubernetes.io/wss
+      webSocket.appProtocol: https
       webSocket.origins: ["https://web.example.test"]
       webSocket.plainHttp: true
       webSocket.port: 8443
@@ -195,7 +198,7 @@ groups:
   - at: {domains.0: {}}
     given: {name: staff.example.test, anonymous: true}
     rows: {name: other.example.test, passwords: false, resources: 3, anonymous: false}
-  - at: {domains.0.usersFrom: *domain, jitsi.usersFrom: {jitsi: {release: jitsi, login: Passwords}}}
+  - at: {domains.0.usersFrom: *domain, jitsi.usersFrom: {jitsi: {release: jitsi, login: Passwords, domain: found.test}}}
     given: {secretRef: {name: ann}}
     rows: {secretRef.name: bob}
   - at: &directories
@@ -264,7 +267,7 @@ groups:
     rows: {wildcard: "other.*.example.test"}
 
   # Chat
-  - at: {chat: {}}
+  - at: {chat: {storage.size: 1Gi, clients.webSocket: {enabled: true, ingress: {}}}}
     given: {}
     rows:
       archive: false
@@ -322,15 +325,15 @@ groups:
       features.avModeration: false
       features.breakoutRooms: false
       features.endConference: false
-      features.fileSharing: false
+      features.fileSharing: true
       features.filterMessages: true
-      features.hostsAreModerators: true
+      features.hostsAreModerators: false
       features.lobby: false
       features.maxParticipants: 7
       features.polls: false
       features.tenants: false
       features.tokenAffiliation: true
-      features.validateNicks: true
+      features.validateNicks: false
       features.verifySubject: true
       features.waitForHost: true
 
@@ -347,13 +350,14 @@ groups:
   - at: {backup: {}}
     given: {schedule: "0 3 * * *", recipients: [age1first], s3: {bucket: first}}
     rows: {recipients: [age1second], s3.env: {AWS_ALLOW_HTTP: "true"}}
+  # The API server of the test lists this claim among those of the members, so it has their size.
   - at: {backup.volume: *backup}
-    given: {size: 2Gi}
+    given: {size: 1Gi}
     fixedVolumes: true
     says: [VolumesReady, VolumeNotGrown]
     rows: {size: 4Gi}
   - at: {backup.volume: *backup}
-    given: {size: 2Gi}
+    given: {size: 1Gi}
     says: [VolumesReady, StorageClassDiffers]
     rows: {storageClassName: fast}
   - at: {restoreFrom: {}}

@@ -81,6 +81,7 @@ impl Welcome<TcpStream, SocketAddr> for Tls {
     type Caller = ();
 
     async fn welcome(&self, io: TcpStream, _: SocketAddr) -> io::Result<(Self::Stream, ())> {
+        io.set_nodelay(true)?;
         Ok((self.0.accept(io).await?, ()))
     }
 }
