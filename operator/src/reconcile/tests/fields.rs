@@ -239,7 +239,7 @@ async fn change_and_revert(
             found => Err(format!("{kind} says {found:?}")),
         },
         None if effects(world, member) == before && !group.only_timing => {
-            has_no_fault(world).and(Err("no effect".to_owned()))
+            has_no_fault(world).and_then(|()| Err("no effect".to_owned()))
         }
         None => has_no_fault(world),
     });
@@ -262,7 +262,7 @@ async fn change_and_revert(
     let erased = std::mem::take(&mut member.state().erased).pop();
     changed
         .and(reverted)
-        .and(erased.map_or(Ok(()), |it| Err(format!("{it} was erased"))))
+        .and_then(|()| erased.map_or(Ok(()), |it| Err(format!("{it} was erased"))))
 }
 
 #[tokio::test]

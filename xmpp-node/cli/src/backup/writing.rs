@@ -214,7 +214,7 @@ async fn into_folder(
     if let Err(error) = new_part(folder) {
         let unwritten = Unwritten::of(&error, local(folder, &error));
         if !unwritten.is_full {
-            return Err(unwritten.failure);
+            return Err(unwritten.into());
         }
     }
     let lock = seal.lock()?;

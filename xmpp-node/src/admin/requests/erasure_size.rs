@@ -94,7 +94,7 @@ fn survey(
     for (jid, _) in router.rooms_after("") {
         let service = router.room_service_at(jid.domain());
         let is_erased = single_rooms.contains(jid.as_str())
-            || services.contains(service.map_or(jid.domain(), |it| &it.domain));
+            || services.contains(service.map_or_else(|| jid.domain(), |it| &it.domain));
         size.rooms += u64::from(is_erased);
         add_archive(jid, is_erased);
     }

@@ -25,7 +25,7 @@ const BUSY_PERIOD: Duration = Duration::from_millis(250);
 
 /// Why a backup was not written.
 pub(super) struct Unwritten {
-    pub(super) failure: Failure,
+    pub(super) failure: Box<Failure>,
     /// The disk or its quota is full.
     pub(super) is_full: bool,
 }
@@ -36,18 +36,19 @@ impl Unwritten {
             error.kind(),
             io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded
         );
+        let failure = Box::new(failure);
         Self { failure, is_full }
     }
 
     fn is_busy(&self) -> bool {
-        matches!(&self.failure, Failure::Client(ClientError::Refused(it)) if it.code == ErrorCode::Unavailable)
+        matches!(&*self.failure, Failure::Client(ClientError::Refused(it)) if it.code == ErrorCode::Unavailable)
     }
 }
 
 impl From<Failure> for Unwritten {
     fn from(failure: Failure) -> Self {
         Self {
-            failure,
+            failure: Box::new(failure),
             is_full: false,
         }
     }
@@ -61,7 +62,7 @@ impl From<ClientError> for Unwritten {
 
 impl From<Unwritten> for Failure {
     fn from(unwritten: Unwritten) -> Self {
-        unwritten.failure
+        *unwritten.failure
     }
 }
 
@@ -175,7 +176,7 @@ pub(super) async fn making_space<T>(
         if it.is_full {
             folder.full()
         } else {
-            it.failure
+            *it.failure
         }
     })
 }
