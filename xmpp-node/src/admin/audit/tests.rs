@@ -16,13 +16,19 @@ fn samples(schema: &Value, root: &Value, markers: &mut Vec<String>) -> Vec<Value
             _ => of(root.pointer(&name[1..]).expect("a definition")),
         };
     }
-    if let Some(variants) = schema["oneOf"].as_array().or(schema["anyOf"].as_array()) {
+    if let Some(variants) = schema["oneOf"]
+        .as_array()
+        .or_else(|| schema["anyOf"].as_array())
+    {
         return variants.iter().flat_map(of).collect();
     }
-    if let Some(fixed) = schema.get("const").or(schema["enum"].get(0)) {
+    if let Some(fixed) = schema.get("const").or_else(|| schema["enum"].get(0)) {
         return vec![fixed.clone()];
     }
-    match schema["type"].as_str().or(schema["type"][0].as_str()) {
+    match schema["type"]
+        .as_str()
+        .or_else(|| schema["type"][0].as_str())
+    {
         Some("null") => Vec::new(),
         Some("boolean") => vec![json!(true)],
         Some("integer") => vec![json!(7)],
