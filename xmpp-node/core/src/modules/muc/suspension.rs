@@ -1,4 +1,4 @@
-//! A room service whose [erasure](crate::modules::erasure) is pending: it keeps its rooms, and nobody is in them. Likewise no room ends
+//! A room service whose [erasure] is pending: it keeps its rooms, and nobody is in them. Likewise no room ends
 //! because the erasure of its last occupant is pending.
 
 use super::commands::remove_service;
