@@ -96,7 +96,7 @@ pub(super) fn object(request: &Request) -> Option<String> {
     Some(bounded(&object))
 }
 
-/// A summary for the requests whose name does not say what they change. [`values`] has the details of all requests.
+/// A summary for the requests whose name does not say what they change. [`values()`] has the details of all requests.
 pub(super) fn change(request: &Request) -> Option<String> {
     let change = match request {
         Request::PutUser { replace: true, .. } => "password".to_owned(),
