@@ -19,7 +19,7 @@ from web import ask, log_in, of_node
 ALWAYS_ZERO = {"xmpp_unaccounted"}
 #: What needs a broken disk or state, which other tests bring about. A sync under way is seen only by chance.
 OF_FAULTS = {"xmpp_disk_hangs", "xmpp_disk_pending_seconds", "xmpp_state_differs"}
-#: What needs a resource that fills up for days, which `test_capacity.py` brings about.
+#: What needs a resource that has grown for days, or is nearly full. `test_capacity.py` tests the pressure.
 OF_CAPACITY = {"xmpp_capacity_days_left", "xmpp_capacity_pressure"}
 #: What the names of samples have behind that of their metric.
 ENDINGS = ("", "_total", "_bucket", "_count", "_sum", "_info")

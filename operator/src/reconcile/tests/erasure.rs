@@ -159,7 +159,9 @@ async fn no_grace_period_erases_at_once_but_not_what_a_restore_brings_back() {
     scheduled.rotate_left(1);
     assert_eq!(scheduled, removed.map(|it| (it.to_owned(), WEEK)));
     assert_eq!(member.state().settings.passwords["juliet"], "new");
-    assert_eq!(requests(&mut world, &json!({})).await, [""; 0], "it rests");
+    // The status of this member names only the first pending erasure.
+    let reads = ["xmpp-0: list_erasures"];
+    assert_eq!(world.reconcile().await.0, reads, "it rests");
 }
 
 #[tokio::test]
