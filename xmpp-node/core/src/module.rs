@@ -93,6 +93,16 @@ pub(crate) trait Module: Copy {
         Err(ConfigureError::Unknown)
     }
 
+    /// The session that has caused a command, and is charged for its work.
+    fn session_of(command: &Self::Command) -> Option<SessionId> {
+        None
+    }
+
+    /// What is executed in place of a skipped command, which a node would otherwise propose again.
+    fn fallback(command: Self::Command) -> Option<Self::Command> {
+        None
+    }
+
     /// The state of a user who is created at this position in the log.
     fn new_user(position: Position) -> Self::User {
         Self::User::default()

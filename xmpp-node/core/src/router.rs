@@ -14,7 +14,7 @@
 //! |---|---|
 //! | `entry` | what a log entry holds: batches, commands, packed stanzas |
 //! | `sessions` | sessions and their queues; binding, resuming and detaching them |
-//! | `apply` | applies an entry, command by command |
+//! | `apply`, `steps` | applies an entry, command by command; how a node observes that |
 //! | `routing` | where a stanza goes, and what happens if it cannot go there |
 //! | `dispatch`, `effects` | how the kernel calls modules, and all that they may ask of it |
 //! | `quota` | how much may wait, and how much modules may store |
@@ -59,6 +59,7 @@ mod recovery;
 mod routing;
 mod sessions;
 mod snapshot;
+mod steps;
 #[cfg(test)]
 pub(crate) mod tests;
 mod users;
@@ -91,6 +92,7 @@ pub use sessions::item::Item;
 pub use sessions::polling::{OPEN_REQUESTS, Poll, Polling};
 pub use sessions::queue::Queue;
 pub use sessions::{BindRequest, CounterBase, NodeRun, Session, SessionId};
+pub use steps::{Observer, Step};
 pub use users::User;
 use users::Users;
 pub use users::anonymous::{AnonymousUser, TokenClaims};

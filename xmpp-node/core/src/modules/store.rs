@@ -287,6 +287,20 @@ impl Module for Store {
         }
     }
 
+    fn session_of(command: &Command) -> Option<SessionId> {
+        match command {
+            Command::Answer(session, ..) => Some(*session),
+            _ => None,
+        }
+    }
+
+    fn fallback(command: Command) -> Option<Command> {
+        let Command::Answer(session, number, _) = command else {
+            return None;
+        };
+        Some(Command::Answer(session, number, Err(Failure::Unavailable)))
+    }
+
     fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
         match command {
             Command::Start(key) => cx.change_state(THIS, |it| {

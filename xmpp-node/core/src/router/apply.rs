@@ -10,10 +10,10 @@ use super::entry::packing::next_stanza;
 use super::sessions::clients::ResourceRequest;
 use super::{
     BindRequest, ChunkHeader, Command, ConfigureError, CounterBase, Item, Malformed, NodeRecord,
-    NodeRun, Router, Session, SessionId, Unreadable, legacy,
+    NodeRun, Observer, Router, Session, SessionId, Step, Unreadable, legacy,
 };
 use crate::error::StanzaCondition;
-use crate::module::Event;
+use crate::module::{Event, Outcome};
 use crate::stanza::RoutedStanza;
 
 /// How many removed nodes are remembered; the oldest is forgotten first.
@@ -132,9 +132,23 @@ impl Router {
         batch: &Bytes,
         events: &mut Vec<ApplyEvent>,
     ) -> Result<(), Unreadable> {
+        self.apply_observed(index, batch, events, &mut ())
+    }
+
+    /// Like [`Self::apply`], and tells an observer of each step.
+    ///
+    /// # Errors
+    /// As [`Self::apply`].
+    pub fn apply_observed(
+        &mut self,
+        index: u64,
+        batch: &Bytes,
+        events: &mut Vec<ApplyEvent>,
+        observer: &mut dyn Observer,
+    ) -> Result<(), Unreadable> {
         let (stamp, chunks) = open_batch(batch)?;
         let mut context = Context::new(index, stamp, std::mem::take(events));
-        let applied = self.apply_chunks(batch, chunks, &mut context);
+        let applied = self.apply_chunks(batch, chunks, &mut context, observer);
         *events = context.events;
         applied
     }
@@ -144,6 +158,7 @@ impl Router {
         batch: &Bytes,
         mut chunks: &[u8],
         context: &mut Context,
+        observer: &mut dyn Observer,
     ) -> Result<(), Unreadable> {
         while !chunks.is_empty() {
             let (header, mut commands, rest) = ChunkHeader::split(chunks)?;
@@ -152,7 +167,7 @@ impl Router {
                 node: header.node,
                 run: header.run,
             };
-            let Some(seen) = self.last_request_of(at, context) else {
+            let Some(seen) = self.last_request_of(at, context, observer) else {
                 continue;
             };
             // After a change of leader, nodes send commands again that were applied already. A gap
@@ -162,10 +177,20 @@ impl Router {
                 continue;
             }
             for request in header.first..=last {
+                let before = commands.len();
                 let (command, raw) = next_command(&mut commands)?;
-                if request > seen && self.is_current(at) {
-                    self.command(at, request, &command, batch, raw, context)?;
+                if request <= seen || !self.is_current(at) {
+                    continue;
                 }
+                if observer.begin(self, Step::Command(&command, at)) {
+                    self.command(at, request, &command, (batch, raw), context, observer)?;
+                } else if let Command::Module(skipped) = &command
+                    && let Some(fallback) = skipped.fallback()
+                    && observer.begin(self, Step::Command(&fallback, at))
+                {
+                    self.command(at, request, &fallback, (batch, raw), context, observer)?;
+                }
+                observer.end(self, before - commands.len());
             }
             if !commands.is_empty() {
                 return Err(Malformed("chunk has a tail").into());
@@ -181,13 +206,20 @@ impl Router {
 
     /// The number of the last request accepted from a node; `None` for a run that has ended. The first
     /// request of a new run ends the run before, and detaches its sessions.
-    fn last_request_of(&mut self, at: NodeRun, context: &mut Context) -> Option<u64> {
+    fn last_request_of(
+        &mut self,
+        at: NodeRun,
+        context: &mut Context,
+        observer: &mut dyn Observer,
+    ) -> Option<u64> {
         match self.nodes.get(&at.node) {
             None if self.is_removed(at) => None,
             Some(node) if node.run > at.run => None,
             Some(node) if node.run == at.run => Some(node.last_request),
             old => {
-                if let Some(old) = old {
+                if let Some(old) = old
+                    && observer.begin(self, Step::Restart)
+                {
                     self.detach_node(
                         NodeRun {
                             node: at.node,
@@ -213,9 +245,9 @@ impl Router {
         at: NodeRun,
         request: u64,
         command: &Command<'_>,
-        batch: &Bytes,
-        raw: &[u8],
+        stanzas: (&Bytes, &[u8]),
         context: &mut Context,
+        observer: &mut dyn Observer,
     ) -> Result<(), Malformed> {
         context.work = 0;
         let configured = |result, context: &mut Context| {
@@ -231,7 +263,7 @@ impl Router {
                 stream,
                 count,
                 ..
-            } => self.accept(at, session, stream, count, batch, raw, context)?,
+            } => self.accept(session, (at, stream), count, stanzas, context, observer)?,
             Command::Bind {
                 session,
                 domain,
@@ -478,19 +510,14 @@ impl Router {
         Ok(())
     }
 
-    #[expect(
-        clippy::too_many_arguments,
-        reason = "one call, all of it from one command"
-    )]
     fn accept(
         &mut self,
-        at: NodeRun,
         session: SessionId,
-        stream: u64,
+        (at, stream): (NodeRun, u64),
         count: u32,
-        batch: &Bytes,
-        mut packed: &[u8],
+        (batch, mut packed): (&Bytes, &[u8]),
         context: &mut Context,
+        observer: &mut dyn Observer,
     ) -> Result<(), Malformed> {
         let Some(sender) = self.served(session, at, stream) else {
             // These stanzas get no offsets in the entry either, because offsets count accepted
@@ -502,7 +529,12 @@ impl Router {
         self.ledger.accepted += u64::from(count);
         for _ in 0..count {
             let stanza = next_stanza(batch, &mut packed)?;
-            self.route(session, stanza, context);
+            if observer.begin(self, Step::Stanza(&stanza.stanza.bytes)) {
+                self.route(session, stanza, context);
+            } else {
+                let failed = Outcome::Error(StanzaCondition::InternalServerError);
+                self.record(session, &stanza.stanza, failed, context);
+            }
             context.offset += 1;
         }
         if !packed.is_empty() {

@@ -46,6 +46,18 @@ impl ModuleCommand {
         each_module!(M => self.decode::<M>().is_some()).contains(&true)
     }
 
+    /// See [`Command::summary`].
+    pub(super) fn summary(&self) -> (&'static str, Option<SessionId>) {
+        let all = each_module!(M => self.decode::<M>().map(|it| (M::NAME, M::session_of(&it))));
+        all.into_iter().flatten().next().unwrap_or_default()
+    }
+
+    /// See [`Module::fallback`].
+    pub(super) fn fallback(&self) -> Option<Command<'static>> {
+        let all = each_module!(M => self.decode::<M>().and_then(M::fallback).as_ref().map(Self::wrap::<M>));
+        all.into_iter().flatten().next()
+    }
+
     fn decode<M: Listed>(&self) -> Option<M::Command> {
         (self.module == M::NAME).then(|| postcard::from_bytes(&self.encoded.0).ok())?
     }

@@ -112,7 +112,7 @@ impl Router {
     }
 
     /// Counts the outcome of an accepted stanza in the ledger, and sends its answer.
-    fn record(
+    pub(super) fn record(
         &mut self,
         sender: SessionId,
         stanza: &RoutedStanza,
