@@ -13,10 +13,12 @@
 //!
 //! Bounds: a tick erases [`AT_ONCE`] targets, and [`SERVICES`] room services can be pending.
 
+mod holds;
 mod schedule;
 
 use serde::{Deserialize, Serialize};
 
+use self::holds::Holds;
 pub use self::schedule::Schedule;
 use super::store::Content;
 use crate::error::StanzaCondition;
@@ -117,6 +119,11 @@ pub fn pending_retention(router: &Router, content: Content) -> Option<u32> {
 pub(super) fn hidden_before(router: &Router, now: u64) -> u64 {
     let days = pending_retention(router, Content::Messages);
     days.map_or(0, |days| now.saturating_sub(u64::from(days) * DAY))
+}
+
+/// Takes or releases holds.
+pub(super) fn change_holds<T>(cx: &mut Effects<'_>, change: impl FnOnce(&mut Holds) -> T) -> T {
+    cx.change_state(THIS, |it| change(&mut it.holds))
 }
 
 /// Drops the pending erasure of a target, if it has one.

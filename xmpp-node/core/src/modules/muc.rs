@@ -103,7 +103,6 @@ pub use self::room::{Counted, Counts, Occupant, Room};
 pub use self::services::{MAX_SERVICES, RoomService, ServicePolicy};
 pub use self::settings::RoomSettings;
 use self::state::Rooms;
-use super::erasure::Target;
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Envelope, Event, Module, Outcome};
@@ -163,18 +162,15 @@ impl Module for Muc {
         match event {
             Event::Unavailable(session, presence) => {
                 if let Some(client) = cx.jid_of(session) {
-                    let kept = suspension::pin_rooms_of(cx, &client);
+                    suspension::hold_rooms_of(cx, &client);
                     departures::leave_rooms(cx, &client, presence);
-                    suspension::unpin(cx, &kept);
                 }
             }
             Event::BridgeGone(domain) => departures::leave_rooms_as_bridge(cx, domain),
-            Event::Erasure(Target::RoomService(domain), step) => {
-                suspension::take_step(cx, domain, step);
-            }
+            Event::Erasure(target, step) => suspension::take_step(cx, target, step),
+            Event::Room(room, RoomEvent::Ended) => suspension::forget_room(cx, room),
             Event::Bound(_)
             | Event::DomainChanged(_)
-            | Event::Erasure(..)
             | Event::Deliverable(_)
             | Event::PasswordChanged(_)
             | Event::Authorized(..)

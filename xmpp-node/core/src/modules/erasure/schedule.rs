@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Period, Target};
+use super::{Holds, Period, Target};
 use crate::module::Stored;
 use crate::modules::store::Content;
 use crate::router::{checksum, checksum_numbers};
@@ -17,11 +17,12 @@ pub struct Schedule {
     deadlines: BTreeSet<(u64, Target)>,
     /// Whether the next tick begins all grace periods anew.
     pub(super) restarts: bool,
+    pub(in crate::modules) holds: Holds,
     checksum: u64,
 }
 
 #[derive(Serialize, Deserialize)]
-struct StoredSchedule(BTreeMap<Target, Period>, bool);
+struct StoredSchedule(BTreeMap<Target, Period>, bool, Holds);
 
 impl Schedule {
     /// The grace period of a target, if its erasure is pending.
@@ -103,7 +104,9 @@ impl Schedule {
 
     /// Begins all grace periods anew, each with the length that it had.
     pub(super) fn restart(&mut self, now: u64) {
-        for (target, old) in std::mem::take(self).periods {
+        let Self { periods, holds, .. } = std::mem::take(self);
+        self.holds = holds;
+        for (target, old) in periods {
             let due = now.saturating_add(old.due.saturating_sub(old.since));
             self.extend(target, Period { since: now, due });
         }
@@ -119,20 +122,21 @@ impl Stored for Schedule {
     }
 
     fn checksum(&self) -> u64 {
-        self.checksum.wrapping_add(self.restarts.into())
+        self.checksum.wrapping_add(self.restarts.into()) ^ self.holds.checksum
     }
 }
 
 impl From<Schedule> for StoredSchedule {
     fn from(schedule: Schedule) -> Self {
-        Self(schedule.periods, schedule.restarts)
+        Self(schedule.periods, schedule.restarts, schedule.holds)
     }
 }
 
 impl From<StoredSchedule> for Schedule {
-    fn from(StoredSchedule(periods, restarts): StoredSchedule) -> Self {
+    fn from(StoredSchedule(periods, restarts, holds): StoredSchedule) -> Self {
         let mut schedule = Self {
             restarts,
+            holds,
             ..Self::default()
         };
         for (target, period) in periods {

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::admin::change_affiliation;
 use super::join::put_new_room;
 use super::owner::{configure_room, destroy_room, end_rooms};
+use super::suspension::release;
 use super::{
     AFFILIATION_BYTES, AFFILIATIONS, Affiliation, MAX_SERVICES, Muc, ROOMS, Room, RoomService,
     RoomSettings, ServicePolicy, THIS, Traits, find_room,
@@ -87,8 +88,8 @@ fn make_default(cx: &mut Effects<'_>, domain: &str) {
     if let Some(old) = rooms.service.clone() {
         end_rooms(cx, &old, None);
     }
-    erasure::cancel(cx, &Target::RoomService(domain.to_owned()));
     cx.change_state(THIS, |rooms| rooms.make_default(domain));
+    erasure::cancel(cx, &Target::RoomService(domain.to_owned()));
 }
 
 pub(super) fn put_service(
@@ -125,6 +126,8 @@ pub(super) fn put_service(
         None if rooms.further.len() >= MAX_SERVICES => return Err(ConfigureError::Full),
         None => {}
     }
+    // A former default service that is added as a further one stays that.
+    release(cx, &new.domain);
     erasure::cancel(cx, &Target::RoomService(new.domain.clone()));
     cx.change_state(THIS, |rooms| match rooms.domain() == Some(&new.domain) {
         true => rooms.service = Some(new),
@@ -140,6 +143,7 @@ pub(super) fn remove_service(cx: &mut Effects<'_>, domain: &str) -> Result<(), C
     let old = cx.state(THIS).further.get(domain).cloned();
     end_rooms(cx, &old.ok_or(ConfigureError::Unknown)?, None);
     cx.change_state(THIS, |rooms| rooms.further.remove(domain));
+    release(cx, domain);
     erasure::forget(cx, &Target::RoomService(domain.to_owned()));
     Ok(())
 }

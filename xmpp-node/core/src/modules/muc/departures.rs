@@ -14,6 +14,7 @@ use super::extension::{RoomEvent, emit};
 use super::messages::is_forged;
 use super::owner::destroy_room;
 use super::shared_nicks::take_client;
+use super::suspension::is_held;
 use super::{Occupant, Role, THIS, change_room, find_room};
 use crate::jid::{BareJid, Jid};
 use crate::modules::presence::PRESENCE_BYTES;
@@ -142,7 +143,7 @@ pub(super) fn end_if_empty(cx: &mut Effects<'_>, room: BareJid<'_>) {
             && !room.traits.pinned
             && (room.locked || !room.settings.persistent)
     });
-    if over {
+    if over && !is_held(cx, room) {
         destroy_room(cx, room, element("destroy").empty());
     }
 }

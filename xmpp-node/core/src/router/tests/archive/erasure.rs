@@ -105,6 +105,50 @@ fn a_temporary_room_keeps_its_archive_until_the_deadline_of_its_last_occupant() 
 }
 
 #[test]
+fn a_temporary_room_outlasts_its_other_occupants_while_an_erasure_is_pending() {
+    for is_cancelled in [true, false] {
+        let mut chat = Chat::new();
+        chat.harness.has_empty_rooms = true;
+        let bob = Target::User(jid("bob"));
+        chat.chat("ann", "minutes");
+        chat.schedule(&bob, 7);
+        let router = restored(&snapshot(&chat.harness.router)).expect("whole");
+        assert_eq!(
+            erasure::schedule(&router),
+            erasure::schedule(&chat.harness.router)
+        );
+        chat.leave("ann");
+        chat.wait(6);
+        assert!(chat.is_stored("minutes"));
+        if is_cancelled {
+            chat.run(erasure::Command::Cancel(bob));
+        }
+        chat.wait(2);
+        assert_eq!(chat.is_stored("minutes"), is_cancelled);
+        assert_eq!(
+            *erasure::schedule(&chat.harness.router),
+            erasure::Schedule::default()
+        );
+    }
+}
+
+#[test]
+fn cancelling_restores_the_default_room_service_unless_there_is_another() {
+    for expected in [ROOMS, TYPO] {
+        let mut chat = Chat::new();
+        chat.configure("ann", &[("persistentroom", "1")]);
+        chat.schedule(&service(ROOMS), 7);
+        if expected == TYPO {
+            chat.run(serve(TYPO));
+        }
+        chat.run(erasure::Command::Cancel(service(ROOMS)));
+        let router = &chat.harness.router;
+        assert_eq!(router.room_service().expect("a default").domain, expected);
+        assert_eq!(router.rooms_after("").count(), 1);
+    }
+}
+
+#[test]
 fn repeating_a_request_never_brings_the_deadline_nearer() {
     let mut chat = Chat::new();
     let cat = Target::User(jid("cat"));
