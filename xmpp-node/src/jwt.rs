@@ -13,6 +13,7 @@
 
 mod keys;
 mod remote;
+mod rules;
 mod signed;
 
 use std::collections::BTreeMap;

@@ -135,6 +135,8 @@ fn answer(generator: &mut SchemaGenerator, kind: &str) -> Option<Schema> {
         "Exported" => generator.subschema_for::<Exported>(),
         "DirectoryReport" => generator.subschema_for::<admin::DirectoryReport>(),
         "Invitation" => generator.subschema_for::<admin::Invitation>(),
+        "Settings" => generator.subschema_for::<admin::Settings>(),
+        "WebAccounts" => generator.subschema_for::<Vec<admin::WebAccount>>(),
         "Reloaded" => generator.subschema_for::<admin::Reloaded>(),
         _ => return None,
     })

@@ -20,10 +20,12 @@ mod jitsi;
 mod rooms;
 mod search;
 mod secret;
+mod settings;
 mod storage;
 mod survivors;
 pub mod transfer;
 mod users;
+mod web_accounts;
 
 use std::collections::BTreeSet;
 
@@ -51,10 +53,12 @@ pub use self::rooms::{
 };
 pub use self::search::{DEFAULT_PAGE, MAX_PAGE, Only, RoomPage, Search, UserPage};
 pub use self::secret::{Redacted, Secret};
+pub use self::settings::Settings;
 pub use self::storage::{FileUsage, Storage, UploadState};
 pub use self::survivors::{Place, Survivor, Survivors};
 use self::transfer::{Exported, Import, Imported};
 pub use self::users::{Device, DisabledBy, UserDetails};
+pub use self::web_accounts::{WebAccount, WebRole};
 use crate::address::HostPort;
 use crate::dns_name;
 use crate::status::{NodeId, NodeStatus, OverriddenKey};
@@ -396,6 +400,30 @@ pub enum Request {
     TryDirectory(Box<TryDirectory>),
     /// Makes an invitation, by which further hosts join. Answers [`Response::Invitation`].
     Invite(Box<Invite>),
+    /// Reads settings with their secrets, so that the caller can change a part of them. Answers [`Response::Settings`].
+    RevealSettings {
+        /// The domain whose settings are included; by default none.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        domain: Option<String>,
+    },
+    /// Adds or changes an account of the web pages on all members, and ends its sessions. Answers [`Response::Done`].
+    PutWebAccount {
+        /// Its name: 1 to 64 letters, digits, `.`, `-`, `_` and `@`.
+        name: String,
+        /// Its password, 8 to 1024 bytes; by default the one that it has on the answering node.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        password: Option<Secret>,
+        /// Its role; by default the one that it has on the answering node, or `read-only`.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        role: Option<WebRole>,
+    },
+    /// Removes an account of the web pages from all members and their files. Answers [`Response::Done`], also for an unknown name.
+    RemoveWebAccount {
+        /// Its name.
+        name: String,
+    },
+    /// Lists the accounts of the web pages. Answers [`Response::WebAccounts`].
+    ListWebAccounts {},
     /// Reads certificates and keys again. Answers [`Response::Done`] if all are good, or [`Response::Reloaded`] if
     /// the configuration file has changed too, or has keys that the cluster overrides.
     Reload {},
@@ -483,6 +511,10 @@ names! {
     Export = "export",
     TryDirectory = "try_directory",
     Invite = "invite",
+    RevealSettings = "reveal_settings",
+    PutWebAccount = "put_web_account",
+    RemoveWebAccount = "remove_web_account",
+    ListWebAccounts = "list_web_accounts",
     Reload = "reload",
 }
 
@@ -509,6 +541,7 @@ impl Request {
                 | Self::ShowJitsi {}
                 | Self::ShowChat {}
                 | Self::ShowUpload {}
+                | Self::ListWebAccounts {}
                 | Self::ListErasures {}
                 | Self::MeasureErasure(_)
         )
@@ -555,6 +588,8 @@ impl Request {
             Self::Export { .. } => Box::deserialize(answer).map(Response::Exported),
             Self::TryDirectory(_) => Box::deserialize(answer).map(Response::DirectoryReport),
             Self::Invite(_) => Box::deserialize(answer).map(Response::Invitation),
+            Self::RevealSettings { .. } => Box::deserialize(answer).map(Response::Settings),
+            Self::ListWebAccounts {} => Vec::deserialize(answer).map(Response::WebAccounts),
             Self::Reload {} => Reloaded::deserialize(answer).map(Response::from),
             Self::Initialize { .. }
             | Self::Join { .. }
@@ -593,6 +628,8 @@ impl Request {
             | Self::ScheduleErasure { .. }
             | Self::CancelErasure { .. }
             | Self::EraseNow { .. }
+            | Self::PutWebAccount { .. }
+            | Self::RemoveWebAccount { .. }
             | Self::DestroyRoom { .. } => {
                 Empty::deserialize(answer).map(|Empty {}| Response::Done {})
             }
@@ -662,6 +699,10 @@ pub enum Response {
     Exported(Box<Exported>),
     /// What is right and wrong with a directory.
     DirectoryReport(Box<DirectoryReport>),
+    /// Settings with their secrets.
+    Settings(Box<Settings>),
+    /// The accounts of the web pages, sorted by name.
+    WebAccounts(Vec<WebAccount>),
     /// An invitation.
     Invitation(Box<Invitation>),
     /// Certificates were reloaded, but changed settings were not.

@@ -35,6 +35,8 @@ modules! {
     accounts::Accounts,
     shared_roster::SharedRoster,
     transfer::Transfer,
+    web_accounts::WebAccounts,
+    disabled_chat::DisabledChat,
     store::Store,
 }
 

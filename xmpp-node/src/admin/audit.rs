@@ -30,6 +30,8 @@ pub(super) fn object(request: &Request) -> Option<String> {
         | Request::PutUser { name, .. }
         | Request::RemoveUser { name }
         | Request::ShowUser { name }
+        | Request::PutWebAccount { name, .. }
+        | Request::RemoveWebAccount { name }
         | Request::SetUser { name, .. }
         | Request::DisableUser { name }
         | Request::EnableUser { name }
@@ -45,7 +47,9 @@ pub(super) fn object(request: &Request) -> Option<String> {
         Request::PutDomain { domain, .. } => domain.name.clone(),
         Request::PutRoomService(service) => service.domain.clone(),
         Request::SetJitsi(jitsi) => jitsi.domain.clone(),
-        Request::ServeRooms { domain, .. } => domain.clone()?,
+        Request::ServeRooms { domain, .. } | Request::RevealSettings { domain } => {
+            domain.clone()?
+        }
         Request::Join { address, .. } => address.to_string(),
         Request::RemoveMember { member: it } => member(it),
         Request::TransferLeader { to } => member(to.as_ref()?),
@@ -90,6 +94,7 @@ pub(super) fn object(request: &Request) -> Option<String> {
         | Request::ListErasures {}
         | Request::MeasureErasure(_)
         | Request::Invite(_)
+        | Request::ListWebAccounts {}
         | Request::ReportBackupVolume { .. }
         | Request::Reload {} => return None,
     };
@@ -194,6 +199,10 @@ pub(super) fn change(request: &Request) -> Option<String> {
         | Request::Export { .. }
         | Request::TryDirectory { .. }
         | Request::Invite { .. }
+        | Request::RevealSettings { .. }
+        | Request::PutWebAccount { .. }
+        | Request::RemoveWebAccount { .. }
+        | Request::ListWebAccounts {}
         | Request::ReportBackupVolume { .. }
         | Request::Reload { .. } => return None,
     };

@@ -21,11 +21,13 @@ mod jitsi;
 mod majority;
 mod paging;
 mod rooms;
+mod settings;
 mod storage;
 mod stores;
 mod upload;
 mod upload_state;
 mod users;
+mod web_accounts;
 
 use futures::future::BoxFuture;
 use std::collections::BTreeSet;
@@ -105,6 +107,10 @@ const fn reads_state(request: &Request) -> bool {
             | Request::Import(_)
             | Request::Export { .. }
             | Request::TryDirectory(_)
+            | Request::RevealSettings { .. }
+            | Request::PutWebAccount { .. }
+            | Request::RemoveWebAccount { .. }
+            | Request::ListWebAccounts {}
     )
 }
 
@@ -249,6 +255,20 @@ impl Node {
                     .await
                     .map(Box::new)
                     .map(Response::Invitation);
+            }
+            Request::RevealSettings { domain } => {
+                return Ok(Response::Settings(
+                    self.reveal_settings(domain.as_deref()).into(),
+                ));
+            }
+            Request::PutWebAccount {
+                name,
+                password,
+                role,
+            } => self.put_web_account(name, password, role).await?,
+            Request::RemoveWebAccount { name } => self.remove_web_account(name).await?,
+            Request::ListWebAccounts {} => {
+                return Ok(Response::WebAccounts(self.list_web_accounts()));
             }
             Request::RemoveJitsi {} => self.remove_jitsi().await?,
             Request::ShowJitsi {} => return Ok(Response::Jitsi(Box::new(self.jitsi_details()))),

@@ -18,6 +18,7 @@ impl Node {
         let Some(asked) = &self.settings.web else {
             return;
         };
+        self.spawn(tasks, Self::follow_web_accounts);
         let listener = match admin::listen::tcp(asked.listen).await {
             Ok(listener) => listener,
             Err(error) => {
@@ -25,9 +26,16 @@ impl Node {
                 return error!(%address, %error, "no web page: set web.listen to a free address, or \"off\"");
             }
         };
+        // The node owns the site.
+        let node = Arc::downgrade(self);
+        let overrides = move || {
+            node.upgrade()
+                .map(|it| it.unwritten_web_accounts())
+                .unwrap_or_default()
+        };
         let (about, passwords) = (
             web::about(&self.settings.name),
-            Passwords::new(asked.passwords.clone()),
+            Passwords::new(asked.passwords.clone()).with_overrides(overrides),
         );
         let site = self
             .site

@@ -71,6 +71,14 @@ fn has_epoch(epochs: &[Epoch], id: u64) -> bool {
 }
 
 impl Backend {
+    /// The server that has the rows now, or else the one to which they move.
+    pub(crate) fn current_server(&self) -> Option<&Server> {
+        match (&self.present, &self.target) {
+            (Place::Server(server), _) | (_, Some(Place::Server(server))) => Some(server),
+            _ => None,
+        }
+    }
+
     /// The default has no bytes.
     pub(crate) fn decode(bytes: &[u8]) -> Self {
         let (backend, rest): (Self, &[u8]) = postcard::take_from_bytes(bytes).unwrap_or_default();

@@ -49,14 +49,18 @@ impl Login {
         )))
     }
 
+    pub(crate) fn ca(&self) -> Option<&str> {
+        Some(self.0.split_once('\n')?.1).filter(|it| !it.is_empty())
+    }
+
     /// The database, which is not connected yet. It may read the CAs of this machine.
     pub(crate) fn database(
         &self,
         cluster: &str,
         epochs: &[Epoch],
     ) -> Result<Arc<dyn Shared>, Error> {
-        let (url, ca) = self.0.split_once('\n').unwrap_or((&self.0, ""));
-        xmpp_store::postgresql(url, Some(ca).filter(|it| !it.is_empty()), cluster, epochs)
+        let (url, _) = self.0.split_once('\n').unwrap_or((&self.0, ""));
+        xmpp_store::postgresql(url, self.ca(), cluster, epochs)
     }
 }
 

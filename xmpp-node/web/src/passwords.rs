@@ -4,6 +4,8 @@
 //! The file is reloaded when it changes, so a new password is valid at once and ends the sessions of the old one. At
 //! most 64 KiB and 100 users are read. Invalid lines are logged and skipped.
 
+mod account;
+
 use std::convert::Infallible;
 use std::fmt;
 use std::io::Write as _;
@@ -14,17 +16,20 @@ use std::sync::Arc;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::{STANDARD_NO_PAD as BASE64, URL_SAFE_NO_PAD};
-use ring::rand::{SecureRandom as _, SystemRandom};
 use ring::{hmac, pbkdf2};
 use subtle::ConstantTimeEq as _;
 use tokio::sync::Semaphore;
 use xmpp_files::watched::{self, Compare, WatchedFile};
+
+use self::account::Overrides;
+pub use self::account::{Account, Change, accounts, check_name};
 
 /// The present content of the file.
 #[derive(Debug)]
 pub struct Passwords {
     path: PathBuf,
     file: WatchedFile<Vec<Entry>>,
+    overrides: Option<Overrides>,
     /// Allows one comparison at a time, since each needs a processor for a tenth of a second.
     turn: Semaphore,
 }
@@ -77,6 +82,7 @@ impl Passwords {
         Self {
             file: WatchedFile::new([&path], Compare::Metadata).holding(load(&path)),
             path,
+            overrides: None,
             turn: Semaphore::new(1),
         }
     }
@@ -140,8 +146,10 @@ impl Passwords {
     }
 
     fn entries(&self) -> Arc<Vec<Entry>> {
+        // A change stops being an override after it is written, so the file must be read second.
+        let changes = self.overrides.as_ref().map(|it| it.0()).unwrap_or_default();
         let Ok(_) = self.file.refresh(|| Ok::<_, Infallible>(load(&self.path)));
-        self.file.value()
+        account::overridden(self.file.value(), changes)
     }
 }
 
@@ -173,25 +181,15 @@ fn load(path: &Path) -> Vec<Entry> {
 /// # Errors
 /// [`PasswordError`]
 pub fn set(path: &Path, name: &str, password: &str) -> Result<(), PasswordError> {
-    if !is_name(name) {
-        return Err(PasswordError::Name(name.to_owned()));
-    }
-    if !(MIN_PASSWORD_BYTES..=MAX_PASSWORD_BYTES).contains(&password.len()) {
-        return Err(PasswordError::Length);
-    }
-    let (mut salt, mut hash) = ([0; SALT_BYTES], [0; HASH_BYTES]);
-    SystemRandom::new()
-        .fill(&mut salt)
-        .map_err(|_| PasswordError::Random)?;
-    pbkdf2::derive(ALGORITHM, ITERATIONS, &salt, password.as_bytes(), &mut hash);
-    let (salt, hash) = (BASE64.encode(salt), BASE64.encode(hash));
+    let account = Account::new(name, password)?;
     let is_admin = path.exists() && list(path)?.contains(&(name.to_owned(), Role::Admin));
-    let role = if is_admin { ADMIN } else { "" };
-    rewrite(
-        path,
-        name,
-        &format!("{name}:{SCHEME}{ITERATIONS}${salt}${hash}{role}\n"),
-    )
+    account
+        .with_role(if is_admin {
+            Role::Admin
+        } else {
+            Role::ReadOnly
+        })
+        .write(path)
 }
 
 /// Gives a user a role, and returns whether the user exists. Another role ends the user's sessions.

@@ -187,6 +187,10 @@ impl Request {
             | Self::Import(_)
             | Self::Export { .. }
             | Self::Invite(_)
+            | Self::RevealSettings { .. }
+            | Self::PutWebAccount { .. }
+            | Self::RemoveWebAccount { .. }
+            | Self::ListWebAccounts {}
             | Self::Reload {} => None,
         }
     }

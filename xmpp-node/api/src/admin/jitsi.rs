@@ -24,6 +24,10 @@ pub struct Jitsi {
     pub internal_muc_domain: Option<String>,
     /// The accounts of Jitsi's programs. Those of jicofo and the videobridge are needed.
     pub accounts: Vec<JitsiAccount>,
+    /// Whether an existing account keeps its password if that in `accounts` is empty. A domain that keeps a directory then also
+    /// keeps whether other users have passwords.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub keeps_passwords: bool,
     /// How participants log in at the domain.
     pub login: JitsiLogin,
     /// If the domain has LDAP already, it keeps what Jitsi has no variables for: its groups, the identifying attribute, the
@@ -49,6 +53,7 @@ impl Default for Jitsi {
             muc_domain: None,
             internal_muc_domain: None,
             accounts: Vec::new(),
+            keeps_passwords: false,
             login: JitsiLogin::Anonymous,
             keeps_ldap_settings: false,
             guests: false,

@@ -166,6 +166,14 @@ fn the_tag_of_every_request_is_its_name() {
         },
         Request::TryDirectory(Box::default()),
         Request::Invite(Box::default()),
+        Request::RevealSettings { domain: None },
+        Request::PutWebAccount {
+            name: name(),
+            password: None,
+            role: None,
+        },
+        Request::RemoveWebAccount { name: name() },
+        Request::ListWebAccounts {},
         Request::Reload {},
     ];
     assert_eq!(all.each_ref().map(Request::name), Request::NAMES);

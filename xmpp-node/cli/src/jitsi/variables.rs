@@ -41,6 +41,7 @@ pub(super) fn settings(variables: &Variables) -> Result<(Jitsi, Report), Vec<Str
     };
     let jitsi = Jitsi {
         keeps_ldap_settings: true,
+        keeps_passwords: false,
         domain: domain("XMPP_DOMAIN", "meet.jitsi"),
         auth_domain: Some(domain("XMPP_AUTH_DOMAIN", "auth.meet.jitsi")),
         guest_domain: Some(domain("XMPP_GUEST_DOMAIN", "guest.meet.jitsi")),

@@ -1,6 +1,8 @@
 //! Requests about the services for chat. Any member fulfils them, by one command for each service; one that was interrupted can be repeated.
 
+use xmpp_core::modules::disabled_chat::{self, Selection};
 use xmpp_core::modules::{archive, erasure, password, pep, push, store};
+use xmpp_core::router::Level;
 use xmpp_node_api::admin::{AdminError, Chat, ErrorCode};
 
 use crate::node::Node;
@@ -22,6 +24,19 @@ impl Node {
         }
     }
 
+    /// The current settings, with the services that were on when chat was disabled.
+    pub(super) fn disabled_chat(&self) -> Option<Chat> {
+        let was_on = disabled_chat::selection(&self.streams.applied.router())?;
+        Some(Chat {
+            archive: was_on.archive,
+            pep: was_on.pep,
+            upload: self.upload_state().settings.filter(|_| was_on.upload),
+            push: was_on.push,
+            password_change: was_on.password_change,
+            ..self.chat()
+        })
+    }
+
     pub(super) async fn set_chat(&self, wanted: &Chat) -> Result<(), AdminError> {
         let old = self.chat();
         // A bucket that cannot be used must leave everything as it is.
@@ -33,6 +48,11 @@ impl Node {
             || wanted.upload.is_some()
         {
             self.require_store().await?;
+        }
+        let none = Selection::default();
+        let disables = selection(wanted) == none && selection(&old) != none;
+        if disables && self.streams.applied.router().level() >= Level::V0_4 {
+            self.configure_cluster(&selection(&old).into()).await?;
         }
         let archives = |it: &Chat| archive::Settings {
             is_on: it.archive,
@@ -73,5 +93,15 @@ impl Node {
             .map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))?;
         self.configure_cluster(&store::Command::Start(u128::from_le_bytes(key)).into())
             .await
+    }
+}
+
+const fn selection(chat: &Chat) -> Selection {
+    Selection {
+        archive: chat.archive,
+        pep: chat.pep,
+        upload: chat.upload.is_some(),
+        push: chat.push,
+        password_change: chat.password_change,
     }
 }

@@ -17,6 +17,7 @@ macro_rules! convert {
 
 mod directory;
 mod overview;
+mod settings;
 
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::jitsi::{self, Features, Site};
@@ -72,28 +73,23 @@ impl Node {
         let mut domains = domains(wanted, &site);
         if let Some(present) = self.served(&site.domain)
             && let Some(own) = domains.iter_mut().find(|it| it.name == site.domain)
-            && wanted.keeps_ldap_settings
         {
-            directory::keep_settings(own, &present.settings);
+            directory::keep_settings(wanted, own, &present.settings);
         }
         let old = self.check_jitsi(&domains, &site)?;
         let domains = domains
             .into_iter()
             .map(|it| self.changed_domain(it, &[DomainPart::Certificate]));
         let domains = domains.collect::<Result<Vec<_>, _>>()?;
-        wanted
-            .accounts
-            .iter()
-            .try_for_each(|it| super::users::prepared(&it.password).map(drop))?;
+        let passwords = self.jitsi_passwords(wanted, &site)?;
         let services = services(wanted, &site)?;
 
         for domain in domains {
             self.put_domain(domain).await?;
         }
-        for (address, account) in site.accounts.iter().zip(&wanted.accounts) {
-            if !self.has_password(address, &account.password).await {
-                self.put_user(address, account.password.clone(), true)
-                    .await?;
+        for (address, password) in passwords {
+            if !self.has_password(&address, &password).await {
+                self.put_user(&address, password, true).await?;
             }
         }
         for service in &services {

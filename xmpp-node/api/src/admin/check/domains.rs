@@ -277,7 +277,9 @@ pub(super) fn jitsi(jitsi: &Jitsi) -> Result<(), Fault> {
             "each program has one account, and each account one program",
         )?;
         without(&field("user"), account.user.as_deref().and_then(user_fault))?;
-        without(&field("password"), secret_fault(&account.password))?;
+        if !(jitsi.keeps_passwords && account.password.expose().is_empty()) {
+            without(&field("password"), secret_fault(&account.password))?;
+        }
     }
     let has = |program| jitsi.accounts.iter().any(|it| it.program == program);
     require(

@@ -1,11 +1,15 @@
 //! Keeps an installation from changing who may log in at a domain that has a directory already.
 
-use xmpp_node_api::admin::{Directory, Domain, Ldap};
+use xmpp_node_api::admin::{Directory, Domain, Jitsi, Ldap};
 
-/// See [`Jitsi::keeps_ldap_settings`](xmpp_node_api::admin::Jitsi::keeps_ldap_settings).
-pub(super) fn keep_settings(new: &mut Domain, present: &Domain) {
+/// See [`Jitsi::keeps_ldap_settings`] and [`Jitsi::keeps_passwords`].
+pub(super) fn keep_settings(wanted: &Jitsi, new: &mut Domain, present: &Domain) {
+    if wanted.keeps_passwords && new.directory.is_some() && present.directory.is_some() {
+        new.passwords = present.passwords;
+    }
     if let (Some(Directory::Ldap(ldap)), Some(Directory::Ldap(old))) =
         (&mut new.directory, &present.directory)
+        && wanted.keeps_ldap_settings
     {
         ldap.id_attribute.clone_from(&old.id_attribute);
         ldap.group_base.clone_from(&old.group_base);

@@ -89,6 +89,17 @@ impl Node {
         })
     }
 
+    pub(in crate::admin::requests) fn room_service_rules(
+        &self,
+        domain: &str,
+    ) -> Option<RoomService> {
+        let router = self.streams.applied.router();
+        router
+            .room_services()
+            .find(|it| it.domain == domain)
+            .map(shown)
+    }
+
     pub(super) fn unknown_room_service(&self, field: &str, domain: &str) -> AdminError {
         let router = self.streams.applied.router();
         let fix = instead(

@@ -1,0 +1,25 @@
+//! The accounts of the web pages.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// An account, as it is in force on the answering node.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct WebAccount {
+    /// Its name.
+    pub name: String,
+    /// Its role.
+    pub role: WebRole,
+    /// Whether the cluster has it with this password and role. If not, it comes from the node's password file.
+    pub replicated: bool,
+}
+
+/// What an account may do on the pages of a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum WebRole {
+    /// It may see the pages.
+    ReadOnly,
+    /// It may also make changes, and download backups.
+    Admin,
+}

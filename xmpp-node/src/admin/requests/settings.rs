@@ -1,0 +1,35 @@
+//! The request `reveal_settings`. Any member fulfils it.
+
+use xmpp_node_api::admin::Settings;
+
+use crate::node::Node;
+use crate::store::backend::Backend;
+use crate::store::external::Login;
+
+impl Node {
+    pub(super) fn reveal_settings(&self, domain: Option<&str>) -> Settings {
+        let room_service = domain.and_then(|it| self.room_service_rules(it));
+        let served = domain.and_then(|it| self.served(it));
+        let domain = served.as_ref().map(|it| &it.settings);
+        Settings {
+            tokens: domain
+                .and_then(|it| it.tokens.clone())
+                .or_else(|| Some(served.as_ref()?.tokens.as_ref()?.rules())),
+            directory: domain.and_then(|it| it.directory.clone()),
+            jitsi: domain.and_then(|it| self.jitsi_settings(it)),
+            room_service,
+            disabled_chat: self.disabled_chat(),
+            store_ca: self.store_ca(),
+        }
+    }
+
+    fn store_ca(&self) -> Option<String> {
+        let key = self.streams.sealing.load_full()?;
+        let backend = Backend::decode(&self.store_backend());
+        let server = backend.current_server()?;
+        Login::open(&key, &server.sealed)
+            .ok()?
+            .ca()
+            .map(str::to_owned)
+    }
+}
