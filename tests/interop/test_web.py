@@ -76,7 +76,8 @@ async def test_a_form_of_another_site_changes_nothing(cluster):
 async def test_who_may_log_in(cluster):
     node = cluster.nodes[1]
     file = Path(node.socket).parent / "web-passwords"
-    file.unlink(missing_ok=True)
+    for account in cluster.xmpp(node, "web", "list"):
+        cluster.xmpp(node, "web", "remove", account["name"])
     async with browser(cluster) as visit:
         at = await visit("https://%s:%d" % node.web)
         page = await at.to("/status")

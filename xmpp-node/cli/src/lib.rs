@@ -318,7 +318,7 @@ impl Cli {
             Command::Backup(command) => command.execute(target, output).await,
             Command::Restore(command) => command.execute(target, output).await,
             Command::Rescue(command) => command.execute(&target.home()?, output),
-            Command::Web(command) => command.execute(&self.target, output),
+            Command::Web(command) => command.execute(&self.target, output).await,
             Command::Demo(command) => demo::execute(command, output).await,
             Command::Doctor(command) => command.execute(&self.target, output).await,
             Command::Import(command) => command.execute(),

@@ -87,6 +87,11 @@ impl Target {
             .filter(Home::is_set_up)
     }
 
+    /// Whether the node may be on another host.
+    pub(super) const fn is_remote(&self) -> bool {
+        self.admin.is_some()
+    }
+
     const fn is_local(&self) -> bool {
         self.socket.is_none() && self.admin.is_none()
     }

@@ -1,17 +1,20 @@
-//! `xmpp web` manages the users who may log in to the web pages of a node or a callbridge. It edits the password file,
-//! so no node or bridge need run.
+//! `xmpp web` manages the users who may log in to the web pages of a node or a callbridge. It changes the cluster if it
+//! can. Otherwise it edits the password file, and says so.
 
 use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
 
 use clap::{Subcommand, ValueEnum};
 use serde::Serialize;
+use xmpp_core::router::Level;
+use xmpp_node_api::admin::{ErrorCode, Request, Response, Secret, WebAccount, WebRole};
+use xmpp_node_client::admin::{AdminClient, ClientError};
 use xmpp_web::{Role, passwords};
 
 use super::prompt::first_reading;
 use super::target::Target;
 use super::user::asked_for;
-use super::{Answer, Failure, Output};
+use super::{Answer, Failure, Output, odd};
 use xmpp_node::settings::PASSWORDS;
 
 #[derive(Debug, Subcommand)]
@@ -20,7 +23,7 @@ pub(super) enum WebCommand {
     Passwd {
         /// Name of the user: letters, digits, `.`, `-`, `_` and `@`.
         name: String,
-        /// Password file, created if it is missing [default: that of the node].
+        /// Edit only this password file, which is created if it is missing [default: change all members].
         #[arg(long, value_name = "FILE")]
         file: Option<PathBuf>,
         /// File with the password, `-` for standard input [default: a prompt, or standard input].
@@ -36,13 +39,13 @@ pub(super) enum WebCommand {
         name: String,
         /// What the user may do on the pages of a node.
         role: RoleName,
-        /// Password file [default: that of the node].
+        /// Edit only this password file [default: change all members].
         #[arg(long, value_name = "FILE")]
         file: Option<PathBuf>,
     },
     /// List the users with their roles.
     List {
-        /// Password file [default: that of the node].
+        /// Read this password file [default: ask the node].
         #[arg(long, value_name = "FILE")]
         file: Option<PathBuf>,
     },
@@ -50,7 +53,10 @@ pub(super) enum WebCommand {
     Remove {
         /// Name of the user.
         name: String,
-        /// Password file [default: that of the node].
+        /// Remove it from all members even if this node does not have it.
+        #[arg(long, conflicts_with = "file")]
+        force: bool,
+        /// Edit only this password file [default: change all members].
         #[arg(long, value_name = "FILE")]
         file: Option<PathBuf>,
     },
@@ -65,109 +71,242 @@ pub(super) enum RoleName {
 }
 
 #[derive(Serialize)]
-struct Account {
-    name: String,
-    role: Role,
-}
-
-#[derive(Serialize)]
 struct Done<'a> {
     name: &'a str,
     file: &'a Path,
+    /// Whether the change applies to all members.
+    replicated: bool,
+}
+
+/// Where a command finds the accounts.
+struct Accounts {
+    file: PathBuf,
+    /// The node, if its cluster can change accounts now.
+    cluster: Option<AdminClient>,
+    /// Why only the file is used, unless `--file` asks for that.
+    obstacle: Option<&'static str>,
 }
 
 impl WebCommand {
-    pub(super) fn execute(self, target: &Target, output: Output) -> Result<Answer, Failure> {
-        let usual = |file: Option<PathBuf>| -> Result<PathBuf, Failure> {
-            match (file, target.set_up()) {
-                (Some(file), _) => Ok(file),
-                (None, Some(home)) => Ok(home.state()?.join(PASSWORDS)),
-                (None, None) => Ok(target.dir().join(PASSWORDS)),
-            }
-        };
+    pub(super) async fn execute(self, target: &Target, output: Output) -> Result<Answer, Failure> {
+        let (Self::Passwd { file, .. }
+        | Self::Role { file, .. }
+        | Self::List { file }
+        | Self::Remove { file, .. }) = &self;
+        let accounts = Accounts::find(target, file.clone()).await?;
         match self {
             Self::Passwd {
                 name,
-                file,
                 password_file,
                 role,
+                ..
             } => {
-                let file = usual(file)?;
                 let password = match &password_file {
                     Some(path) => first_reading(path)?,
                     None if std::io::stdin().is_terminal() => asked_for()?,
                     None => first_reading(Path::new("-"))?,
                 };
-                passwords::set(&file, &name, password.expose()).map_err(fault)?;
-                if let Some(role) = role {
-                    set_role(&file, &name, role)?;
-                }
-                let mut answer = done(output, &name, &file, "may log in with the new password")?;
-                let is_read_only = passwords::list(&file)
-                    .map_err(fault)?
-                    .contains(&(name, Role::ReadOnly));
+                accounts.put(&name, Some(password), role).await?;
+                let mut answer =
+                    accounts.done(output, &name, "may log in with the new password")?;
+                let all = accounts.list().await?;
+                let is_read_only = all
+                    .iter()
+                    .any(|it| it.name == name && it.role == WebRole::ReadOnly);
                 if role.is_none() && is_read_only && matches!(output, Output::Text | Output::Wide) {
                     answer.text +=
                         "On the pages of a node it is read-only; `xmpp web role` changes that.\n";
                 }
                 Ok(answer)
             }
-            Self::Role { name, role, file } => {
-                let file = usual(file)?;
-                let role = set_role(&file, &name, role)?;
-                done(
+            Self::Role { name, role, .. } => {
+                accounts.put(&name, None, Some(role)).await?;
+                accounts.done(
                     output,
                     &name,
-                    &file,
-                    &format!("has the role {}", word(role)),
+                    &format!("has the role {}", word(role.into())),
                 )
             }
-            Self::List { file } => {
-                let file = usual(file)?;
-                let all = if file.exists() {
-                    passwords::list(&file).map_err(fault)?
-                } else {
-                    Vec::new()
+            Self::List { .. } => {
+                let all = accounts.list().await?;
+                let line = |it: &WebAccount| {
+                    let is_local = accounts.cluster.is_some() && !it.replicated;
+                    let scope = if is_local {
+                        "  (from this node's file)"
+                    } else {
+                        ""
+                    };
+                    format!("{:<9}  {}{scope}\n", word(it.role), it.name)
                 };
-                let all: Vec<_> = all
-                    .into_iter()
-                    .map(|(name, role)| Account { name, role })
-                    .collect();
                 Answer::of(output, &all, || match all.is_empty() {
                     true => format!(
                         "Nobody can log in: `xmpp web passwd` adds a user to {}\n",
-                        file.display()
+                        accounts.place()
                     ),
-                    false => all
-                        .iter()
-                        .map(|it| format!("{:<9}  {}\n", word(it.role), it.name))
-                        .collect(),
+                    false => all.iter().map(line).collect(),
                 })
             }
-            Self::Remove { name, file } => {
-                let file = usual(file)?;
-                if !passwords::remove(&file, &name).map_err(fault)? {
-                    return Err(unknown(&file, &name));
-                }
-                done(output, &name, &file, "can log in no more")
+            Self::Remove { name, force, .. } => {
+                accounts.remove(&name, force).await?;
+                accounts.done(output, &name, "can log in no more")
             }
         }
     }
 }
 
-fn set_role(file: &Path, name: &str, role: RoleName) -> Result<Role, Failure> {
-    let role = match role {
-        RoleName::ReadOnly => Role::ReadOnly,
-        RoleName::Admin => Role::Admin,
-    };
-    let exists = passwords::set_role(file, name, role).map_err(fault)?;
-    exists.then_some(role).ok_or_else(|| unknown(file, name))
+impl Accounts {
+    async fn find(target: &Target, file: Option<PathBuf>) -> Result<Self, Failure> {
+        if let Some(file) = file {
+            return Ok(Self {
+                file,
+                cluster: None,
+                obstacle: None,
+            });
+        }
+        let dir = target
+            .set_up()
+            .map_or_else(|| Ok(target.files_dir()), |home| home.state())?;
+        let client = target.client()?;
+        let obstacle = match client.status().await {
+            Ok(it) if it.cluster_id.is_none() => Some("the node belongs to no cluster yet"),
+            Ok(it) if it.leader.is_none() => Some("the node has no leader"),
+            Ok(it) => it
+                .level
+                .is_none_or(|it| it.current < Level::V0_4.0)
+                .then_some("the cluster is below level 6"),
+            Err(ClientError::Unreachable { .. }) => Some("the node does not answer"),
+            Err(error) => return Err(error.into()),
+        };
+        if let Some(obstacle) = obstacle.filter(|_| target.is_remote()) {
+            return Err(Failure::refused(
+                format!("the cluster's web accounts are not available: {obstacle}"),
+                "run the command on the node's host, where it can use the password file",
+            ));
+        }
+        Ok(Self {
+            file: dir.join(PASSWORDS),
+            cluster: obstacle.is_none().then_some(client),
+            obstacle,
+        })
+    }
+
+    async fn list(&self) -> Result<Vec<WebAccount>, Failure> {
+        let of_file = |(name, role)| WebAccount {
+            name,
+            role: match role {
+                Role::ReadOnly => WebRole::ReadOnly,
+                Role::Admin => WebRole::Admin,
+            },
+            replicated: false,
+        };
+        match &self.cluster {
+            Some(client) => match client.call(&Request::ListWebAccounts {}).await? {
+                Response::WebAccounts(all) => Ok(all),
+                other => Err(odd(&other)),
+            },
+            None if !self.file.exists() => Ok(Vec::new()),
+            None => Ok(passwords::list(&self.file)
+                .map_err(fault)?
+                .into_iter()
+                .map(of_file)
+                .collect()),
+        }
+    }
+
+    async fn put(
+        &self,
+        name: &str,
+        password: Option<Secret>,
+        role: Option<RoleName>,
+    ) -> Result<(), Failure> {
+        if let Some(client) = &self.cluster {
+            let (name, role) = (name.to_owned(), role.map(WebRole::from));
+            return match client
+                .call(&Request::PutWebAccount {
+                    name,
+                    password,
+                    role,
+                })
+                .await
+            {
+                // The exit code is the same as with a file.
+                Err(ClientError::Refused(it)) if it.code == ErrorCode::Invalid => {
+                    Err(Failure::Usage(it.message))
+                }
+                other => Ok(other.map(drop)?),
+            };
+        }
+        if let Some(password) = password {
+            passwords::set(&self.file, name, password.expose()).map_err(fault)?;
+        }
+        let role = match role {
+            None => return Ok(()),
+            Some(RoleName::ReadOnly) => Role::ReadOnly,
+            Some(RoleName::Admin) => Role::Admin,
+        };
+        let exists = passwords::set_role(&self.file, name, role).map_err(fault)?;
+        exists
+            .then_some(())
+            .ok_or_else(|| unknown(&self.file, name))
+    }
+
+    async fn remove(&self, name: &str, force: bool) -> Result<(), Failure> {
+        let Some(client) = &self.cluster else {
+            let existed = passwords::remove(&self.file, name).map_err(fault)?;
+            return existed
+                .then_some(())
+                .ok_or_else(|| unknown(&self.file, name));
+        };
+        if !force && !self.list().await?.iter().any(|it| it.name == name) {
+            return Err(Failure::refused(
+                format!("this node has no web account {name}"),
+                "`xmpp web list` shows its accounts; add --force if only other members have this one",
+            ));
+        }
+        let name = name.to_owned();
+        client.call(&Request::RemoveWebAccount { name }).await?;
+        Ok(())
+    }
+
+    fn place(&self) -> String {
+        match self.cluster {
+            Some(_) => "all members".to_owned(),
+            None => self.file.display().to_string(),
+        }
+    }
+
+    fn done(&self, output: Output, name: &str, what: &str) -> Result<Answer, Failure> {
+        let done = Done {
+            name,
+            file: &self.file,
+            replicated: self.cluster.is_some(),
+        };
+        let warning = self.obstacle.map(|it| {
+            format!("Warning: no other member has this change, because {it}. Repeat the command there, or later for the whole cluster.\n")
+        });
+        Answer::of(output, &done, || {
+            format!(
+                "Success: {name} {what} ({})\n{}",
+                self.place(),
+                warning.unwrap_or_default()
+            )
+        })
+    }
 }
 
-const fn word(role: Role) -> &'static str {
+impl From<RoleName> for WebRole {
+    fn from(role: RoleName) -> Self {
+        match role {
+            RoleName::ReadOnly => Self::ReadOnly,
+            RoleName::Admin => Self::Admin,
+        }
+    }
+}
+
+const fn word(role: WebRole) -> &'static str {
     match role {
-        Role::ReadOnly => "read-only",
-        Role::Admin => "admin",
+        WebRole::ReadOnly => "read-only",
+        WebRole::Admin => "admin",
     }
 }
 
@@ -176,12 +315,6 @@ fn unknown(file: &Path, name: &str) -> Failure {
         format!("{}: has no {name}", file.display()),
         "each of its lines begins with a name; --file names another file",
     )
-}
-
-fn done(output: Output, name: &str, file: &Path, what: &str) -> Result<Answer, Failure> {
-    Answer::of(output, &Done { name, file }, || {
-        format!("Success: {name} {what} ({})\n", file.display())
-    })
 }
 
 fn fault(error: passwords::PasswordError) -> Failure {

@@ -9,7 +9,7 @@ use xmpp_node::settings::PASSWORDS;
 use xmpp_node::tls::authorities::{Authorities, DOMAIN_CA, NodeKey};
 use xmpp_node::tls::{self, ComponentFiles};
 use xmpp_node_api::admin::{
-    Certificate, Chat, Domain, Invitation, Invite, Request, Secret, Upload,
+    Certificate, Chat, Domain, Invitation, Invite, Request, Secret, Upload, WebRole,
 };
 use xmpp_node_api::config::served_domain_fault;
 use xmpp_node_client::admin::AdminClient;
@@ -179,7 +179,14 @@ async fn make(
         .and_then(|()| passwords::set_role(&file, WEB_USER, Role::Admin))
         .map_err(|error| Failure::Local(error.to_string()))?;
     let cluster = match requests {
-        Some(requests) => Some(begin(host, &client, &requests).await?),
+        Some(mut requests) => {
+            requests.push(Request::PutWebAccount {
+                name: WEB_USER.to_owned(),
+                password: Some(web_password.clone()),
+                role: Some(WebRole::Admin),
+            });
+            Some(begin(host, &client, &requests).await?)
+        }
         None => None,
     };
     let ca = Authorities::read(host.home.dir()).and_then(|it| it.domain());
@@ -235,7 +242,7 @@ impl Made {
                 self.ca_fingerprint
             ),
             None => format!(
-                "The restore replaces {} with the CA in the backup, if that has one.",
+                "The restore replaces {} with the CA in the backup, if that has one.\nIf the backup has the web account {WEB_USER}, its password replaces the one below.",
                 self.ca_file.display()
             ),
         };
