@@ -104,12 +104,21 @@ async def test_an_option_changes_only_what_it_names(harness: Harness) -> None:
         xmpp(node, "room serve --owner bob@a.test")
         rooms = call(node, "list_rooms")
         assert (rooms["domain"], rooms["creators"], rooms["owners"]) == ("chat.a.test", ["ann@a.test"], ["bob@a.test"])
-        assert "everybody may create rooms" in at_terminal(node, "room serve chat.a.test", "no", 1)
-        xmpp(node, "room serve chat.a.test")
-        assert not call(node, "list_rooms").get("creators")
+        for line in ("room serve", "room serve chat.a.test"):
+            xmpp(node, line)
+            assert call(node, "list_rooms") == rooms
+        for line in ("erasure cancel --all", "room serve chat.a.test"):
+            call(node, "schedule_erasure", targets=[{"room_service": {"domain": "chat.a.test"}}], grace_seconds=DAY)
+            assert xmpp(node, "room service list").startswith("chat.a.test is out of service")
+            xmpp(node, line)
+            assert call(node, "list_rooms") == rooms
+        xmpp(node, "room serve --clear creators")
+        assert [call(node, "list_rooms").get(it, []) for it in ("creators", "owners")] == [[], ["bob@a.test"]]
+        assert "archive_days: must" in at_terminal(node, "chat enable --archive-days 0", "", 1)
 
         for line in ("add cb9", "limit cb9 --queue-stanzas 5", "limit cb9 --stanzas-per-second 7"):
             xmpp(node, f"callbridge {line}")
+        assert "Fix: to confirm" in at_terminal(node, "callbridge limit cb9", "no", 1)
         limits = {it["name"]: it.get("limits") for it in call(node, "list_bridges")}
         assert limits["cb9"] == {"queue_stanzas": 5, "stanzas_per_second": 7}
 

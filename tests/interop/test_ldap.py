@@ -64,7 +64,7 @@ def options(slapd: Slapd, authority: Authority, changes: dict[str, str | None], 
 
 async def connect(cluster: Cluster, *arguments: str) -> None:
     kept = [] if any(it.startswith("--passwords") for it in arguments) else ["--passwords"]
-    cluster.xmpp(cluster.nodes[0], "domain", "set", cluster.domain, *arguments, *kept)
+    cluster.xmpp(cluster.nodes[0], "domain", "set", cluster.domain, "--replace", *arguments, *kept)
     await applied(cluster)
 
 

@@ -14,7 +14,7 @@ use xmpp_node_client::admin::AdminClient;
 
 use self::options::Options;
 use self::shown::Shown;
-use super::confirm::{Erasure, InScripts};
+use super::confirm::{Erasure, InScripts, current_settings};
 use super::home::Home;
 use super::home::node_file::NodeFile;
 use super::setup::success;
@@ -24,7 +24,7 @@ use super::{Answer, Failure, Output, managed, odd, room};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum ChatCommand {
-    /// Switch all services for chat on, in the whole cluster. While any is on, this changes only what it names.
+    /// Switch chat on in the whole cluster: at first all services, after `disable` those that were on. It changes only what it names.
     Enable(Box<Options>),
     /// Show which services are on, and what chat still lacks.
     Show,
@@ -32,9 +32,9 @@ pub(super) enum ChatCommand {
     Disable,
     /// Open the port for files and browsers, in the configuration of this node. Run it on every member.
     Listen {
-        /// The port, at the address where clients connect.
-        #[arg(default_value_t = 5443, value_parser = clap::value_parser!(u16).range(1..))]
-        port: u16,
+        /// The port, at the address where clients connect [default: the present one, at first 5443].
+        #[arg(value_parser = clap::value_parser!(u16).range(1..))]
+        port: Option<u16>,
     },
 }
 
@@ -56,7 +56,16 @@ impl ChatCommand {
         let (wanted, text) = match options {
             Some(options) => {
                 let (upload, yes) = (last_upload(&client, &before).await?, options.yes);
-                let wanted = options.applied_to(before.clone(), upload.clone())?;
+                let restored = match options::is_off(&before) {
+                    true => current_settings(&client, None)
+                        .await?
+                        .and_then(|it| it.disabled_chat),
+                    false => None,
+                };
+                let wanted = options
+                    .applied_to(restored.unwrap_or_else(|| before.clone()), upload.clone())?;
+                // The node names the invalid field, so there is nothing to confirm.
+                let is_invalid = Request::SetChat(wanted.clone().into()).fault().is_some();
                 let targets = shortened(&before, upload.as_ref(), &wanted);
                 let what: Vec<String> = targets.iter().map(ErasureTarget::described).collect();
                 let erasure = Erasure {
@@ -66,7 +75,7 @@ impl ChatCommand {
                     word: "erase",
                     in_scripts: InScripts::Proceeds,
                 };
-                erasure.confirm(&client, yes).await?;
+                erasure.confirm(&client, yes || is_invalid).await?;
                 (wanted, "Success: the cluster has these services\n")
             }
             None => (
@@ -161,7 +170,7 @@ async fn show(client: &AdminClient, heading: &str, output: Output) -> Result<Ans
     Answer::of(output, &shown, || format!("{heading}{}", shown.text()))
 }
 
-fn listen(home: &Home, port: u16, output: Output) -> Result<Answer, Failure> {
+fn listen(home: &Home, port: Option<u16>, output: Output) -> Result<Answer, Failure> {
     let unset = || {
         Failure::refused(
             "no port for clients is set",
@@ -172,6 +181,10 @@ fn listen(home: &Home, port: u16, output: Output) -> Result<Answer, Failure> {
     let clients = file
         .text("clients", "listen")
         .and_then(|it| it.parse::<SocketAddr>().ok());
+    let present = file
+        .text("clients", "websocket_listen")
+        .and_then(|it| it.parse::<SocketAddr>().ok());
+    let port = port.or_else(|| present.map(|it| it.port())).unwrap_or(5443);
     let address = SocketAddr::new(clients.ok_or_else(unset)?.ip(), port);
     file.set("clients", "websocket_listen", address.to_string());
     file.save()?;

@@ -1,4 +1,4 @@
-//! The confirmation of commands that erase users' data: they say how much, and ask.
+//! The confirmation of commands that erase users' data: they say how much, and ask. Others keep the settings that they do not name.
 //!
 //! A command asks if standard input and standard error are terminals. Otherwise it runs in a script, where [`InScripts`] decides.
 
@@ -6,7 +6,7 @@ use std::io::IsTerminal as _;
 
 use bytesize::ByteSize;
 use xmpp_node_api::admin::{
-    ErasureScope, ErasureSize, ErasureTarget, MAX_ERASURE_TARGETS, Request, Response,
+    ErasureScope, ErasureSize, ErasureTarget, MAX_ERASURE_TARGETS, Request, Response, Settings,
 };
 use xmpp_node_client::admin::AdminClient;
 
@@ -89,6 +89,24 @@ pub(crate) fn reset_of_settings(warning: &str, yes: bool) -> Result<(), Failure>
     match yes || !is_interactive() {
         true => Ok(()),
         false => prompt::confirmed(warning, "replace", "--yes"),
+    }
+}
+
+/// The settings from which a partial change starts; `None` if the node is older than 0.4.0, and cannot show them.
+pub(crate) async fn current_settings(
+    client: &AdminClient,
+    domain: Option<&str>,
+) -> Result<Option<Settings>, Failure> {
+    let domain = domain.map(str::to_owned);
+    match client
+        .call(&Request::RevealSettings { domain })
+        .await
+        .map_err(Failure::from)
+    {
+        Ok(Response::Settings(settings)) => Ok(Some(*settings)),
+        Ok(other) => Err(odd(&other)),
+        Err(failure) if is_unknown(&failure) => Ok(None),
+        Err(failure) => Err(failure),
     }
 }
 

@@ -9,7 +9,7 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand};
 use xmpp_node_api::admin::{
     Certificate, Directory, Domain, DomainPart, DomainStatus, ErasureTarget, Request, Response,
-    Secret,
+    Secret, Settings,
 };
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::nearest::instead;
@@ -46,7 +46,7 @@ enum Further {
     List,
     /// Add a domain of users to the running cluster.
     Add(Box<Change>),
-    /// Change a domain. What is not named stays, but the options for tokens, and those for a directory, replace all of their kind.
+    /// Change a domain. What is not named stays.
     Set(Box<Change>),
     /// Remove a domain, and end the sessions there. The first domain gets the settings of the nodes' files back.
     Remove {
@@ -87,11 +87,14 @@ struct Change {
     #[arg(long, conflicts_with = "certificate_file")]
     no_certificate: bool,
     /// Accept no tokens.
-    #[arg(long, conflicts_with = "keys")]
+    #[arg(long, conflicts_with = "TokenOptions")]
     no_tokens: bool,
     /// Ask no directory any more. Its users stay.
-    #[arg(long, conflicts_with = "directory")]
+    #[arg(long, conflicts_with_all = directory::GROUPS)]
     no_directory: bool,
+    /// Reset the settings of tokens, or of the directory, that the options do not name. It concerns only a kind of which an option is named.
+    #[arg(long)]
+    replace: bool,
     #[command(flatten)]
     tokens: TokenOptions,
     #[command(flatten)]
@@ -183,7 +186,19 @@ impl Change {
         client: &AdminClient,
         before: Option<&DomainStatus>,
     ) -> Result<(Request, String), Failure> {
-        let (request, text) = self.request(before)?;
+        let is_partial = before.is_some_and(|it| {
+            (it.tokens.is_some() && self.tokens.is_named())
+                || (it.directory.is_some() && self.directory.is_named())
+        });
+        let current = match is_partial && !self.replace {
+            true => confirm::current_settings(client, Some(&self.domain)).await?,
+            false => Some(Settings::default()),
+        };
+        if current.is_none() {
+            let warning = "A node older than 0.4.0 resets the settings of tokens or of the directory that are not named";
+            confirm::reset_of_settings(warning, false)?;
+        }
+        let (request, text) = self.request(before, &current.unwrap_or_default())?;
         if let Request::PutDomain { domain, .. } = &request {
             self.directory
                 .check(client, &domain.name, domain.directory.as_ref())
@@ -193,8 +208,13 @@ impl Change {
     }
 
     /// The request for a new domain or for an existing one, and what to say after it.
-    fn request(&self, before: Option<&DomainStatus>) -> Result<(Request, String), Failure> {
-        let (tokens, directory) = (self.tokens.read()?, self.directory.read()?);
+    fn request(
+        &self,
+        before: Option<&DomainStatus>,
+        current: &Settings,
+    ) -> Result<(Request, String), Failure> {
+        let tokens = self.tokens.read(current.tokens.as_ref())?;
+        let directory = self.directory.read(current.directory.as_ref())?;
         let keeps_directory = directory.is_none() && !self.no_directory;
         let kept_directory = before
             .and_then(|it| it.directory.as_ref())
@@ -347,7 +367,9 @@ mod tests {
             resources: Some(3),
             ..DomainStatus::default()
         };
-        let Ok((Request::PutDomain { domain, keep }, _)) = change.request(Some(&before)) else {
+        let Ok((Request::PutDomain { domain, keep }, _)) =
+            change.request(Some(&before), &Settings::default())
+        else {
             panic!("no request");
         };
         assert_eq!((domain.passwords, domain.resources), (false, Some(3)));
@@ -361,7 +383,7 @@ mod tests {
         );
         before.replicated = false;
         assert!(
-            change.request(Some(&before)).is_err(),
+            change.request(Some(&before), &Settings::default()).is_err(),
             "the tokens of the nodes' files would be lost"
         );
     }

@@ -89,7 +89,7 @@ impl Chosen {
     }
 }
 
-async fn list(client: &AdminClient) -> Result<Vec<PendingErasure>, Failure> {
+pub(super) async fn list(client: &AdminClient) -> Result<Vec<PendingErasure>, Failure> {
     // A node of an earlier release does not know the request, and has none.
     if client
         .status()

@@ -22,7 +22,7 @@ use super::{Answer, Failure, Output, done, managed, odd, room};
 pub(super) enum JitsiCommand {
     /// Open the ports that Jitsi needs, in the configuration of this node. Run it on every member.
     Listen(proxy::Listen),
-    /// Make the domains, room services and accounts of Jitsi Meet, or replace their settings.
+    /// Make the domains, room services and accounts of Jitsi Meet, or change their settings.
     Setup(Box<setup::Setup>),
     /// Print the configuration of the HAProxy that runs beside Jitsi.
     Haproxy {

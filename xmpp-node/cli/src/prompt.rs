@@ -185,6 +185,9 @@ pub(super) fn confirmed(warning: &str, word: &str, flag: &str) -> Result<(), Fai
     read.map_err(|error| Failure::Local(format!("terminal: {error}")))?;
     match line.trim() == word {
         true => Ok(()),
-        false => Err(Failure::Local("nothing was changed".to_owned())),
+        false => Err(Failure::refused(
+            "nothing was changed",
+            format!("to confirm, run the command again and type {word}"),
+        )),
     }
 }

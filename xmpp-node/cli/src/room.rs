@@ -13,16 +13,16 @@ use xmpp_node_client::admin::AdminClient;
 
 use self::change::Change;
 use self::service::ServiceCommand;
-use super::confirm::{self, Erasure, InScripts};
+use super::confirm::{Erasure, InScripts};
 use super::terminal::inline;
 use super::user::{is_unknown, newer};
 use super::{Answer, Failure, Output, done, odd, typed_name};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum RoomCommand {
-    /// Offer chat rooms, or change who may do what in them. `--creator` and `--owner` change only their own list; without both, both lists are cleared.
+    /// Offer chat rooms, or change who may do what in them. What is not named stays.
     Serve {
-        /// Domain of the rooms [default: conference.DOMAIN, or the present one if a list is changed]. If there are rooms at another one, these end.
+        /// Domain of the rooms [default: the present one, at first conference.DOMAIN]. If there are rooms at another one, these end.
         #[arg(value_parser = typed_name, conflicts_with = "off")]
         domain: Option<String>,
         /// Address that may create rooms; can be given several times [new service: everybody may].
@@ -31,6 +31,9 @@ pub(super) enum RoomCommand {
         /// Address that owns all rooms; can be given several times.
         #[arg(long, value_name = "ADDRESS", conflicts_with = "off")]
         owner: Vec<String>,
+        /// Empty these lists, with commas between them.
+        #[arg(long, value_name = "LISTS", value_delimiter = ',', value_parser = ["creators", "owners"], conflicts_with = "off")]
+        clear: Vec<String>,
         /// End the default service and all its rooms.
         #[arg(long)]
         off: bool,
@@ -97,29 +100,29 @@ impl RoomCommand {
                 domain,
                 creator,
                 owner,
+                clear,
                 off: false,
                 yes,
             } => {
                 let before = of_default_service(list(client).await?);
-                let names_list = !(creator.is_empty() && owner.is_empty());
-                let domain = domain.or_else(|| before.domain.clone().filter(|_| names_list));
-                if moves(&before, domain.as_deref(), client).await? {
+                let domain = domain.or_else(|| before.domain.clone());
+                if domain != before.domain {
                     consent(client, &before, yes).await?;
                 }
-                let has_list = !(before.creators.is_empty() && before.owners.is_empty());
-                if has_list && !names_list {
-                    let warning = "Without --creator and --owner, everybody may create rooms, and nobody owns all of them";
-                    confirm::reset_of_settings(warning, yes)?;
-                }
-                let list_after = |named: Vec<String>, present| match named.is_empty() && names_list
+                let current = service::current(client, &before, domain.as_deref()).await?;
+                let (creators, owners) = current.map_or((before.creators, before.owners), |it| {
+                    (it.creators, it.owners)
+                });
+                let list_after = |list: &str, named: Vec<String>, present| match named.is_empty()
+                    && !clear.iter().any(|it| it == list)
                 {
                     true => present,
                     false => named,
                 };
                 let request = Request::ServeRooms {
                     domain,
-                    creators: list_after(creator, before.creators),
-                    owners: list_after(owner, before.owners),
+                    creators: list_after("creators", creator, creators),
+                    owners: list_after("owners", owner, owners),
                 };
                 client.call(&request).await?;
                 let rooms = list(client).await?;
@@ -237,22 +240,6 @@ async fn confirm_end(
         in_scripts: InScripts::Proceeds,
     };
     erasure.confirm(client, yes).await
-}
-
-/// Whether rooms are served at another domain than this one.
-async fn moves(rooms: &Rooms, domain: Option<&str>, client: &AdminClient) -> Result<bool, Failure> {
-    let Some(now) = &rooms.domain else {
-        return Ok(false);
-    };
-    let next = match domain {
-        Some(domain) => domain.to_owned(),
-        None => {
-            let serves = client.status().await?.serves;
-            let domain = serves.map(|serves| serves.domain).unwrap_or_default();
-            format!("conference.{domain}")
-        }
-    };
-    Ok(!now.eq_ignore_ascii_case(&next))
 }
 
 /// What is lost if all rooms end; none if there are no rooms.

@@ -38,7 +38,7 @@ pub(super) struct ListenCommand {
     /// Name for an address, for interfaces that the system does not know by this name.
     #[arg(long = "interface", value_name = "NAME=ADDRESS", value_parser = interfaces::named)]
     named: Vec<Named>,
-    /// Address at which other nodes reach this one [default: that of the interface].
+    /// Address at which other nodes reach this one [default: that of the interface; a DNS name that is set stays].
     #[arg(long, value_name = "HOST[:PORT]", value_parser = super::cluster::peer_address)]
     advertise: Option<HostPort>,
 }
@@ -135,18 +135,29 @@ impl ListenCommand {
                 file.set(section, key, at(now.port()));
             }
         }
-        for (section, key, port) in [
+        // A DNS name follows the host. An IP address is wrong after a move.
+        let stays = socket(&file, "peer", "listen").is_some_and(|it| it.ip() == address);
+        let kept = file
+            .text("peer", "advertise")
+            .filter(|it| stays || it.parse::<SocketAddr>().is_err())
+            .map(str::to_owned);
+        let [bridges, clients, direct, peer] = [
             ("component", "listen", 5223),
             ("clients", "listen", 5222),
             ("clients", "direct_listen", 5221),
             ("peer", "listen", 7222),
-        ] {
-            file.set(section, key, at(port));
-        }
+        ]
+        .map(|(section, key, port)| {
+            let moved = at(socket(&file, section, key).map_or(port, |it| it.port()));
+            file.set(section, key, moved.as_str());
+            moved
+        });
         let advertise = self
             .advertise
             .as_ref()
-            .map_or_else(|| at(7222), |address| address.to_string());
+            .map(ToString::to_string)
+            .or(kept)
+            .unwrap_or(peer);
         file.set("peer", "advertise", advertise.as_str());
         match also.is_empty() {
             true => file.unset("xmpp", "also_at"),
@@ -157,7 +168,8 @@ impl ListenCommand {
         }
         // Several nodes on one host have different loopback addresses, so the metrics port must use the node's own.
         if address.is_loopback() {
-            file.set("metrics", "listen", at(9090));
+            let port = socket(&file, "metrics", "listen").map_or(9090, |it| it.port());
+            file.set("metrics", "listen", at(port));
         }
         file.save()?;
         let value = json!({
@@ -169,10 +181,7 @@ impl ListenCommand {
         Answer::of(output, &value, || {
             let also = also.iter().map(|address| format!(", also at {address}"));
             let text = format!(
-                "bridges connect to {}, clients to {} and {}{}; nodes to {advertise}",
-                at(5223),
-                at(5222),
-                at(5221),
+                "bridges connect to {bridges}, clients to {clients} and {direct}{}; nodes to {advertise}",
                 also.collect::<String>()
             );
             success(home, &text)

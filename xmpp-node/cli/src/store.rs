@@ -13,6 +13,7 @@ use xmpp_node_client::progress::step;
 use xmpp_node_client::text::store_text;
 
 use super::chat::require_level;
+use super::confirm::current_settings;
 use super::user::newer;
 use super::{Answer, Failure, Output, managed, odd, prompt};
 
@@ -39,10 +40,13 @@ pub(super) struct Move {
     /// File with the connection URL, such as `postgresql://user:password@host/database`, or `-` [default: ask].
     #[arg(long, value_name = "FILE")]
     url_file: Option<PathBuf>,
-    /// PEM file with the CA by which the server is verified.
+    /// PEM file with the CA by which the server is verified [default: the CA of the present server].
     // `--ca` is for the admin port.
     #[arg(long, value_name = "FILE")]
     ca_file: Option<PathBuf>,
+    /// Do not keep the CA of the present server.
+    #[arg(long, conflicts_with = "ca_file")]
+    no_ca: bool,
     /// Return when the move has begun; `xmpp store status` shows how far it is.
     #[arg(long)]
     no_wait: bool,
@@ -118,13 +122,19 @@ impl Move {
                 Some(prompt::secret(self.url_file.as_deref(), "Connection URL")?),
             ),
         };
-        let ca = self.ca_file.as_deref().map(prompt::read_text).transpose()?;
-        client
-            .call(&Request::MoveStore {
-                postgresql,
-                ca: ca.map(|it| it.to_string()),
-            })
-            .await?;
+        let ca = match &self.ca_file {
+            Some(file) => Some(prompt::read_text(file)?.to_string()),
+            None if self.no_ca || postgresql.is_none() => None,
+            None => current_settings(client, None)
+                .await?
+                .and_then(|it| it.store_ca)
+                .inspect(|_| {
+                    xmpp_node_client::progress::say(
+                        "The present CA is kept; --ca-file replaces it, and --no-ca removes it\n",
+                    );
+                }),
+        };
+        client.call(&Request::MoveStore { postgresql, ca }).await?;
         let (mut told, began) = (String::new(), Instant::now());
         loop {
             let status = client.status().await?;

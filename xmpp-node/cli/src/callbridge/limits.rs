@@ -3,7 +3,7 @@
 use xmpp_node_api::admin::{BridgeLimits, Request, Response};
 use xmpp_node_client::admin::AdminClient;
 
-use crate::{Failure, odd};
+use crate::{Failure, confirm, odd};
 
 /// The limits of a bridge with those that are `named` replaced; none if none is named.
 pub(super) async fn limits_after(
@@ -11,9 +11,6 @@ pub(super) async fn limits_after(
     name: &str,
     named: BridgeLimits,
 ) -> Result<BridgeLimits, Failure> {
-    if named.is_empty() {
-        return Ok(named);
-    }
     let present = match client.call(&Request::ListBridges { reveal: false }).await? {
         Response::Bridges(all) => all
             .iter()
@@ -22,6 +19,13 @@ pub(super) async fn limits_after(
             .unwrap_or_default(),
         other => return Err(odd(&other)),
     };
+    if named.is_empty() {
+        let warning = format!(
+            "Without an option, {name} loses all its limits: {}",
+            bounds(&present)
+        );
+        return confirm::reset_of_settings(&warning, present.is_empty()).map(|()| named);
+    }
     Ok(BridgeLimits {
         stanzas_per_second: named.stanzas_per_second.or(present.stanzas_per_second),
         bytes_per_second: named.bytes_per_second.or(present.bytes_per_second),

@@ -8,8 +8,8 @@ use xmpp_node_api::admin::{Secret, TokenKeys, Tokens};
 
 use crate::{Failure, prompt};
 
-/// They are one setting: naming keys replaces the issuers and the other rules too.
-#[derive(Debug, Args)]
+/// Each option changes only its own setting.
+#[derive(Debug, Default, PartialEq, Args)]
 #[command(next_help_heading = "Tokens")]
 #[command(group(ArgGroup::new("keys").args(["token_key_file", "jwks_file", "jwks_url", "key_server"])))]
 pub(crate) struct TokenOptions {
@@ -25,23 +25,30 @@ pub(crate) struct TokenOptions {
     /// Accept tokens whose key is at this URL, followed by the SHA-256 of their `kid` and `.pem`.
     #[arg(long, value_name = "URL")]
     key_server: Option<String>,
-    /// An accepted value of `iss`; can be given several times [default: all].
-    #[arg(long, value_name = "TEXT", requires = "keys")]
+    /// An accepted value of `iss`; can be given several times [at first: all, as with `*`].
+    #[arg(long, value_name = "TEXT")]
     issuer: Vec<String>,
-    /// An accepted value of `aud`; can be given several times [default: all].
-    #[arg(long, value_name = "TEXT", requires = "keys")]
+    /// An accepted value of `aud`; can be given several times [at first: all, as with `*`].
+    #[arg(long, value_name = "TEXT")]
     audience: Vec<String>,
-    /// The only accepted algorithm, such as RS256 [default: all that fit the key].
-    #[arg(long, value_name = "NAME", requires = "keys")]
+    /// The only accepted algorithm, such as RS256 [at first: all that fit the key, as with ''].
+    #[arg(long, value_name = "NAME")]
     algorithm: Option<String>,
     /// Accept a token without the claim `room`, for all rooms.
-    #[arg(long, requires = "keys")]
-    room_optional: bool,
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    room_optional: Option<bool>,
 }
 
 impl TokenOptions {
-    /// The rules; none if no keys are named.
-    pub(crate) fn read(&self) -> Result<Option<Tokens>, Failure> {
+    pub(crate) fn is_named(&self) -> bool {
+        *self != Self::default()
+    }
+
+    /// The `current` rules with the named changes; none if no option is named.
+    pub(crate) fn read(&self, current: Option<&Tokens>) -> Result<Option<Tokens>, Failure> {
+        if !self.is_named() {
+            return Ok(None);
+        }
         let keys = match (
             &self.token_key_file,
             &self.jwks_file,
@@ -54,14 +61,34 @@ impl TokenOptions {
             }
             (_, _, Some(url), _) => TokenKeys::JwksUrl(url.clone()),
             (.., Some(url)) => TokenKeys::KeyServer(url.clone()),
-            (None, None, None, None) => return Ok(None),
+            (None, None, None, None) => {
+                let of_file = TokenKeys::Key(Secret::new(String::new()));
+                let kept = current
+                    .map(|it| it.keys.clone())
+                    .filter(|it| *it != of_file);
+                kept.ok_or_else(|| {
+                    Failure::Usage(
+                        "tokens need --token-key-file, --jwks-file, --jwks-url or --key-server"
+                            .to_owned(),
+                    )
+                })?
+            }
+        };
+        let list = |named: &Vec<String>, kept: Option<&Vec<String>>| {
+            kept.filter(|_| named.is_empty()).unwrap_or(named).clone()
         };
         Ok(Some(Tokens {
             keys,
-            algorithm: self.algorithm.clone(),
-            issuers: self.issuer.clone(),
-            audiences: self.audience.clone(),
-            room_optional: self.room_optional,
+            algorithm: self
+                .algorithm
+                .clone()
+                .or_else(|| current?.algorithm.clone())
+                .filter(|it| !it.is_empty()),
+            issuers: list(&self.issuer, current.map(|it| &it.issuers)),
+            audiences: list(&self.audience, current.map(|it| &it.audiences)),
+            room_optional: self
+                .room_optional
+                .unwrap_or_else(|| current.is_some_and(|it| it.room_optional)),
         }))
     }
 }

@@ -1,21 +1,20 @@
 //! `xmpp jitsi setup` makes the domains, room services and accounts of Jitsi Meet with one request.
 
+mod options;
+
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
-use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
 
 use clap::{ArgGroup, Args};
 use serde::Serialize;
 use serde_json::Value;
-use xmpp_node_api::admin::{
-    Jitsi, JitsiAccount, JitsiFeatures, JitsiLogin, JitsiProgram, Request, Secret,
-};
+use xmpp_node_api::admin::{Jitsi, JitsiAccount, JitsiFeatures, JitsiLogin, Request};
 use xmpp_node_client::nearest::instead;
 
 use super::variables::{self, Report};
 use super::{enabled, env_file, proxy};
-use crate::domain::directory::DirectoryOptions;
+use crate::domain::directory::{self, DirectoryOptions};
 use crate::domain::tokens::{TokenOptions, described};
 use crate::target::Target;
 use crate::{Answer, Failure, Output, confirm, managed, prompt, typed_name};
@@ -25,30 +24,33 @@ use crate::{Answer, Failure, Output, confirm, managed, prompt, typed_name};
 #[command(group(ArgGroup::new("source").required(true).args(["env", "domain"])))]
 pub(crate) struct Setup {
     /// The file `.env` of docker-jitsi-meet, `-` for standard input. Names, passwords and features come from it.
-    #[arg(long, value_name = "FILE", conflicts_with_all = ["jicofo_password_file", "jvb_password_file", "passwords", "guests", "TokenOptions", "directory"])]
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["jicofo_password_file", "jvb_password_file", "passwords", "guests", "TokenOptions"], conflicts_with_all = directory::GROUPS)]
     env: Option<PathBuf>,
     /// Without such a file: the domain of participants, such as meet.jitsi, from which all other names follow.
     #[arg(long, value_parser = typed_name)]
     domain: Option<String>,
-    /// File with the password of jicofo [default: a prompt].
+    /// File with the password of jicofo [default: the present one, at first a prompt].
     #[arg(long, value_name = "FILE")]
     jicofo_password_file: Option<PathBuf>,
-    /// File with the password of the videobridges [default: a prompt].
+    /// File with the password of the videobridges [default: the present one, at first a prompt].
     #[arg(long, value_name = "FILE")]
     jvb_password_file: Option<PathBuf>,
-    /// Participants log in as users of the domain [default: by tokens if their keys are named, else everybody may].
-    #[arg(long, conflicts_with_all = ["TokenOptions", "directory"])]
+    /// Participants log in as users of the domain [at first: by tokens if their keys are named, else everybody may].
+    #[arg(long, conflicts_with_all = ["TokenOptions"], conflicts_with_all = directory::GROUPS)]
     passwords: bool,
     /// Admit guests beside those with a password or token.
-    #[arg(long)]
-    guests: bool,
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    guests: Option<bool>,
     /// Switch features on, such as file-sharing, with commas between them.
     #[arg(long, value_name = "FEATURES", value_delimiter = ',')]
     with: Vec<String>,
     /// Switch features off, such as polls.
     #[arg(long, value_name = "FEATURES", value_delimiter = ',')]
     without: Vec<String>,
-    /// Show the settings, and ask no node.
+    /// Reset all settings that are not named [default: with --domain, they stay].
+    #[arg(long)]
+    replace: bool,
+    /// Show the settings, and change nothing. It needs no node.
     #[arg(long)]
     dry_run: bool,
     /// Do not ask at a terminal before the settings of an installation are replaced by those of the options.
@@ -85,9 +87,11 @@ impl Setup {
         if !self.dry_run {
             managed::refuse("Jitsi Meet")?;
         }
+        let current = self.current(target).await?;
+        let replaces = self.env.is_none() && current.is_none();
         let (mut jitsi, report) = match &self.env {
             Some(file) => from_file(file).map(|(jitsi, report)| (jitsi, Some(report)))?,
-            None => (self.named()?, None),
+            None => (self.named(current)?, None),
         };
         jitsi.features = switched(&jitsi.features, &self.with, &self.without)?;
         let mut outcome = Outcome::of(&jitsi, report);
@@ -103,7 +107,7 @@ impl Setup {
         if !self.dry_run {
             let client = target.client()?;
             let status = client.status().await?;
-            if self.env.is_none() && status.jitsi.is_some() {
+            if replaces && status.jitsi.is_some() {
                 let warning = format!(
                     "Jitsi is set up already, and this replaces all its settings, also accounts and relays that are not named:\n{}\nCheck them",
                     outcome.settings(output).trim_end()
@@ -125,48 +129,6 @@ impl Setup {
             ..answer
         })
     }
-
-    /// The settings that the options name.
-    fn named(&self) -> Result<Jitsi, Failure> {
-        let login = match (self.tokens.read()?, self.directory.read()?) {
-            (Some(_), Some(_)) => return Err(Failure::Usage("participants log in either by tokens or by a directory".to_owned())),
-            (Some(tokens), None) => JitsiLogin::Tokens { tokens, allow_empty: false },
-            (None, Some(directory)) => JitsiLogin::Directory(directory),
-            _ if self.passwords => JitsiLogin::Passwords,
-            _ if self.guests => return Err(Failure::Usage("--guests needs --passwords, a directory or the keys of tokens; without them everybody may log in".to_owned())),
-            _ => JitsiLogin::Anonymous,
-        };
-        let account = |program, password| JitsiAccount {
-            program,
-            user: None,
-            password,
-        };
-        Ok(Jitsi {
-            domain: self.domain.clone().unwrap_or_default(),
-            accounts: vec![
-                account(
-                    JitsiProgram::Jicofo,
-                    password(self.jicofo_password_file.as_deref(), "jicofo")?,
-                ),
-                account(
-                    JitsiProgram::Jvb,
-                    password(self.jvb_password_file.as_deref(), "jvb")?,
-                ),
-            ],
-            login,
-            guests: self.guests,
-            ..Jitsi::default()
-        })
-    }
-}
-
-fn password(file: Option<&Path>, program: &str) -> Result<Secret, Failure> {
-    if file.is_none() && !std::io::stdin().is_terminal() {
-        return Err(Failure::Usage(format!(
-            "the password of {program} is missing: give it by --{program}-password-file"
-        )));
-    }
-    prompt::secret(file, &format!("Password of {program}"))
 }
 
 fn from_file(file: &Path) -> Result<(Jitsi, Report), Failure> {

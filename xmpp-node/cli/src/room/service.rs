@@ -4,14 +4,14 @@ use std::fmt::Write as _;
 
 use clap::{Args, Subcommand};
 use serde_json::Value;
-use xmpp_node_api::admin::{Request, RoomService, RoomSettings, Rooms};
+use xmpp_node_api::admin::{ErasureTarget, Request, RoomService, RoomSettings, Rooms};
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::nearest::instead;
 
 use super::change::Settings;
 use super::{consent, list};
-use crate::confirm::{Erasure, InScripts};
-use crate::{Answer, Failure, Output, done, typed_name};
+use crate::confirm::{Erasure, InScripts, current_settings};
+use crate::{Answer, Failure, Output, done, erasure, typed_name};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ServiceCommand {
@@ -87,15 +87,21 @@ impl ServiceCommand {
             })
         };
         let service = match self {
-            Self::List if all.is_empty() => {
-                return Answer::of(output, all, || {
-                    "There is no room service: `xmpp room serve` adds the first\n".to_owned()
-                });
-            }
             Self::List => {
-                return Answer::of(output, all, || {
-                    all.iter().map(|it| render(it, &rooms)).collect()
-                });
+                let mut text: String = all.iter().map(|it| render(it, &rooms)).collect();
+                for pending in erasure::list(client).await? {
+                    if let ErasureTarget::RoomService { domain } = &pending.target {
+                        text += &format!(
+                            "{domain} is out of service, and will be erased at {}: `xmpp erasure cancel {}` restores it\n",
+                            pending.due.shown(),
+                            pending.target
+                        );
+                    }
+                }
+                if text.is_empty() {
+                    text += "There is no room service: `xmpp room serve` adds the first\n";
+                }
+                return Answer::of(output, all, || text);
             }
             Self::Add(rules) if known(&rules.domain).is_ok() => {
                 let domain = &rules.domain;
@@ -104,7 +110,10 @@ impl ServiceCommand {
                     format!("`xmpp room service set {domain}` changes it"),
                 ));
             }
-            Self::Add(rules) => rules.applied(RoomService::default())?,
+            Self::Add(rules) => {
+                let suspended = current(client, &rooms, Some(&rules.domain)).await?;
+                rules.applied(suspended.unwrap_or_default())?
+            }
             Self::Set { rules, yes } => {
                 let before = known(&rules.domain)?;
                 let after = rules.applied(before.clone())?;
@@ -157,6 +166,43 @@ impl ServiceCommand {
         )
         .await
     }
+}
+
+/// The rules of the service at a domain, by default `conference.DOMAIN`, also if its erasure is pending.
+pub(super) async fn current(
+    client: &AdminClient,
+    rooms: &Rooms,
+    domain: Option<&str>,
+) -> Result<Option<RoomService>, Failure> {
+    let domain = match domain {
+        Some(domain) => domain.to_owned(),
+        None => format!(
+            "conference.{}",
+            client
+                .status()
+                .await?
+                .serves
+                .map(|it| it.domain)
+                .unwrap_or_default()
+        ),
+    };
+    let target = ErasureTarget::RoomService {
+        domain: domain.clone(),
+    };
+    if erasure::list(client)
+        .await?
+        .iter()
+        .any(|it| it.target == target)
+    {
+        return Ok(current_settings(client, Some(&domain))
+            .await?
+            .and_then(|it| it.room_service));
+    }
+    Ok(rooms
+        .services
+        .iter()
+        .find(|it| it.domain == domain)
+        .cloned())
 }
 
 impl Rules {

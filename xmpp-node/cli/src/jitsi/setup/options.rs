@@ -1,0 +1,88 @@
+//! The settings that result from the options of `xmpp jitsi setup --domain`.
+
+use std::io::IsTerminal as _;
+use std::path::Path;
+
+use xmpp_node_api::admin::{Jitsi, JitsiAccount, JitsiLogin, JitsiProgram, Secret};
+use xmpp_node_client::admin::ClientError;
+
+use super::Setup;
+use crate::confirm::current_settings;
+use crate::target::Target;
+use crate::{Failure, prompt};
+
+impl Setup {
+    /// The installation that the options change, if there is one.
+    pub(super) async fn current(&self, target: &Target) -> Result<Option<Jitsi>, Failure> {
+        if self.domain.is_none() || self.replace {
+            return Ok(None);
+        }
+        match current_settings(&target.client()?, self.domain.as_deref()).await {
+            Err(Failure::Client(ClientError::Unreachable { .. })) if self.dry_run => Ok(None),
+            settings => Ok(settings?.and_then(|it| it.jitsi)),
+        }
+    }
+
+    /// The `current` settings, or the defaults, with the named changes.
+    pub(super) fn named(&self, current: Option<Jitsi>) -> Result<Jitsi, Failure> {
+        let mut jitsi = current.unwrap_or_default();
+        jitsi.domain = self.domain.clone().unwrap_or_default();
+        jitsi.login = self.login(jitsi.login)?;
+        jitsi.guests = self.guests.unwrap_or(jitsi.guests);
+        if jitsi.guests && jitsi.login == JitsiLogin::Anonymous {
+            let text = "--guests needs --passwords, a directory or the keys of tokens; without them everybody may log in";
+            return Err(Failure::Usage(text.to_owned()));
+        }
+        for (program, name, file) in [
+            (
+                JitsiProgram::Jicofo,
+                "jicofo",
+                self.jicofo_password_file.as_deref(),
+            ),
+            (JitsiProgram::Jvb, "jvb", self.jvb_password_file.as_deref()),
+        ] {
+            match jitsi.accounts.iter_mut().find(|it| it.program == program) {
+                Some(_) if file.is_none() => {}
+                Some(account) => account.password = password(file, name)?,
+                None => jitsi.accounts.push(JitsiAccount {
+                    program,
+                    user: None,
+                    password: password(file, name)?,
+                }),
+            }
+        }
+        Ok(jitsi)
+    }
+
+    fn login(&self, current: JitsiLogin) -> Result<JitsiLogin, Failure> {
+        let (tokens, directory, allow_empty) = match &current {
+            JitsiLogin::Tokens {
+                tokens,
+                allow_empty,
+            } => (Some(tokens), None, *allow_empty),
+            JitsiLogin::Directory(directory) => (None, Some(directory), false),
+            JitsiLogin::Anonymous | JitsiLogin::Passwords => (None, None, false),
+        };
+        match (self.tokens.read(tokens)?, self.directory.read(directory)?) {
+            (Some(_), Some(_)) => Err(Failure::Usage(
+                "participants log in either by tokens or by a directory".to_owned(),
+            )),
+            (Some(tokens), None) => Ok(JitsiLogin::Tokens {
+                tokens,
+                allow_empty,
+            }),
+            (None, Some(directory)) => Ok(JitsiLogin::Directory(directory)),
+            (None, None) if self.passwords => Ok(JitsiLogin::Passwords),
+            (None, None) => Ok(current),
+        }
+    }
+}
+
+fn password(file: Option<&Path>, program: &str) -> Result<Secret, Failure> {
+    if file.is_none() && !std::io::stdin().is_terminal() {
+        return Err(Failure::Usage(format!(
+            "the password of {program} is missing: give it by --{program}-password-file"
+        )));
+    }
+    prompt::secret(file, &format!("Password of {program}"))
+}
