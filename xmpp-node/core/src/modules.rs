@@ -35,6 +35,7 @@ modules! {
     accounts::Accounts,
     shared_roster::SharedRoster,
     transfer::Transfer,
+    incarnation::Incarnations,
     web_accounts::WebAccounts,
     disabled_chat::DisabledChat,
     store::Store,

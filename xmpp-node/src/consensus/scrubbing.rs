@@ -1,6 +1,7 @@
 //! Removes erased text from the log and the snapshot, which a quiet cluster would otherwise keep for months.
 //!
-//! The state says at which entry the journal has dropped the last erasure of a whole collection. From then on no snapshot has its rows.
+//! The state says at which entry the journal has dropped the last erasure of a whole collection. It also says which entry last
+//! removed a user. From then on no snapshot has that data.
 //! Each node then begins a new segment, takes a snapshot that covers the older ones, and purges them.
 //!
 //! Bounds: at most once in [`PAUSE`].
@@ -11,6 +12,7 @@ use std::time::Duration;
 use openraft::async_runtime::WatchReceiver as _;
 use tokio::time::sleep;
 use tracing::debug;
+use xmpp_core::modules::incarnation;
 use xmpp_core::modules::store::journal;
 
 use super::Consensus;
@@ -22,17 +24,14 @@ const PAUSE: Duration = Duration::from_secs(30);
 /// Runs until the Raft core ends.
 pub(super) async fn run(consensus: Arc<Consensus>) {
     let mut done = consensus.log.purged().unwrap_or(0);
-    // The sender lives as long as this does.
-    drop(
-        consensus
-            .applied
-            .journal_end()
-            .wait_for(Option::is_some)
-            .await,
-    );
     loop {
         ticks::next(PERIOD).await;
-        let erased_at = journal(&consensus.applied.router()).erased_at();
+        let erased_at = {
+            let router = consensus.applied.router();
+            journal(&router)
+                .erased_at()
+                .max(incarnation::removed_at(&router))
+        };
         if erased_at > done {
             if scrub(&consensus).await.is_none() {
                 return;

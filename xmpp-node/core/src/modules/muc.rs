@@ -84,7 +84,7 @@ use std::borrow::Cow;
 
 pub(super) use self::admin::{CHANGES, change_affiliation};
 pub(super) use self::blocking::{hide_blocked, show_unblocked};
-pub(super) use self::broadcast::occupant_id;
+pub(crate) use self::broadcast::occupant_id;
 pub use self::commands::{Command, RoomChange};
 pub(crate) use self::commands::{destroy, serve};
 pub use self::cost::ROOM_LIMITS;

@@ -95,6 +95,26 @@ impl Module for Rosters {
     }
 }
 
+/// Takes a removed user out of the groups of all rosters, which can open PEP nodes, and withdraws pre-approvals of its subscription.
+///
+/// Its own roster does not show who has granted these, so this costs one lookup for each user. Only administrators can cause it.
+pub(super) fn revoke_grants(cx: &mut Effects<'_>, removed: &str) {
+    let grants = |owner: &BareJid<'_>| {
+        let contact = cx.user_state(THIS, *owner).and_then(|it| it.get(removed));
+        contact.is_some_and(|it| it.approved || !it.groups.is_empty())
+    };
+    let owners = cx.users_after("").map(|(owner, _)| owner).filter(grants);
+    let owners: Vec<Jid> = owners.map(BareJid::to_jid).collect();
+    for owner in owners.iter().filter_map(Jid::entity) {
+        // Only a contact that grows can be refused.
+        let _ = change_contact(cx, owner, removed, |contact| {
+            (contact.approved, contact.groups) = (false, Vec::new());
+            Effect::default()
+        });
+        versions::push(cx, owner, removed);
+    }
+}
+
 /// Whether the owner of the bare JID `contact` may see the presence of a user.
 pub(super) fn is_subscribed(router: &Router, contact: &str, user: BareJid<'_>) -> bool {
     let stored = router.user_state(THIS, user).and_then(|it| it.get(contact));

@@ -11,6 +11,7 @@ mod devices;
 mod domains;
 mod entry;
 mod frozen;
+mod incarnations;
 mod jitsi;
 mod levels;
 mod limits;

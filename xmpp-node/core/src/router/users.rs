@@ -20,7 +20,7 @@ use super::{
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Event, Listed, Module, Stored};
-use crate::modules::{UserSlots, each_module};
+use crate::modules::{UserSlots, each_module, incarnation};
 use crate::stanza::RoutedStanza;
 use anonymous::{AnonymousUser, Origins};
 use map::UserMap;
@@ -296,6 +296,7 @@ impl Router {
             return Ok(());
         }
         self.users.insert(name, User::new(credentials, context));
+        incarnation::begin(&mut self.effects(context), name, before);
         Ok(())
     }
 
@@ -324,6 +325,9 @@ impl Router {
         }
         each_module!(M => self.charge::<M>((M::user(&user.slots).size(), 0)));
         each_module!(M => self.emit_user_removed::<M>(jid, &mut user.slots, context));
+        if !user.is_temporary() {
+            incarnation::end(&mut self.effects(context), jid);
+        }
         self.queued_bytes -= user.offline.cost();
         for item in user.offline.into_items() {
             self.bounce_queued(&item, StanzaCondition::ServiceUnavailable, context);

@@ -16,6 +16,7 @@ use super::shared_nicks::Recipient;
 use super::{Affiliation, Occupant, Role, Room, THIS, change_room, find_occupant, find_room};
 use crate::jid::{BareJid, Jid};
 use crate::module::OwnPresence;
+use crate::modules::incarnation;
 use crate::ns;
 use crate::router::{Effects, Position, Router};
 use crate::stanza::{Kind, RoutedStanza};
@@ -319,7 +320,7 @@ pub(super) fn put_occupant(
 
 /// The element that tells occupants apart who use the same nick one after the other (XEP-0421). Nobody can compute
 /// the address from it.
-pub(in crate::modules) fn occupant_id(router: &Router, room: BareJid<'_>, bare: &str) -> Xml {
+pub(crate) fn occupant_id(router: &Router, room: BareJid<'_>, bare: &str) -> Xml {
     let salt = router
         .state(THIS)
         .service_at(room.domain())
@@ -327,6 +328,9 @@ pub(in crate::modules) fn occupant_id(router: &Router, room: BareJid<'_>, bare: 
     let mut text = salt.to_be_bytes().to_vec();
     // A slash occurs in neither of the two.
     text.extend_from_slice(format!("{}/{bare}", router.state(THIS).name_of(room)).as_bytes());
+    if let number @ 1.. = incarnation::of(router, bare) {
+        text.extend_from_slice(format!("/{number}").as_bytes());
+    }
     let digest = digest(&SHA256, &text);
     let id: String = digest
         .as_ref()

@@ -1,0 +1,50 @@
+//! What a new user does not inherit from a removed one of the same name.
+
+use super::rooms::{Place, ROOM};
+use super::*;
+use crate::jid::BareJid;
+use crate::modules::{disabled_chat, incarnation, muc, web_accounts};
+
+/// Chat was disabled once, a web account and a user were removed, and Ann is not the first of her name.
+pub(super) fn use_administration(place: &mut Place) {
+    let selection = disabled_chat::Selection {
+        pep: true,
+        ..Default::default()
+    };
+    for command in [
+        selection.into(),
+        web_accounts::Command::Remove("admin".to_owned()).into(),
+        accounts::admit("gone", None, "s"),
+        Command::RemoveUser { name: "gone" },
+    ] {
+        place.harness.propose(1, &command);
+    }
+    let (router, ann) = (&mut place.harness.router, accounts::jid("ann"));
+    router.restore_user::<incarnation::Incarnations>(&ann, incarnation::Incarnation(1));
+}
+
+#[test]
+fn each_user_of_a_name_has_its_own_occupant_id_from_level_6_on() {
+    for (level, is_new) in [(Level::V0_3, false), (Level::V0_4, true)] {
+        let mut place = Place::with_room(&["ann"]);
+        place.harness.router.level = level;
+        let ids = |place: &Place| {
+            let room = BareJid::of(ROOM).expect("a room");
+            ["ann@example.test", "bob@example.test"]
+                .map(|it| muc::occupant_id(&place.harness.router, room, it))
+        };
+        for _ in 0..2 {
+            let before = ids(&place);
+            place
+                .harness
+                .propose(1, &Command::RemoveUser { name: "bob" });
+            assert_eq!(incarnation::removed_at(&place.harness.router) > 0, is_new);
+            place.harness.propose(1, &accounts::admit("bob", None, "s"));
+            let after = ids(&place);
+            assert_eq!(
+                [before[0] != after[0], before[1] != after[1]],
+                [false, is_new]
+            );
+        }
+    }
+}
