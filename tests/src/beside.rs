@@ -8,6 +8,7 @@ mod chat;
 mod conference;
 mod crowds;
 mod history;
+mod isolation;
 mod morning;
 mod tally;
 mod turns;
@@ -117,6 +118,8 @@ pub enum Part {
     Uploads,
     /// Pages of small and large archives, and the memory and start of their nodes.
     History,
+    /// The latency of other users while one user, or 100 guests, send expensive requests.
+    Isolation,
     /// Messages between bridges, beside the builds of `--build`.
     Builds,
     /// Many kills of our leader.
@@ -250,6 +253,7 @@ pub async fn run(plan: &Plan, say: &dyn Fn(&str)) -> Result<Records> {
                 turns.chat(&[0, 6].map(named)).await;
             }
             Part::History => history::run(&binary, plan, &mut turns.record, say).await?,
+            Part::Isolation => isolation::run(&binary, plan, &mut turns.record, say).await?,
             Part::Failover => kill_leaders(plan.kills, &mut turns.record, say).await?,
             Part::Scale => {
                 for series in &plan.scale {

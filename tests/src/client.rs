@@ -129,7 +129,7 @@ impl Clients {
         let mut client = Client {
             all: Arc::clone(self),
             stream: self.tls.connect(name, socket).await?,
-            framer: Framer::new(Limits::default()),
+            framer: Framer::new(Limits::NONE),
             unwritten: BytesMut::new(),
             handled: 0,
         };
@@ -237,6 +237,18 @@ impl Client {
         let last = BASE64_STANDARD.encode(format!("{without},p={proof}"));
         self.send(&format!("<response xmlns='{sasl}'>{last}</response>"))
             .await?;
+        let success = self.element().await?;
+        ensure!(success.is("success", sasl), "{success:?}");
+        self.open().await
+    }
+
+    /// Authenticates as a guest.
+    pub(crate) async fn log_in_anonymously(&mut self) -> Result<()> {
+        let sasl = ns::SASL;
+        self.send(&format!(
+            "<auth xmlns='{sasl}' mechanism='ANONYMOUS'>=</auth>"
+        ))
+        .await?;
         let success = self.element().await?;
         ensure!(success.is("success", sasl), "{success:?}");
         self.open().await

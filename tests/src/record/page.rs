@@ -202,6 +202,14 @@ const fn section(part: Part) -> (&'static str, &'static str, &'static [Figure]) 
              of a killed follower, until it is ready and has opened its store; it is exact to 20 ms.",
             &[],
         ),
+        Part::Isolation => (
+            "Beside a greedy user",
+            "One user with nine sessions, or 100 guests, send the most expensive requests that we know to all nodes, without a pause.\n\
+             Deliveries are what they get. The other columns are those of three other users, each of whom sends 50 requests a second:\n\
+             messages, room messages, and requests for roster, archive and PEP. Each case has a new cluster with default limits, and the\n\
+             first burst counts. `XMPP_BENCH_CASE='vCards|roster'` selects cases.",
+            &[],
+        ),
         Part::Builds => (
             "Beside other builds",
             "Bridges send messages to each other through three nodes of each build.",

@@ -25,7 +25,7 @@ pub(super) fn ratios(record: &Record) -> Option<Rows> {
             &[Figure::CpuS, Figure::DoneS]
         }
         Part::Idle => &[Figure::RestPercent],
-        Part::Uploads | Part::History => &[],
+        Part::Uploads | Part::History | Part::Isolation => &[],
         Part::Bridges | Part::Clients | Part::Rooms | Part::Scale => &[Figure::CpuUs],
     };
     let mut others = record.servers();
