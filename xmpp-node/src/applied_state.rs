@@ -6,64 +6,30 @@
 //! each local stream and for each request that waits.
 
 mod commit_interest;
+mod metering;
+mod signal;
 
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use bytes::Bytes;
-use tokio::sync::{Notify, oneshot, watch};
+use tokio::sync::{oneshot, watch};
 use xmpp_core::modules::store;
 use xmpp_core::router::{
-    ApplyEvent, ConfigureError, NodeRun, Refusal, Router, SessionId, Unreadable,
+    ApplyEvent, ConfigureError, NodeRun, Observer, Router, SessionId, Unreadable,
 };
 use xmpp_node_api::config::Limits;
 
+use crate::meter::Meter;
 use crate::metrics::Metrics;
+use crate::poison::{Guard, supervision};
 use crate::refusals::Refusals;
 use crate::trace::{self, Step};
 use commit_interest::CommitInterest;
-
-/// Wakes a stream when its session has changed. The stream reads most changes from the router. A probe and a refusal
-/// are events, which the router does not keep, so they are here.
-#[derive(Debug, Default)]
-pub struct Signal {
-    notify: Notify,
-    change: AtomicBool,
-    probe: AtomicBool,
-    refusal: Mutex<Option<(u64, Refusal)>>,
-}
-
-impl Signal {
-    /// Waits until something changed for the session. Cancel-safe.
-    pub async fn changed(&self) {
-        self.notify.notified().await;
-    }
-
-    /// Whether the peer must show that it is alive, since another stream wants its name. It is so only once for each
-    /// probe.
-    pub fn take_probe(&self) -> bool {
-        self.probe.swap(false, Ordering::AcqRel)
-    }
-
-    /// Why this node's request for the session was refused, if it was.
-    pub fn take_refusal(&self, request: u64) -> Option<Refusal> {
-        let refused = lock(&self.refusal).take_if(|(of, _)| *of == request);
-        refused.map(|(_, refusal)| refusal)
-    }
-
-    /// Wakes the stream.
-    pub fn wake(&self) {
-        self.change.store(true, Ordering::Release);
-        self.notify.notify_one();
-    }
-
-    /// Whether the stream was woken since the last call. Most of its steps are for its socket, and need no look at the router.
-    pub(crate) fn take_change(&self) -> bool {
-        self.change.swap(false, Ordering::AcqRel)
-    }
-}
+use metering::Metering;
+pub use signal::Signal;
 
 /// The decision on a request was part of a snapshot, so this node did not see it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -86,6 +52,8 @@ pub struct AppliedState {
     requests: Mutex<HashMap<u64, oneshot::Sender<Result<(), ConfigureError>>>>,
     last_request: AtomicU64,
     commit_interest: CommitInterest,
+    meter: Meter,
+    guard: Arc<Guard>,
 }
 
 impl AppliedState {
@@ -105,6 +73,8 @@ impl AppliedState {
             requests: Mutex::default(),
             last_request: AtomicU64::new(0),
             commit_interest: CommitInterest::default(),
+            meter: Meter::default(),
+            guard: Arc::default(),
         }
     }
 
@@ -113,6 +83,20 @@ impl AppliedState {
         self.commit_interest.has_small_windows =
             limits.session_window_stanzas < Limits::default().session_window_stanzas;
         self
+    }
+
+    pub(crate) fn with_guard(self, guard: Arc<Guard>) -> Self {
+        Self { guard, ..self }
+    }
+
+    pub(crate) fn guard(&self) -> &Guard {
+        &self.guard
+    }
+
+    /// The work that each sender has caused.
+    #[must_use]
+    pub fn meter(&self) -> &Meter {
+        &self.meter
     }
 
     /// This run of this node.
@@ -239,12 +223,19 @@ impl AppliedState {
         let mut last = None;
         let seen = {
             let mut router = self.router_mut();
+            let observer: &mut dyn Observer = match self.last_request() {
+                // The entries from before this run are no current load.
+                0 => &mut (),
+                _ => &mut Metering::new(&self.meter, self.run.node),
+            };
             for (index, batch) in entries {
                 if let Some(batch) = batch {
                     let before = router.ledger().accepted;
                     let senders = self.commit_interest.senders(batch, &router);
                     // The router would leave out an event that equals the last one of the entry before.
-                    router.apply(index, batch, &mut of_entry)?;
+                    self.guard
+                        .apply(&mut router, (index, batch), &mut of_entry, observer)
+                        .unwrap_or_else(|fault| supervision::halt(&fault))?;
                     self.commit_interest
                         .applied(index, senders.as_ref(), &of_entry, &router);
                     events.append(&mut of_entry);
@@ -375,7 +366,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 
 #[cfg(test)]
 mod tests {
-    use xmpp_core::router::{BatchBuilder, ChunkHeader, Command};
+    use xmpp_core::router::{BatchBuilder, ChunkHeader, Command, Refusal};
     use xmpp_node_api::config::Clients;
 
     use super::*;

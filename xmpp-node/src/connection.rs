@@ -53,6 +53,7 @@ use xmpp_node_api::status::{ClientRefusalCause, RefusalReason};
 use crate::admission::{Source, Unauthenticated};
 use crate::domains::Served;
 use crate::events::Event;
+use crate::meter::Permits;
 use crate::metrics::StreamEnd;
 use crate::sealing;
 use crate::tls::{addresses, validity};
@@ -237,13 +238,13 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
         ServedSession::Bound(bound) => {
             Box::pin(bound.last_turn(&connection.context, connection.closed_by_peer)).await
         }
-        ServedSession::Nothing | ServedSession::Asked(_) => None,
+        ServedSession::Nothing | ServedSession::Asked(_) => Permits::default(),
     };
     let detached = connection.detach();
     drop(unauthenticated);
     connection.tell_end();
     if let Some(request) = detached
-        && (connection.closed_by_peer || share.is_some())
+        && (connection.closed_by_peer || !share.is_empty())
     {
         // A peer that closes its stream in order may take our closing tag as a confirmation that everything was
         // accepted.

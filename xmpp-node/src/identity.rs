@@ -225,6 +225,10 @@ pub(crate) const RUNS: &str = "runs.json";
 pub(crate) const TERMS: &str = "terms.json";
 /// File that says why the node has stopped, if its state differs; see [`crate::consensus`].
 pub(crate) const DIVERGENCE: &str = "divergence.json";
+/// File that says why the node is halted; see [`crate::poison`].
+pub(crate) const HALTED: &str = "halted.json";
+/// File with the steps of the log that are skipped; see [`crate::poison`].
+pub const SKIPPED: &str = "skipped.json";
 
 /// Directory of the embedded store, or a link to it; see [`crate::store`].
 pub const STORE: &str = "store";

@@ -13,6 +13,7 @@
 //! | `directory`, `http_client` | log-in by LDAP, OpenID Connect or a hook; requests to such web services |
 //! | `upload` | receives and serves files, or leads to their bucket |
 //! | [`proposals`], [`consensus`], [`applied_state`] | the way of a command into the replicated log, and its effect |
+//! | [`meter`], [`poison`] | the work of each sender; an entry that `apply` fails on |
 //! | [`leader_contact`] | whether this node may write to streams |
 //! | [`peer`] | the links between nodes |
 //! | [`admin`], `web` | the admin API and the web pages |
@@ -51,6 +52,8 @@ pub mod applied_state;
 mod bosh;
 pub mod consensus;
 pub mod leader_contact;
+pub mod meter;
+pub mod poison;
 pub mod proposals;
 pub mod proxies;
 pub mod store;

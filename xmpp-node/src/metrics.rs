@@ -221,7 +221,13 @@ impl Metrics {
         for outcome in [Outcome::Proved, Outcome::Failed, Outcome::Throttled] {
             drop(self.handshakes.get_or_create(&outcome.label()));
         }
-        for kind in [Paced::Bridge, Paced::Client, Paced::Room, Paced::Flood] {
+        for kind in [
+            Paced::Bridge,
+            Paced::Client,
+            Paced::Room,
+            Paced::Flood,
+            Paced::Work,
+        ] {
             drop(self.paced.get_or_create(&kind.label()));
         }
     }

@@ -10,6 +10,7 @@
 //!
 //! Length: the parts of a node, how they are built and how they start, side by side.
 
+mod halted;
 mod health;
 mod membership;
 mod overridden;
@@ -47,11 +48,12 @@ use crate::consensus::{Consensus, Lasting, Parts};
 use crate::detach_times::DetachTimes;
 use crate::domains::Domains;
 use crate::events::Event;
-use crate::identity::Identity;
+use crate::identity::{self, HALTED, Identity};
 use crate::leader_contact::LeaderContact;
 use crate::listener;
 use crate::metrics::Metrics;
 use crate::peer::{Hello, Peers};
+use crate::poison::{Guard, supervision};
 use crate::proposals::Proposals;
 use crate::proxies::Proxies;
 use crate::refusals::Refusals;
@@ -109,6 +111,12 @@ pub struct Node {
 pub async fn run(settings: Settings, shutdown: CancellationToken) -> anyhow::Result<()> {
     raise_file_limit(settings.limits.connections);
     let settings = Arc::new(settings);
+    if let Some(fault) = supervision::inherited() {
+        halted::run(&settings, fault, &shutdown).await?;
+        if shutdown.is_cancelled() {
+            return Ok(());
+        }
+    }
     let mut seeded = true;
     while let Some(removed) = live(Arc::clone(&settings), seeded, &shutdown).await? {
         seeded = removed != Removed::Running;
@@ -168,6 +176,7 @@ impl Node {
     async fn open(settings: Arc<Settings>, seeded: bool) -> anyhow::Result<Arc<Self>> {
         let mut identity = Identity::open(&settings.dir)?;
         adopt(&settings, &mut identity)?;
+        identity::remove(&settings.dir.join(HALTED))?;
         let sealing = Arc::new(ArcSwapOption::from(identity.sealing_key()?.map(Arc::new)));
         let at = NodeRun {
             node: identity.id(),
@@ -187,6 +196,7 @@ impl Node {
         let metrics = Arc::new(Metrics::new(&settings.limits, &settings.clients));
         let refusals = Arc::new(Refusals::default());
         let applied = AppliedState::new(at, Arc::clone(&metrics), Arc::clone(&refusals));
+        let applied = applied.with_guard(Guard::open(&settings.dir)?);
         let (applied, proposals, contact) = (
             Arc::new(applied.with_windows(&settings.limits)),
             Arc::new(Proposals::new(at)),

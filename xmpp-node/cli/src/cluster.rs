@@ -3,6 +3,7 @@
 //! For a node with a directory of its own, see [`super::home`], requests that must wait are kept for its next start.
 
 mod settings;
+mod skip;
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -72,6 +73,8 @@ pub(super) enum ClusterCommand {
         #[arg(long)]
         discard: bool,
     },
+    /// Continue without a step of the log that has halted the cluster.
+    Skip(skip::SkipArguments),
     /// Remove a node from the cluster.
     Remove {
         /// Name of the node [default: this node].
@@ -102,6 +105,7 @@ impl ClusterCommand {
             | Self::Limits(_)
             | Self::Contacts(_)
             | Self::Recover { .. }
+            | Self::Skip(_)
             | Self::TransferLeader { .. } => {}
             Self::Dns => managed::refuse("what DNS must say")?,
             _ => managed::refuse("who is in the cluster, and how its members trust each other,")?,
@@ -144,6 +148,7 @@ impl ClusterCommand {
                 done(client, output, &Request::Reach { addresses }, text).await
             }
             Self::Recover { yes, discard } => recover::recover(client, yes, discard, output).await,
+            Self::Skip(arguments) => arguments.execute(&target.home()?, client, output).await,
             Self::Remove { name } => {
                 let (itself, name) = match name {
                     Some(name) => (false, name),

@@ -60,9 +60,14 @@ impl RescueCommand {
             return Ok(Answer::new(String::new()));
         }
         let file = path.display().to_string();
-        let value = json!({ "file": file, "stanzas": stanzas, "index": rescued.index });
+        let value = json!({ "file": file, "stanzas": stanzas, "index": rescued.index, "skipped": rescued.skipped });
         Answer::of(output, &value, || {
-            format!("Success: {stanzas} waiting stanza(s) are saved in {file}\n")
+            let skipped: String = rescued
+                .skipped
+                .iter()
+                .map(|it| format!("Skipped: {it}\n"))
+                .collect();
+            format!("{skipped}Success: {stanzas} waiting stanza(s) are saved in {file}\n")
         })
     }
 }

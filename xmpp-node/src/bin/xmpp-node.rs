@@ -17,6 +17,7 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 use tracing_subscriber::EnvFilter;
 use xmpp_node::log_filter::with_present_paths;
+use xmpp_node::poison::supervision;
 use xmpp_node::settings::Settings;
 use xmpp_node::tls::authorities::renew_before_start;
 use xmpp_node_api::time::Timestamp;
@@ -43,6 +44,9 @@ struct Arguments {
     /// the node is busy, and none with two cores].
     #[arg(long, value_name = "N", env = "XMPP_NODE_THREADS", value_parser = clap::value_parser!(u8))]
     threads: Option<u8>,
+    /// The seconds after which a step of the log that has not returned halts the node.
+    #[arg(long, value_name = "SECONDS", env = "XMPP_NODE_APPLY_TIMEOUT", default_value_t = supervision::DEFAULT_TIMEOUT.as_secs(), value_parser = clap::value_parser!(u64).range(1..))]
+    apply_timeout: u64,
     /// What to log, such as `info` or `warn,xmpp_node=debug`.
     #[arg(long, value_name = "FILTER", env = "XMPP_LOG", default_value = "info,openraft=error,rustls::common_state=error", value_parser = filter)]
     log_filter: String,
@@ -149,6 +153,7 @@ fn main() -> ExitCode {
     for skipped in settings.tokens.iter().flat_map(|tokens| tokens.skipped()) {
         tracing::warn!("clients.token.jwks: {skipped}");
     }
+    supervision::enable(Duration::from_secs(arguments.apply_timeout));
     // The serving thread. Streams get further ones when they need them, and the log has its own.
     let runtime = match tokio::runtime::Builder::new_current_thread()
         .enable_all()

@@ -15,7 +15,7 @@ use xmpp_core::stream::client_state::ClientState;
 use xmpp_core::stream::confirmation::{Confirmation, Mode};
 
 use super::context::rates;
-use super::fan_out::{Share, Turn};
+use super::fan_out::{Turn, is_large};
 use super::flood::Flood;
 use super::lost::why_lost;
 use super::outgoing::Outgoing;
@@ -23,6 +23,7 @@ use super::rate_limit::RateLimit;
 use super::window::{Window, shown};
 use super::{StreamContext, Welcome};
 use crate::applied_state::Signal;
+use crate::meter::{Account, Claim, Permits};
 use crate::metrics::Paced;
 use crate::proposals::Proposals;
 use crate::trace::{self, Step};
@@ -45,6 +46,9 @@ pub(super) struct Bound {
     pub(super) confirmation: Confirmation,
     pub(super) window: Window,
     pub(super) rate_limit: RateLimit,
+    /// Limits what is neither a stanza nor a confirmation. That never reaches the log, so the meter does not see it.
+    pub(super) overhead: RateLimit,
+    pub(super) account: Arc<Account>,
     pub(super) flood: Flood,
     /// When more may be read, if the rate limit or a flooded room says that it is too early.
     pub(super) waits_until: Option<Instant>,
@@ -171,10 +175,22 @@ impl Bound {
         }
         let audience = router.audience(&stanza);
         let main_room = audience.map(|room| router.main_room(room));
+        let fan_out = router.fan_out(&stanza);
+        // A derivation must follow its request at once, and a stream has only one at a time.
+        let estimate = self
+            .account
+            .estimate(&router, &stanza, fan_out)
+            .filter(|_| derivation.is_none());
+        let claim = estimate.map(|it| self.account.claim(it, context.contact.round_trip()));
+        let reason = match claim.as_ref().is_some_and(Claim::is_throttled) {
+            true => Some(Paced::Work),
+            false => is_large(fan_out).then_some(Paced::Room),
+        };
         let turn = Turn::ask(
             &context.turns,
             main_room.unwrap_or_default(),
-            router.fan_out(&stanza),
+            fan_out,
+            claim,
         );
         if let Some(room) = audience {
             let backlog = |room: &str| router.backlog(room, self.session);
@@ -202,12 +218,16 @@ impl Bound {
                 stanza.fill_in_relays(domain, |user| relays.offers(user, SystemTime::now()));
             }
         }
-        if let Some(turn) = turn {
-            self.submit(&context.proposals);
-            if turn.is_later() {
-                context.metrics.paced(Paced::Room);
+        match (turn, &mut self.turn) {
+            (None, _) => {}
+            (Some(Turn::Now(more)), Turn::Now(held)) => held.merge(more),
+            (Some(turn), _) => {
+                self.submit(&context.proposals);
+                self.turn = turn;
+                if let Some(reason) = reason {
+                    context.metrics.paced(reason);
+                }
             }
-            self.turn = turn;
         }
         let to = stanza.to.as_ref().map_or(to, Jid::domain);
         let before = self.packer.len();
@@ -216,6 +236,7 @@ impl Bound {
         let grown = (self.packer.len() - before).saturating_sub(stanza.sent_len() + FREE_BYTES);
         self.rate_limit.read(grown);
         self.rate_limit.took_stanza();
+        self.overhead.refund(stanza.sent_len() + FREE_BYTES);
         if let Some(derivation) = derivation {
             self.submit(&context.proposals);
             self.deriving = Some(tokio::spawn(derivation));
@@ -261,6 +282,7 @@ impl Bound {
     pub(super) fn confirmed(&mut self, context: &StreamContext, position: Option<u64>) {
         let Some(position) = position else { return };
         self.acknowledge = Some(position);
+        self.overhead.refund(FREE_BYTES);
         if trace::is_on()
             && let Some(session) = context.applied.router().session(self.session)
         {
@@ -283,7 +305,7 @@ impl Bound {
     }
 
     /// Waits for the turn of the last commands of a stream: if its session ends with it, all its rooms are told.
-    pub(super) async fn last_turn(&mut self, context: &StreamContext, closed: bool) -> Share {
+    pub(super) async fn last_turn(&mut self, context: &StreamContext, closed: bool) -> Permits {
         let lasts = !closed && self.resumable && self.confirmation.mode() == Mode::Managed;
         let turns = async {
             // The stream could otherwise wait for its own shares.
@@ -295,7 +317,7 @@ impl Bound {
                 true => 0,
                 false => context.applied.router().fan_out_of_leaving(&self.name),
             };
-            if let Some(turn) = Turn::ask(&context.turns, "", fan_out) {
+            if let Some(turn) = Turn::ask(&context.turns, "", fan_out, None) {
                 self.turn = turn;
                 self.turn.come().await;
             }

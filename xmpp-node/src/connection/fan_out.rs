@@ -16,6 +16,7 @@ use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use tokio::sync::{Mutex, OwnedSemaphorePermit, Semaphore};
 
+use crate::meter::{Claim, Permits};
 use crate::proposals::FAN_OUT;
 
 /// A command with this fan-out or less needs no turn: the size of an entry bounds it well enough.
@@ -39,34 +40,64 @@ impl Default for Turns {
     }
 }
 
-/// A part of [`FAN_OUT`], which is kept until its command is applied.
-pub(super) type Share = Option<OwnedSemaphorePermit>;
+impl Turns {
+    /// Waits for a part of [`FAN_OUT`], if the command needs one.
+    async fn acquire(self: Arc<Self>, line: usize, fan_out: usize) -> Option<OwnedSemaphorePermit> {
+        if !is_large(fan_out) {
+            return None;
+        }
+        let _first = self.lines[line].lock().await;
+        Arc::clone(&self.left)
+            .acquire_many_owned(fan_out.min(FAN_OUT) as u32)
+            .await
+            .ok()
+    }
+}
+
+pub(super) const fn is_large(fan_out: usize) -> bool {
+    fan_out > SMALL
+}
 
 /// Whether a stream may propose its next command.
 pub(super) enum Turn {
     /// It may.
-    Now(Share),
-    /// Other streams come first.
-    Later(BoxFuture<'static, Share>),
+    Now(Permits),
+    /// Other streams, or its own earlier commands, come first.
+    Later(BoxFuture<'static, Permits>),
+}
+
+impl Default for Turn {
+    fn default() -> Self {
+        Self::Now(Permits::default())
+    }
 }
 
 impl Turn {
-    /// Gets in line for a command in a room; `None` if it needs no turn.
-    pub(super) fn ask(turns: &Arc<Turns>, room: &str, fan_out: usize) -> Option<Self> {
-        if fan_out <= SMALL {
-            return None;
+    /// Gets in line for a command in a room, and for the `claim` of its sender; `None` if it needs no turn.
+    pub(super) fn ask(
+        turns: &Arc<Turns>,
+        room: &str,
+        fan_out: usize,
+        claim: Option<Claim>,
+    ) -> Option<Self> {
+        if !is_large(fan_out)
+            && let Some(permits) = claim.as_ref()?.try_acquire()
+        {
+            return Some(Self::Now(permits));
         }
-        let part = fan_out.min(FAN_OUT) as u32;
-        if let Ok(share) = Arc::clone(&turns.left).try_acquire_many_owned(part) {
-            return Some(Self::Now(Some(share)));
-        }
-        let line = crc32fast::hash(room.as_bytes()) as usize % LINES;
-        let turns = Arc::clone(turns);
-        let share = async move {
-            let _first = turns.lines[line].lock().await;
-            Arc::clone(&turns.left).acquire_many_owned(part).await.ok()
+        let room =
+            Arc::clone(turns).acquire(crc32fast::hash(room.as_bytes()) as usize % LINES, fan_out);
+        let mut permits = match claim {
+            Some(claim) => claim.acquire(room).boxed(),
+            None => room
+                .map(|it| it.map(Permits::from).unwrap_or_default())
+                .boxed(),
         };
-        Some(Self::Later(share.boxed()))
+        Some(
+            (&mut permits)
+                .now_or_never()
+                .map_or_else(|| Self::Later(permits), Self::Now),
+        )
     }
 
     pub(super) fn is_later(&self) -> bool {
@@ -81,10 +112,10 @@ impl Turn {
     }
 
     /// Ends the turn, or the wait for it.
-    pub(super) fn take(&mut self) -> Share {
-        match std::mem::replace(self, Self::Now(None)) {
-            Self::Now(share) => share,
-            Self::Later(_) => None,
+    pub(super) fn take(&mut self) -> Permits {
+        match std::mem::take(self) {
+            Self::Now(permits) => permits,
+            Self::Later(_) => Permits::default(),
         }
     }
 }
@@ -100,11 +131,11 @@ mod tests {
     #[test]
     fn large_commands_wait_in_order_and_small_ones_never() {
         let turns = Arc::default();
-        let large = |stanzas| Turn::ask(&turns, "hall", stanzas).expect("large");
+        let large = |stanzas| Turn::ask(&turns, "hall", stanzas, None).expect("large");
         let (mut first, mut huge) = (large(1000), large(10 * FAN_OUT));
         assert!(comes(&mut first) && !comes(&mut huge));
         let mut last = large(1000);
-        assert!(!comes(&mut last) && Turn::ask(&turns, "hall", SMALL).is_none());
+        assert!(!comes(&mut last) && Turn::ask(&turns, "hall", SMALL, None).is_none());
         drop(first.take());
         assert!(!comes(&mut last) && comes(&mut huge));
         drop(huge);
@@ -115,7 +146,7 @@ mod tests {
     fn another_room_waits_behind_one_of_a_crowd() {
         let turns = Arc::default();
         let wait = |room| {
-            let mut turn = Turn::ask(&turns, room, FAN_OUT).expect("large");
+            let mut turn = Turn::ask(&turns, room, FAN_OUT, None).expect("large");
             comes(&mut turn);
             turn
         };

@@ -257,9 +257,9 @@ impl PolledStream {
         connection.closed_by_peer = ends;
         let share = match &mut connection.session {
             ServedSession::Bound(bound) => bound.last_turn(&context, ends).await,
-            ServedSession::Nothing | ServedSession::Asked(_) => None,
+            ServedSession::Nothing | ServedSession::Asked(_) => crate::meter::Permits::default(),
         };
-        if let Some(request) = connection.detach().filter(|_| ends || share.is_some()) {
+        if let Some(request) = connection.detach().filter(|_| ends || !share.is_empty()) {
             let _ = timeout(ACCEPTANCE, context.applied.wait_for(request)).await;
         }
         if !ends || context.applied.router().session(self.id).is_some() {

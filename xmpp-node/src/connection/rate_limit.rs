@@ -25,6 +25,14 @@ pub struct Rates {
     pub bytes_per_second: u64,
 }
 
+impl Rates {
+    /// For what a client sends besides stanzas, such as white space and requests for acknowledgement.
+    pub(super) const OVERHEAD: Self = Self {
+        stanzas_per_second: 0,
+        bytes_per_second: 64 << 10,
+    };
+}
+
 impl From<BridgeLimits> for Rates {
     fn from(limits: BridgeLimits) -> Self {
         Self {
@@ -70,6 +78,11 @@ impl RateLimit {
     /// So many bytes of the stream were read, stanzas or not.
     pub(super) fn read(&mut self, bytes: usize) {
         self.bytes -= bytes as f64;
+    }
+
+    /// So many of the bytes that were read do not count.
+    pub(super) fn refund(&mut self, bytes: usize) {
+        self.bytes = (self.bytes + bytes as f64).min(self.rates.bytes_per_second as f64 * BURST);
     }
 
     /// A stanza was read.

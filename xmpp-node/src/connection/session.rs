@@ -23,7 +23,7 @@ use super::fan_out::Turn;
 use super::flood::Flood;
 use super::lost::why_ended;
 use super::outgoing::Outgoing;
-use super::rate_limit::RateLimit;
+use super::rate_limit::{RateLimit, Rates};
 use super::window::{Window, shown};
 use super::{StreamContext, Welcome};
 use crate::applied_state::Signal;
@@ -279,6 +279,11 @@ impl ServedSession {
                 if has_long_queue && session.is_client() {
                     confirmation = confirmation.with_debounce();
                 }
+                let overhead = if session.is_client() {
+                    Rates::OVERHEAD
+                } else {
+                    Rates::default()
+                };
                 let bound = Bound {
                     deriving: None,
                     session: asked.session,
@@ -289,10 +294,12 @@ impl ServedSession {
                     confirmation,
                     window: Window::new(accepted),
                     rate_limit: RateLimit::new(rates, Instant::now()),
+                    overhead: RateLimit::new(overhead, Instant::now()),
+                    account: context.applied.meter().open(&router, name.bare_str()),
                     flood: Flood::new(Instant::now()),
                     waits_until: None,
                     packer: StanzaPacker::default(),
-                    turn: Turn::Now(None),
+                    turn: Turn::default(),
                     scratch: String::new(),
                     question_end: None,
                     acknowledge: None,
@@ -355,10 +362,10 @@ impl ServedSession {
             Self::Bound(bound) => {
                 let (stanzas, bytes) = (bound.packer.count(), bound.packer.len() as u64);
                 let waited = bound.waits_until.is_some();
-                bound.waits_until = match bound.rate_limit.is_bounded() {
-                    true => bound.rate_limit.waits_until(Instant::now()),
-                    false => None,
-                };
+                let limits = [&mut bound.rate_limit, &mut bound.overhead]
+                    .into_iter()
+                    .filter(|it| it.is_bounded());
+                bound.waits_until = limits.filter_map(|it| it.waits_until(Instant::now())).max();
                 if bound.waits_until.is_some() && !waited {
                     context.metrics.paced(match bound.name.local() {
                         Some(_) => Paced::Client,
@@ -383,6 +390,7 @@ impl ServedSession {
     pub(super) fn read(&mut self, bytes: usize) {
         if let Self::Bound(bound) = self {
             bound.rate_limit.read(bytes);
+            bound.overhead.read(bytes);
         }
     }
 

@@ -10,8 +10,8 @@ use tokio::time::Instant;
 use xmpp_core::router::SessionId;
 
 use super::StreamLimits;
-use super::fan_out::Share;
 use crate::applied_state::AppliedState;
+use crate::meter::Permits;
 
 /// Counts of one session, over its life.
 #[derive(Debug)]
@@ -31,7 +31,7 @@ struct Group {
     submitted: Instant,
     /// The number of its request.
     request: u64,
-    share: Share,
+    share: Permits,
 }
 
 impl Window {
@@ -45,7 +45,7 @@ impl Window {
     }
 
     /// So many stanzas and bytes were proposed together.
-    pub(super) fn submit(&mut self, stanzas: u64, bytes: u64, request: u64, share: Share) {
+    pub(super) fn submit(&mut self, stanzas: u64, bytes: u64, request: u64, share: Permits) {
         self.submitted += stanzas;
         self.bytes += bytes;
         self.groups.push_back(Group {
@@ -71,9 +71,13 @@ impl Window {
 
     /// Gives up each share when its stanzas are applied. This is for a stream that has ended, and is not told of that any more.
     pub(super) async fn release(&mut self, applied: &AppliedState) {
-        for group in self.groups.iter_mut().filter(|group| group.share.is_some()) {
+        for group in self
+            .groups
+            .iter_mut()
+            .filter(|group| !group.share.is_empty())
+        {
             applied.wait_for(group.request).await;
-            group.share = None;
+            group.share = Permits::default();
         }
     }
 

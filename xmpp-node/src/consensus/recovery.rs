@@ -19,11 +19,13 @@ use xmpp_node_api::time::Timestamp;
 
 use super::Local;
 use super::divergence::Record;
-use super::log::{LogOptions, SegmentLog};
+use super::log::{self, LogOptions, SegmentLog};
+use super::member_reports::MemberReports;
 use super::runs::Runs;
 use super::snapshot::SnapshotStore;
 use super::state_machine::run_blocking;
 use super::types::{LogId, Member, Membership, Payload, SnapshotMeta, TypeConfig};
+use crate::poison::{Guard, supervision};
 use crate::sealing;
 use crate::store::backend::{self, Backend};
 use crate::store::gap::Gap;
@@ -79,7 +81,7 @@ pub(crate) async fn recover(
         ),
         None => (Router::new(), None, Membership::default()),
     };
-    let mut reader = log.reader();
+    let (mut reader, guard) = (log.reader(), Guard::open(dir)?);
     loop {
         let next = last.map_or(0, |last| last.index + 1);
         let entries = reader.try_get_log_entries(next..next + READ).await?;
@@ -92,7 +94,9 @@ pub(crate) async fn recover(
                 "the log lacks entry {expected}"
             );
             match &entry.payload {
-                Payload::Normal(batch) => router.apply(expected, &batch.0, &mut Vec::new())?,
+                Payload::Normal(batch) => guard
+                    .apply(&mut router, (expected, &batch.0), &mut Vec::new(), &mut ())
+                    .unwrap_or_else(|fault| supervision::halt(&fault))?,
                 Payload::Membership(now) => members = now.clone(),
                 Payload::Blank => {}
             }
@@ -132,6 +136,28 @@ pub(crate) async fn recover(
     Record::delete(dir)?;
     Runs::open(dir, local.id).acquit()?;
     Ok(embedded)
+}
+
+/// The ids of the voters and all known addresses of members, from the directory of a node that cannot apply its log.
+pub(crate) fn stored_members(dir: &Path) -> anyhow::Result<(BTreeSet<u64>, BTreeSet<String>)> {
+    let snapshot = SnapshotStore::at(&dir.join("snapshots")).load()?;
+    let mut members = snapshot
+        .map(|(meta, _)| meta.last_membership.membership().clone())
+        .unwrap_or_default();
+    for entry in log::read(&dir.join("log"))? {
+        if let Payload::Membership(now) = entry.payload {
+            members = now;
+        }
+    }
+    let reports = MemberReports::open(dir);
+    let reported = members
+        .nodes()
+        .filter_map(|(id, _)| Some(reports.of(*id)?.address));
+    let addresses = members
+        .nodes()
+        .map(|(_, it)| it.peer.clone())
+        .chain(reported);
+    Ok((members.voter_ids().collect(), addresses.collect()))
 }
 
 async fn write(dir: &Path, local: &Local, last: LogId, router: Router) -> anyhow::Result<()> {

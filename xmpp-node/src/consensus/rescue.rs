@@ -12,7 +12,7 @@ use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
-use std::rc::Rc;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use serde::Serialize;
@@ -27,6 +27,7 @@ use super::log::{self, LogError};
 use super::snapshot::SnapshotStore;
 use super::types::Payload;
 use crate::identity::sync_parent;
+use crate::poison::{self, Fault, Guard, Halt};
 
 /// The stanzas that wait in a directory: all accepted ones, and messages that the server has passed on, such as those of rooms.
 #[derive(Debug, Default)]
@@ -37,11 +38,13 @@ pub struct Rescued {
     pub index: u64,
     /// Why the entries after it could not be read.
     pub incomplete: Option<String>,
+    /// The steps that failed and were left out, apart from those that the cluster has skipped.
+    pub skipped: Vec<Fault>,
 }
 
 #[derive(Debug)]
 struct Waiting {
-    recipients: BTreeSet<Rc<str>>,
+    recipients: BTreeSet<Arc<str>>,
     stamp: u64,
     stanza_id: String,
 }
@@ -61,6 +64,21 @@ impl Rescued {
     /// # Errors
     /// The directory has no log, or its snapshot cannot be read.
     pub fn read(dir: &Path) -> io::Result<Self> {
+        let known = poison::skipped(dir)?;
+        let mut skipped = Vec::from_iter(Halt::read(dir)?.map(|it| it.fault));
+        loop {
+            let dir = dir.to_owned();
+            match Guard::isolate([&*known, &*skipped].concat(), move |guard| {
+                Self::replay(&dir, guard)
+            })? {
+                Ok(rescued) => return Ok(Self { skipped, ..rescued }),
+                Err(fault) if skipped.contains(&fault) => return Err(io::Error::other(fault)),
+                Err(fault) => skipped.push(fault),
+            }
+        }
+    }
+
+    fn replay(dir: &Path, guard: &Guard) -> io::Result<Result<Self, Fault>> {
         let log = dir.join("log");
         fs::read_dir(&log)
             .map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", log.display())))?;
@@ -89,16 +107,20 @@ impl Rescued {
             if intact.is_some_and(|intact| index == first.max(intact + 1)) {
                 rescued.gather(&router);
             }
-            if let Payload::Normal(batch) = &entry.payload
-                && let Err(error) = router.apply(index, &batch.0, &mut Vec::new())
-            {
-                rescued.incomplete = Some(format!("entry {index}: {error}"));
-                break;
+            if let Payload::Normal(batch) = &entry.payload {
+                match guard.apply(&mut router, (index, &batch.0), &mut Vec::new(), &mut ()) {
+                    Ok(Ok(())) => {}
+                    Ok(Err(error)) => {
+                        rescued.incomplete = Some(format!("entry {index}: {error}"));
+                        break;
+                    }
+                    Err(fault) => return Ok(Err(fault)),
+                }
             }
             rescued.index = index;
         }
         rescued.gather(&router);
-        Ok(rescued)
+        Ok(Ok(rescued))
     }
 
     /// The number of stanzas.
@@ -155,7 +177,7 @@ impl Rescued {
     }
 
     fn gather_queue(&mut self, router: &Router, recipient: &str, queue: &Queue) {
-        let recipient: Rc<str> = recipient.into();
+        let recipient: Arc<str> = recipient.into();
         let items = queue.after(queue.confirmed());
         for item in items.filter(|item| item.original || item.stanza.kind == Kind::Message) {
             let key = (item.index, item.offset, item.stanza.bytes.clone());
@@ -164,7 +186,7 @@ impl Rescued {
                 stamp: item.stamp,
                 stanza_id: router.stanza_id(item.index, item.offset),
             });
-            waiting.recipients.insert(Rc::clone(&recipient));
+            waiting.recipients.insert(Arc::clone(&recipient));
         }
     }
 }

@@ -8,11 +8,13 @@
 
 use std::io;
 use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
 
 use futures::{Stream, StreamExt};
 use openraft::storage::{EntryResponder, RaftStateMachine};
 use openraft::type_config::alias::{SnapshotOf, StoredMembershipOf};
 use openraft::{OptionalSend, RaftSnapshotBuilder};
+use tokio::time::Instant;
 use tracing::info;
 use xmpp_core::router::Router;
 
@@ -22,6 +24,9 @@ use super::types::{LogId, Payload, SnapshotMeta, TypeConfig};
 use crate::applied_state::AppliedState;
 use crate::proposals::Proposals;
 
+/// A backlog is applied for this long. Then heartbeats and streams get the thread and the router.
+const SLICE: Duration = Duration::from_millis(5);
+
 /// The state machine. Clones share one state.
 #[derive(Clone, Debug)]
 pub struct StateMachine {
@@ -30,6 +35,8 @@ pub struct StateMachine {
     proposals: Arc<Proposals>,
     store: Arc<SnapshotStore>,
     last: Arc<Mutex<Last>>,
+    /// The time in `apply` since it last yielded at its end.
+    busy: Duration,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -64,6 +71,7 @@ impl StateMachine {
             proposals,
             store,
             last: Arc::new(Mutex::new(last)),
+            busy: Duration::ZERO,
         })
     }
 
@@ -96,11 +104,20 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     {
         // Entries that openraft has ready together are applied under one lock.
         let mut ready = entries.ready_chunks(64);
+        let (began, mut deadline) = (Instant::now(), Instant::now() + SLICE);
         while let Some(chunk) = ready.next().await {
             let chunk: Vec<_> = chunk.into_iter().collect::<io::Result<_>>()?;
-            let entries = chunk.iter().map(|(entry, _)| entry);
-            let seen = self.samples.apply(entries).map_err(io::Error::other)?;
-            self.proposals.applied(seen);
+            let mut entries = chunk.iter().map(|(entry, _)| entry);
+            while entries.len() > 0 {
+                if Instant::now() >= deadline {
+                    tokio::task::yield_now().await;
+                    deadline = Instant::now() + SLICE;
+                }
+                let slice =
+                    std::iter::from_fn(|| (Instant::now() < deadline).then(|| entries.next())?);
+                let seen = self.samples.apply(slice).map_err(io::Error::other)?;
+                self.proposals.applied(seen);
+            }
             self.set_last(|last| {
                 for (entry, _) in &chunk {
                     last.log_id = Some(entry.log_id);
@@ -117,6 +134,12 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
                     responder.send(());
                 }
             }
+        }
+        // openraft may have further entries ready, and would pass them without a pause.
+        self.busy += began.elapsed();
+        if self.busy >= SLICE {
+            self.busy = Duration::ZERO;
+            tokio::task::yield_now().await;
         }
         Ok(())
     }

@@ -158,7 +158,10 @@ impl Timers {
     /// Lets rooms be told of departures that were put off, by one command at a time.
     fn departures(&mut self, consensus: &Consensus) {
         let untold = consensus.applied.router().deferred_leaves();
-        if untold > 0 && consensus.applied.last_request() >= self.telling {
+        if untold > 0
+            && consensus.applied.last_request() >= self.telling
+            && !has_failed(consensus, &Command::TellDepartures)
+        {
             self.telling = consensus.proposals.propose(&Command::TellDepartures);
         }
     }
@@ -168,6 +171,7 @@ impl Timers {
         let deadline = consensus.applied.router().deadline();
         if deadline.is_some_and(|it| it <= consensus.clocks.now())
             && consensus.applied.last_request() >= self.ticking
+            && !has_failed(consensus, &Command::Tick)
         {
             self.ticking = consensus.proposals.propose(&Command::Tick);
         }
@@ -203,6 +207,7 @@ impl Timers {
 
     /// Proposes what was decided, if a quorum confirms that this node still leads in `term`. `None` if it does not.
     async fn propose(&mut self, consensus: &Consensus, term: u64) -> Option<()> {
+        self.decided.retain(|it| !has_failed(consensus, it));
         if self.decided.is_empty() {
             return Some(());
         }
@@ -226,6 +231,12 @@ impl Timers {
         }
         Some(())
     }
+}
+
+/// Whether the command would halt the cluster again; see [`crate::poison`].
+fn has_failed(consensus: &Consensus, command: &Command<'_>) -> bool {
+    let applied = &consensus.applied;
+    applied.guard().has_failed(&applied.router(), command)
 }
 
 /// Those of `present` that were there for the time that `after` gives them, and again after each [`AGAIN`]. `times` says when each is

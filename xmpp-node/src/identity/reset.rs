@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use super::{
-    CAPACITY, DIVERGENCE, Identity, IdentityError, MEMBERS, RUNS, STORE, TERMS, at, locked, remove,
+    CAPACITY, DIVERGENCE, HALTED, Identity, IdentityError, MEMBERS, RUNS, SKIPPED, STORE, TERMS,
+    at, locked, remove,
 };
 
 impl Identity {
@@ -82,8 +83,10 @@ fn belongings(dir: &Path) -> Result<Vec<PathBuf>, IdentityError> {
             matches!(
                 name,
                 "log" | "snapshots" | "identity.json" | "sealing.key" | MEMBERS | RUNS
-            ) || matches!(name, TERMS | DIVERGENCE | STORE | CAPACITY)
-                || name.starts_with("removed-")
+            ) || matches!(
+                name,
+                TERMS | DIVERGENCE | STORE | CAPACITY | HALTED | SKIPPED
+            ) || name.starts_with("removed-")
         })
     };
     let mut own: Vec<PathBuf> = paths.filter(own).collect();

@@ -70,6 +70,8 @@ pub enum Paced {
     Room,
     /// A bridge or a client that sends to a room faster than another occupant reads.
     Flood,
+    /// A sender that has caused more than its share of work.
+    Work,
 }
 
 impl Paced {
@@ -80,6 +82,7 @@ impl Paced {
                 Self::Client => "client",
                 Self::Room => "room",
                 Self::Flood => "flood",
+                Self::Work => "work",
             },
         }
     }

@@ -20,6 +20,7 @@ use xmpp_core::modules::store::{Command, Failure, Query, journal};
 use xmpp_core::router::{self, Router, SessionId};
 
 use super::{PATIENCE, Store};
+use crate::meter::Estimate;
 use crate::ticks;
 
 const WINDOW: u32 = 256 << 10;
@@ -91,6 +92,13 @@ async fn round(store: &Store, share: &Share, session: SessionId) -> SessionId {
         let (number, lookup) = journal(&router).next_lookup(session, after)?;
         is_here(store, &router, session).then(|| (number, lookup.cursor, lookup.query.clone()))
     };
+    let account = store
+        .applied
+        .meter()
+        .account(&store.applied.router(), session);
+    let Some(account) = account else {
+        return session;
+    };
     let (mut last, mut applying) = (0, JoinSet::new());
     // If no store answers, the lookups that have waited meanwhile fail together, and not one after the other.
     let begun = || {
@@ -104,6 +112,9 @@ async fn round(store: &Store, share: &Share, session: SessionId) -> SessionId {
         if number > known {
             (end, known) = begun();
         }
+        let asked = Instant::now();
+        let turn = account.throttle(Estimate::REQUEST).await;
+        end += asked.elapsed();
         let place = share.places[usize::from(!query.words.is_empty() || query.limit == 0)]
             .acquire()
             .await;
@@ -118,7 +129,7 @@ async fn round(store: &Store, share: &Share, session: SessionId) -> SessionId {
         drop(place);
         applying.spawn(async move {
             applied.wait_for(request).await;
-            drop(permit);
+            drop((permit, turn));
         });
         while applying.try_join_next().is_some() {}
         last = number;

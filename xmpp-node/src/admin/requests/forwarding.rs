@@ -144,6 +144,11 @@ impl Service for Answers {
         if kind == bosh::KIND {
             return Box::pin(std::future::ready(self.bosh.receive(&body)));
         }
+        if kind == crate::poison::exchange::KIND {
+            return Box::pin(std::future::ready(
+                self.node.exchange_skips(&body).unwrap_or_default(),
+            ));
+        }
         if kind == REVOKE {
             return Box::pin(std::future::ready(self.node.revoke().to_string().into()));
         }

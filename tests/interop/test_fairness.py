@@ -1,0 +1,25 @@
+"""A sender that causes much work is slowed down, and others pass it (docs/limits.md, "CPU time")."""
+
+from harness import Harness, client_stream
+
+PASSWORD = "correct horse battery"
+THROTTLED = 'xmpp_paced_total{kind="work"}'
+
+
+def private(kind: str, content: str = "") -> str:
+    return f"<iq type='{kind}' id='q'><query xmlns='jabber:iq:private'><x xmlns='urn:example'>{content}</x></query></iq>"
+
+
+async def test_another_user_passes_the_requests_of_a_greedy_one_which_are_all_answered(harness: Harness) -> None:
+    async with harness.node() as node:
+        eve, bob = [await client_stream(node, node.user(name, PASSWORD), PASSWORD) for name in ("eve", "bob")]
+        eve.send(private("set", "a" * 120_000))
+        await eve.fence(eve.jid, node.domain)
+        assert node.samples()[THROTTLED] == 0
+
+        eve.send(f"<message to='{bob.jid}'/>" + private("get") * 150)
+        await bob.next()
+        bob.send(f"<message type='chat' to='{eve.jid}'/>")
+        kinds = [(await eve.next()).get("type") for _ in range(151)]
+        assert kinds.count("result") == 150 and kinds[-1] == "result"
+        assert node.samples()[THROTTLED] > 0

@@ -1,0 +1,121 @@
+//! `xmpp cluster skip`: lets a cluster that is halted by a poison entry continue without the failed step.
+
+use std::time::Duration;
+
+use clap::Args;
+use tokio::time::{Instant, sleep};
+use xmpp_node::identity::SKIPPED;
+use xmpp_node::poison::{self, Halt, Verdict};
+use xmpp_node_client::admin::AdminClient;
+use xmpp_node_client::progress::told;
+
+use crate::home::{Home, local, process};
+use crate::{Answer, Failure, Output};
+
+/// A halted node has asked all members within this time.
+const EXCHANGE: Duration = Duration::from_secs(5);
+/// Enough for another member to run into its timeout, and for all to apply their logs again.
+const RESTART: Duration = Duration::from_secs(120);
+const POLL: Duration = Duration::from_millis(100);
+
+/// Arguments of `xmpp cluster skip`.
+#[derive(Debug, Args)]
+pub(crate) struct SkipArguments {
+    /// The step that the halted node names, such as 1234.2.
+    step: String,
+    /// Skip it although no majority of the members answers, before `xmpp cluster recover`.
+    #[arg(long)]
+    force: bool,
+}
+
+impl SkipArguments {
+    pub(super) async fn execute(
+        self,
+        home: &Home,
+        client: &AdminClient,
+        output: Output,
+    ) -> Result<Answer, Failure> {
+        if process::holder(home)?.is_none() {
+            return Err(Failure::refused(
+                "the node is not running",
+                "start it, and run the command again when it is halted",
+            ));
+        }
+        let dir = home.state()?;
+        let read = || Halt::read(&dir).map_err(|error| local(&dir, &error));
+        let began = Instant::now();
+        let is_undecided = |halt: Option<Halt>| {
+            halt.is_none_or(|it| it.verdict == Verdict::NoMajority && !self.force)
+        };
+        while is_undecided(read()?) && began.elapsed() < EXCHANGE && client.status().await.is_err()
+        {
+            sleep(POLL).await;
+        }
+        let Halt { fault, verdict } = self.check(read()?)?;
+        let list = poison::skip_list_with(&dir, &fault).map_err(|error| local(&dir, &error))?;
+        Home::new(dir.clone()).write(SKIPPED, &list)?;
+        let needs_recovery = verdict == Verdict::NoMajority;
+        let restart = async {
+            while !client
+                .status()
+                .await
+                .is_ok_and(|it| it.ready.ok || needs_recovery)
+            {
+                if let Some(next) = read()?.map(|it| it.fault).filter(|it| it.id != fault.id) {
+                    let text = format!(
+                        "step {} is skipped, but the node is halted again: {next}",
+                        fault.id
+                    );
+                    return Err(Failure::refused(
+                        text,
+                        format!("xmpp cluster skip {}", next.id),
+                    ));
+                }
+                if began.elapsed() > RESTART {
+                    let text = format!("step {} is skipped, but the node is not ready", fault.id);
+                    return Err(Failure::refused(text, "run xmpp status on each member"));
+                }
+                sleep(POLL).await;
+            }
+            Ok(())
+        };
+        told("waiting until the node has restarted", restart).await?;
+        Answer::of(output, &fault, || {
+            let next = match needs_recovery {
+                true => "; next: start the other members, or xmpp cluster recover",
+                false => ", and the cluster is ready",
+            };
+            format!("Success: step {} is skipped{next}\n", fault.id)
+        })
+    }
+
+    fn check(&self, halt: Option<Halt>) -> Result<Halt, Failure> {
+        let halt = halt.ok_or_else(|| {
+            Failure::refused(
+                "this node is not halted",
+                "run the command on a member whose xmpp status names a step",
+            )
+        })?;
+        let fault = &halt.fault;
+        match &halt.verdict {
+            _ if fault.id.to_string() != self.step => Err(Failure::refused(
+                format!("the node is not halted at {:?}: {fault}", self.step),
+                format!("xmpp cluster skip {}", fault.id),
+            )),
+            Verdict::AppliedBy(member) => Err(Failure::refused(
+                format!(
+                    "{member} has applied step {}, so skipping it would make the states differ",
+                    fault.id
+                ),
+                format!(
+                    "this node retries it every 30 seconds; if it still fails, run the same release as {member}, or replace this member"
+                ),
+            )),
+            Verdict::NoMajority if !self.force => Err(Failure::refused(
+                "no majority of the members answers, so it is unknown whether they have applied the step",
+                "start the other members; if they are lost, add --force and then run xmpp cluster recover",
+            )),
+            Verdict::Safe | Verdict::NoMajority => Ok(halt),
+        }
+    }
+}

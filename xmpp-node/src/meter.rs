@@ -1,0 +1,163 @@
+//! Measures the work that each sender causes, and slows down those who cause too much. Nothing is refused, and `apply` decides nothing
+//! by these measurements: a node only reads the sender's streams later.
+//!
+//! A *sender* is a user with all sessions, or a bridge. Every node applies all commands, so it knows each sender's work in the whole
+//! cluster, in whichever module that happens.
+//!
+//! - The cost of a stanza is known only after it is applied. So a *window* bounds the [estimated](cost) work that a sender has in flight.
+//! - The measured cost is taken from the sender's token [bucket]. A sender whose bucket is empty is *throttled*.
+//! - Throttled senders take turns in the slow [lane], which has a quarter of a thread.
+//!
+//! Bounds: one [`Account`] for each local sender, and for each sender that was recently active.
+
+mod account;
+mod bucket;
+mod cost;
+mod lane;
+#[cfg(test)]
+mod tests;
+
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use tokio::sync::Semaphore;
+use tokio::time::Instant;
+use xmpp_core::modules::jitsi;
+use xmpp_core::router::{Router, SessionId};
+
+use account::Class;
+pub(crate) use account::{Account, Claim, Permits};
+pub(crate) use cost::{Cost, Estimate};
+use lane::Lane;
+
+/// See the module documentation.
+#[derive(Debug)]
+pub struct Meter {
+    shared: Arc<Shared>,
+    accounts: Mutex<Accounts>,
+}
+
+/// What all accounts of a node use.
+#[derive(Debug)]
+struct Shared {
+    lane: Lane,
+    /// The window of all guests that are not throttled. Anybody can have hundreds of them.
+    guests: Arc<Semaphore>,
+}
+
+#[derive(Debug)]
+struct Accounts {
+    senders: HashMap<Box<str>, Arc<Account>>,
+    /// By the address of guests, so that a new login does not clear a debt.
+    origins: HashMap<u64, Arc<Account>>,
+    swept: Instant,
+}
+
+impl Default for Meter {
+    fn default() -> Self {
+        Self {
+            shared: Arc::new(Shared {
+                lane: Lane::new(),
+                guests: Arc::new(Semaphore::new(cost::WIDE_WINDOW as usize)),
+            }),
+            accounts: Mutex::new(Accounts {
+                senders: HashMap::new(),
+                origins: HashMap::new(),
+                swept: Instant::now(),
+            }),
+        }
+    }
+}
+
+impl Meter {
+    /// The senders with the most CPU time in `apply`, highest first: bare JIDs, domains of bridges, and `guests` for all of those. Times
+    /// halve every five minutes.
+    #[must_use]
+    pub fn top(&self, count: usize) -> Vec<(String, Duration)> {
+        let mut accounts = lock(&self.accounts);
+        accounts.sweep(Instant::now());
+        let guests = accounts.origins.values().map(|it| it.used()).sum();
+        let named = accounts
+            .senders
+            .iter()
+            .map(|(name, it)| (&**name, it.used()));
+        let mut all: Vec<_> = named
+            .chain([("guests", guests)])
+            .filter(|(_, used)| !used.is_zero())
+            .collect();
+        all.sort_unstable_by_key(|(name, used)| (std::cmp::Reverse(*used), *name));
+        all.into_iter()
+            .take(count)
+            .map(|(name, used)| (name.to_owned(), used))
+            .collect()
+    }
+
+    /// The account for a new stream of this bare JID or bridge. The sender's role may have changed since its last stream.
+    pub(crate) fn open(&self, router: &Router, sender: &str) -> Arc<Account> {
+        self.open_as(sender, class_of(router, sender))
+    }
+
+    /// The account of a session's sender, if the session exists.
+    pub(crate) fn account(&self, router: &Router, session: SessionId) -> Option<Arc<Account>> {
+        let sender = router.session(session)?.name.bare_str();
+        let known = lock(&self.accounts).senders.get(sender).cloned();
+        Some(known.unwrap_or_else(|| self.open(router, sender)))
+    }
+
+    /// Lets the recorded times decay, and forgets idle senders. It does so at most once in [`SWEEP`].
+    pub(crate) fn sweep(&self, now: Instant) {
+        lock(&self.accounts).sweep(now);
+    }
+
+    fn open_as(&self, sender: &str, class: Class) -> Arc<Account> {
+        let mut accounts = lock(&self.accounts);
+        if let Some(known) = accounts.senders.get(sender).filter(|it| it.class == class) {
+            return Arc::clone(known);
+        }
+        let new = |class, origin| Arc::new(Account::new(class, origin, Arc::clone(&self.shared)));
+        let origin = match class {
+            Class::Guest(origin) => {
+                let entry = accounts.origins.entry(origin);
+                Some(Arc::clone(
+                    entry.or_insert_with(|| new(Class::Origin, None)),
+                ))
+            }
+            Class::User | Class::Program | Class::Origin => None,
+        };
+        let account = new(class, origin);
+        accounts.senders.insert(sender.into(), Arc::clone(&account));
+        account
+    }
+}
+
+impl Accounts {
+    fn sweep(&mut self, now: Instant) {
+        let passed = now - self.swept;
+        if passed < SWEEP {
+            return;
+        }
+        self.swept = now;
+        let factor = 0.5_f64.powf(passed.div_duration_f64(HALF_LIFE));
+        let keep = |it: &Arc<Account>| it.decay(factor, now) || Arc::strong_count(it) > 1;
+        self.senders.retain(|_, it| keep(it));
+        self.origins.retain(|_, it| keep(it));
+    }
+}
+
+fn class_of(router: &Router, sender: &str) -> Class {
+    let jitsi = jitsi::site(router).into_iter().flat_map(|it| &it.accounts);
+    let mut programs = jitsi.chain(router.room_services().flat_map(|it| &it.owners));
+    if !sender.contains('@') || programs.any(|it| it == sender) {
+        return Class::Program;
+    }
+    let guest = router.user(sender).and_then(|it| it.temporary.as_ref());
+    guest.map_or(Class::User, |it| Class::Guest(it.origin))
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+const HALF_LIFE: Duration = Duration::from_secs(300);
+const SWEEP: Duration = Duration::from_secs(30);

@@ -1,0 +1,91 @@
+//! The work of a stanza as it is estimated beforehand, and of a command as it is measured.
+
+use std::time::Duration;
+
+use xmpp_core::router::Router;
+use xmpp_core::stanza::{Kind, Stanza};
+
+/// The window of a user, a guest and the slow lane, in microseconds of estimated work: 4 requests, or 200 short messages.
+pub(super) const WINDOW: u32 = 4 * REQUEST;
+/// The window of a program, and of all guests together.
+pub(super) const WIDE_WINDOW: u32 = 16 * REQUEST;
+/// An ordinary stanza takes far fewer microseconds than this.
+const REQUEST: u32 = 1000;
+const RELAY: u32 = 16;
+/// The bytes that a node reads, replicates or writes in a microsecond.
+const BYTES: u64 = 100;
+/// The tags that modules parse in a microsecond.
+const TAGS: u64 = 2;
+/// The microseconds for reading a stanza and passing it through the log.
+const TRANSPORT: u64 = 4;
+
+/// What a stanza may cost.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Estimate {
+    pub(super) micros: u32,
+    /// The server acts on it, so its cost depends on stored data, of which the estimate knows nothing.
+    pub(super) is_request: bool,
+}
+
+impl Estimate {
+    /// A short request, or the store's answer to one.
+    pub(crate) const REQUEST: Self = Self {
+        micros: REQUEST,
+        is_request: true,
+    };
+
+    pub(super) fn of(router: &Router, stanza: &Stanza, fan_out: usize) -> Self {
+        let is_request = match stanza.kind {
+            Kind::Presence => true,
+            Kind::Iq => is_for_server(router, stanza),
+            Kind::Message => stanza.to.as_ref().is_some_and(|to| {
+                to.is_bare()
+                    && router.is_service(to.domain())
+                    && (to.local().is_none()
+                        || stanza.stanza_type().as_deref() != Some("groupchat"))
+            }),
+        };
+        let tags = memchr::memchr_iter(b'<', stanza.content()).count() as u64;
+        let size = stanza.sent_len() as u64 / BYTES + tags / TAGS + fan_out as u64;
+        let size = u32::try_from(size).unwrap_or(u32::MAX);
+        Self {
+            micros: size
+                .saturating_add(RELAY)
+                .max(if is_request { REQUEST } else { 0 }),
+            is_request,
+        }
+    }
+}
+
+/// Whether the server answers an IQ itself.
+pub(super) fn is_for_server(router: &Router, stanza: &Stanza) -> bool {
+    let to = stanza.to.as_ref();
+    to.is_none_or(|to| to.is_bare() && router.bridge(to.domain()).is_none())
+}
+
+/// What a command has cost.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Cost {
+    /// CPU time in `apply`.
+    pub(crate) time: Duration,
+    /// The stanzas in it.
+    pub(crate) stanzas: u32,
+    /// The stanzas that the server has sent because of it.
+    pub(crate) replies: u64,
+    /// Its size, or what it has added to queues if that is more.
+    pub(crate) bytes: u64,
+}
+
+impl Cost {
+    /// The time in `apply`, and an estimate for the work before and after that.
+    pub(super) fn total(self) -> Duration {
+        let micros = u64::from(self.stanzas) * TRANSPORT + self.replies + self.bytes / BYTES;
+        self.time + Duration::from_micros(micros)
+    }
+
+    /// The time that ordinary stanzas would not have taken.
+    pub(super) fn excess(self) -> Duration {
+        let ordinary = Duration::from_micros(REQUEST.into()) * self.stanzas.max(1);
+        self.time.saturating_sub(ordinary)
+    }
+}

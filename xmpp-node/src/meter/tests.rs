@@ -1,0 +1,121 @@
+//! Senders that never pause, on simulated time.
+
+use std::cell::Cell;
+
+use futures::future::join_all;
+use tokio::time::{sleep, timeout};
+
+use super::*;
+
+const MS: Duration = Duration::from_millis(1);
+
+fn cost(time: Duration) -> Cost {
+    Cost {
+        time,
+        ..Cost::default()
+    }
+}
+
+fn request(account: &Arc<Account>) -> Claim {
+    account.claim(Estimate::REQUEST, Duration::ZERO)
+}
+
+/// The percentage of the time that each stream gets for requests of 10 ms. `elsewhere` are nodes whose lanes are in use too.
+async fn shares(meter: &Meter, streams: &[(String, Class)], elsewhere: &[u64]) -> Vec<f64> {
+    let counts = vec![Cell::new(0.0); streams.len()];
+    let floods = streams
+        .iter()
+        .zip(&counts)
+        .map(async |((name, class), count)| {
+            let account = meter.open_as(name, *class);
+            loop {
+                let _permits = request(&account).acquire(async { None }).await;
+                sleep(MS).await;
+                for node in elsewhere {
+                    account.charge(cost(MS), Some(*node), Instant::now());
+                }
+                account.charge(cost(10 * MS), None, Instant::now());
+                count.set(count.get() + 0.01);
+            }
+        });
+    let _ = timeout(Duration::from_secs(100), join_all(floods)).await;
+    counts.iter().map(Cell::get).collect()
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_user_gets_the_slow_lane_however_many_sessions_and_nodes_it_uses() {
+    for (sessions, elsewhere, expected) in [(1, &[][..], 25.0), (20, &[], 25.0), (20, &[2, 3], 8.0)]
+    {
+        let streams = vec![("eve@a".to_owned(), Class::User); sessions];
+        let share: f64 = shares(&Meter::default(), &streams, elsewhere)
+            .await
+            .iter()
+            .sum();
+        assert_eq!(share.floor(), expected, "{sessions} {elsewhere:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn throttled_guests_together_get_no_more_than_two_users() {
+    let mut streams = vec![("ann@a".to_owned(), Class::User)];
+    streams.extend((0..100).map(|it| (format!("{it}@a"), Class::Guest(7))));
+    let shares = shares(&Meter::default(), &streams, &[]).await;
+    let all: f64 = shares.iter().sum();
+    assert!(
+        shares[0] > all / 3.2 && all < 27.0,
+        "{} of {all}",
+        shares[0]
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_who_has_caused_the_work_is_throttled_and_only_for_a_while() {
+    let meter = Meter::default();
+    let spend = |name, class, time, times| {
+        let account = meter.open_as(name, class);
+        (0..times).for_each(|_| account.charge(cost(time), None, Instant::now()));
+        request(&account).is_throttled()
+    };
+    assert!(spend("eve@a", Class::User, MS, 5000));
+    assert!(!spend("ann@a", Class::User, MS, 40));
+    assert!(!spend("busy.a", Class::Program, MS, 9000));
+    assert!(spend("costly.a", Class::Program, 50 * MS, 5));
+    assert!(spend("1@a", Class::Guest(7), MS, 1000));
+    assert!(!spend("2@a", Class::Guest(7), MS, 0), "a busy neighbour");
+    assert!(spend("1@a", Class::Guest(7), 50 * MS, 2));
+    assert!(spend("3@a", Class::Guest(7), MS, 0), "a new login");
+    assert!(!spend("4@a", Class::Guest(8), MS, 0));
+
+    sleep(HALF_LIFE).await;
+    let top = [("busy.a", 4500), ("eve@a", 2500), ("guests", 550)];
+    assert_eq!(
+        meter.top(3),
+        top.map(|(name, ms)| (name.to_owned(), ms * MS))
+    );
+    assert!(!spend("eve@a", Class::User, MS, 0));
+    sleep(20 * HALF_LIFE).await;
+    assert!(meter.top(1).is_empty() && lock(&meter.accounts).senders.is_empty());
+}
+
+#[tokio::test(start_paused = true)]
+async fn windows_bound_the_requests_in_flight() {
+    let meter = Meter::default();
+    let in_flight = |account: &dyn Fn(u64) -> Arc<Account>, round_trip| {
+        let all = (0..99).filter_map(|it| {
+            account(it)
+                .claim(Estimate::REQUEST, round_trip)
+                .try_acquire()
+        });
+        Vec::from_iter(all).len()
+    };
+    let user = |_| meter.open_as("ann@a", Class::User);
+    let guest = |it| meter.open_as(&format!("{it}@a"), Class::Guest(it));
+    assert_eq!(
+        [
+            in_flight(&user, MS),
+            in_flight(&user, 80 * MS),
+            in_flight(&guest, MS)
+        ],
+        [4, 16, 16]
+    );
+}

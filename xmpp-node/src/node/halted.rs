@@ -1,0 +1,235 @@
+//! A node that is halted by a [poison entry](crate::poison). It opens neither its state nor its ports for streams. It is live but not
+//! ready, answers each admin request with the fault, and waits until the step is skipped.
+
+use std::io::{self, BufRead};
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::future::{BoxFuture, join_all};
+use tokio::time::{Instant, sleep, timeout};
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+use tracing::{error, warn};
+use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response};
+use xmpp_node_api::status::Readiness;
+
+use super::Node;
+use super::parts::{PeerPort, peer_port, peer_settings};
+use crate::admin::health::Health;
+use crate::admin::{self, Control, WriteBackup};
+use crate::consensus::recovery::stored_members;
+use crate::identity::Identity;
+use crate::metrics::Metrics;
+use crate::peer::{Hello, Peers, Service, StreamEnds};
+use crate::poison::exchange::{KIND, Report, verdict};
+use crate::poison::{Fault, Halt, Verdict};
+use crate::settings::Settings;
+use crate::tls;
+
+const PERIOD: Duration = Duration::from_millis(500);
+const TIMEOUT: Duration = Duration::from_secs(3);
+/// If another member has applied the step, the fault may have been this host's, and the node tries again after this time.
+const RETRY: Duration = Duration::from_secs(30);
+
+struct Halted {
+    settings: Arc<Settings>,
+    identity: Identity,
+    fault: Fault,
+}
+
+/// Returns when the node can start again, or at `shutdown`.
+pub(super) async fn run(
+    settings: &Arc<Settings>,
+    fault: Fault,
+    shutdown: &CancellationToken,
+) -> anyhow::Result<()> {
+    let identity = Identity::open(&settings.dir)?;
+    // Under its own id, the other members would take this process for a working member.
+    let hello = Hello {
+        cluster_id: identity.cluster_id().map(str::to_owned),
+        node_id: !identity.id(),
+        name: settings.name.clone(),
+        run: identity.run(),
+    };
+    let peers = Peers::new(
+        hello,
+        Arc::new(PeerPort(Arc::clone(&settings.tls))),
+        peer_settings(settings),
+    );
+    let halted = Arc::new(Halted {
+        settings: Arc::clone(settings),
+        identity,
+        fault,
+    });
+    let error = halted.error();
+    error!(fix = error.fix, "{error}");
+    let (tasks, stop) = (TaskTracker::new(), shutdown.child_token());
+    halted.serve(&peers, &tasks, &stop).await?;
+    let ended = stop.run_until_cancelled(halted.wait(&peers)).await;
+    stop.cancel();
+    peers.shutdown().await;
+    tasks.close();
+    tasks.wait().await;
+    ended.unwrap_or(Ok(()))
+}
+
+impl Halted {
+    async fn serve(
+        self: &Arc<Self>,
+        peers: &Peers,
+        tasks: &TaskTracker,
+        stop: &CancellationToken,
+    ) -> anyhow::Result<()> {
+        let (listen, tls) = (&self.settings.listen, &self.settings.tls);
+        let (port, peers, service) = (peer_port(listen.peer)?, peers.clone(), Arc::clone(self));
+        tasks.spawn(async move { peers.serve(port, service).await });
+        tasks.spawn(tls::watch(Arc::clone(tls), |_| {}, stop.clone()));
+        let socket = admin::listen::socket(&listen.socket).await?;
+        tasks.spawn(admin::serve_socket(socket, self.clone(), stop.clone()));
+        if let Some(address) = listen.admin {
+            let port = admin::listen::tcp(address).await?;
+            tasks.spawn(admin::serve_tls(
+                port,
+                Arc::clone(tls),
+                self.clone(),
+                stop.clone(),
+            ));
+        }
+        if let Some(address) = listen.metrics {
+            let reason = self.error().message;
+            let metrics = Metrics::new(&self.settings.limits, &self.settings.clients);
+            let health = Health {
+                ready: Arc::new(move || Readiness {
+                    ok: false,
+                    reason: reason.clone(),
+                }),
+                metrics: Arc::new(move || metrics.encode()),
+            };
+            tasks.spawn(admin::health::serve(
+                admin::listen::tcp(address).await?,
+                health,
+                stop.clone(),
+            ));
+        }
+        Ok(())
+    }
+
+    async fn wait(&self, peers: &Peers) -> anyhow::Result<()> {
+        let dir = &self.settings.dir;
+        let (voters, mut addresses) = stored_members(dir)?;
+        addresses.extend(self.settings.seeds.iter().map(ToString::to_string));
+        addresses.extend(self.identity.joining().map(str::to_owned));
+        let (began, mut written) = (Instant::now(), None);
+        loop {
+            let own = self.report()?;
+            let asked = addresses
+                .iter()
+                .map(|it| timeout(TIMEOUT, ask(peers, it, &own)));
+            let mut reports: Vec<_> = join_all(asked)
+                .await
+                .into_iter()
+                .flatten()
+                .flatten()
+                .collect();
+            if own.skips(&self.fault) {
+                return Ok(());
+            }
+            for other in &reports {
+                own.adopt(dir, other)?;
+            }
+            reports.push(own);
+            let halt = Halt {
+                fault: self.fault.clone(),
+                verdict: verdict(&self.fault, &voters, &reports),
+            };
+            if let Verdict::AppliedBy(member) = &halt.verdict
+                && began.elapsed() > RETRY
+            {
+                warn!(member, "another member has applied the step: retrying it");
+                return Ok(());
+            }
+            if written.as_ref() != Some(&halt) {
+                halt.write(dir)?;
+                written = Some(halt);
+            }
+            sleep(PERIOD).await;
+        }
+    }
+
+    fn report(&self) -> io::Result<Report> {
+        let applied = self.fault.id.index.saturating_sub(1);
+        Report::read(
+            &self.settings.dir,
+            self.identity.id(),
+            &self.settings.name,
+            applied,
+        )
+    }
+
+    fn error(&self) -> AdminError {
+        let fix = format!(
+            "run `xmpp cluster skip {}` on one halted member, and report this bug",
+            self.fault.id
+        );
+        AdminError::new(
+            ErrorCode::Internal,
+            format!("the node is halted: {}", self.fault),
+        )
+        .with_fix(fix)
+    }
+}
+
+async fn ask(peers: &Peers, address: &str, own: &Report) -> Option<Report> {
+    let (_, link) = peers.dial_once(address).await.ok()?;
+    serde_json::from_slice(&link.request(KIND, vec![own.encode()], TIMEOUT).await.ok()?).ok()
+}
+
+impl Node {
+    /// Answers a halted member.
+    pub(crate) fn exchange_skips(&self, body: &[u8]) -> io::Result<Bytes> {
+        let (dir, applied) = (&self.settings.dir, &self.streams.applied);
+        let index = *applied.index().borrow();
+        let own = Report::read(dir, applied.run().node, &self.settings.name, index)?;
+        for fault in own.adopt(dir, &serde_json::from_slice(body)?)? {
+            applied.guard().skip(fault);
+        }
+        Ok(own.encode())
+    }
+}
+
+impl Service for Halted {
+    fn request(&self, _: &Hello, kind: u8, body: Bytes) -> BoxFuture<'static, Bytes> {
+        let answer = || {
+            let own = self.report().ok().filter(|_| kind == KIND)?;
+            own.adopt(&self.settings.dir, &serde_json::from_slice(&body).ok()?)
+                .ok()?;
+            Some(own.encode())
+        };
+        Box::pin(std::future::ready(answer().unwrap_or_default()))
+    }
+
+    fn message(&self, _: &Hello, _: u8, _: Bytes) {}
+
+    fn stream(&self, _: &Hello, _: u8) -> Option<StreamEnds> {
+        None
+    }
+}
+
+impl Control for Halted {
+    fn call(&self, _: Request) -> BoxFuture<'_, Result<Response, AdminError>> {
+        Box::pin(async { Err(self.error()) })
+    }
+
+    fn backup(&self) -> BoxFuture<'_, Result<WriteBackup, AdminError>> {
+        Box::pin(async { Err(self.error()) })
+    }
+
+    fn restore(
+        &self,
+        _: Box<dyn BufRead + Send>,
+        _: Option<String>,
+    ) -> BoxFuture<'_, Result<(), AdminError>> {
+        Box::pin(async { Err(self.error()) })
+    }
+}

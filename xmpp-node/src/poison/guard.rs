@@ -1,0 +1,246 @@
+//! Applies entries without the steps of the skip list, and names the step that panics or does not return.
+
+use std::cell::{Cell, RefCell};
+use std::io;
+use std::panic::{self, AssertUnwindSafe};
+use std::path::Path;
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, Once, PoisonError, Weak, mpsc};
+use std::time::Duration;
+
+use bytes::Bytes;
+use tracing::warn;
+use xmpp_core::router::{ApplyEvent, Command, Observer, Router, Step, Unreadable, stamp_of};
+use xmpp_node_api::version::VERSION;
+
+use super::{Fault, StepId, skipped, supervision};
+
+/// See the module documentation.
+#[derive(Debug, Default)]
+pub(crate) struct Guard {
+    skipped: Mutex<Vec<Fault>>,
+    running: Mutex<Running>,
+    /// The number of the running step; 0 between entries.
+    step: AtomicU32,
+}
+
+/// A copy of what names the running command, since the router is locked while a step hangs.
+#[derive(Debug, Default)]
+struct Running {
+    entry: StepId,
+    command: &'static str,
+    sender: String,
+}
+
+impl Guard {
+    /// The guard of the node in this directory.
+    pub(crate) fn open(dir: &Path) -> io::Result<Arc<Self>> {
+        let guard = Self::new(skipped(dir)?);
+        supervision::watch(&guard)?;
+        Ok(guard)
+    }
+
+    fn new(skipped: Vec<Fault>) -> Arc<Self> {
+        Arc::new(Self {
+            skipped: Mutex::new(skipped),
+            ..Self::default()
+        })
+    }
+
+    /// Runs `work` on a thread of its own, which is abandoned if a step does not return.
+    pub(crate) fn isolate<T: Send + 'static>(
+        skipped: Vec<Fault>,
+        work: impl FnOnce(&Self) -> io::Result<Result<T, Fault>> + Send + 'static,
+    ) -> io::Result<Result<T, Fault>> {
+        let (guard, (done, result)) = (Self::new(skipped), mpsc::channel());
+        let hung = done.clone();
+        guard.watch(supervision::DEFAULT_TIMEOUT, move |fault| {
+            drop(hung.send(Ok(Err(fault))))
+        })?;
+        std::thread::Builder::new().spawn(move || drop(done.send(work(&guard))))?;
+        result.recv().map_err(io::Error::other)?
+    }
+
+    /// As [`Router::apply_observed`]. After a [`Fault`], the router is incomplete and must not be used.
+    pub(crate) fn apply(
+        &self,
+        router: &mut Router,
+        (index, batch): (u64, &Bytes),
+        events: &mut Vec<ApplyEvent>,
+        inner: &mut dyn Observer,
+    ) -> Result<Result<(), Unreadable>, Fault> {
+        let id = StepId {
+            index,
+            step: 0,
+            stamp: stamp_of(batch).unwrap_or_default(),
+        };
+        let skipped = lock(&self.skipped)
+            .iter()
+            .filter(|it| it.id.index == index)
+            .cloned()
+            .collect();
+        let mut steps = Steps {
+            guard: self,
+            id,
+            skipped,
+            inner,
+        };
+        let applied = catch_quietly(|| router.apply_observed(index, batch, events, &mut steps));
+        self.step.store(0, Ordering::Relaxed);
+        applied.map_err(|place| self.fault(steps.id, format!("panicked at {place}")))
+    }
+
+    /// Skips a further step from now on.
+    pub(crate) fn skip(&self, fault: Fault) {
+        lock(&self.skipped).push(fault);
+    }
+
+    /// The index of the last entry with a skipped step, or 0.
+    pub(crate) fn last_skipped(&self) -> u64 {
+        lock(&self.skipped)
+            .iter()
+            .map(|it| it.id.index)
+            .max()
+            .unwrap_or(0)
+    }
+
+    /// Whether such a command has failed in this build. A timer would otherwise propose it again at once.
+    pub(crate) fn has_failed(&self, router: &Router, command: &Command<'_>) -> bool {
+        let same = |it: &Fault| {
+            it.build == VERSION && (&*it.command, &*it.sender) == names(router, command)
+        };
+        lock(&self.skipped).iter().any(same)
+    }
+
+    /// Starts a thread that reports a step which runs for `timeout`, and ends with the guard. It counts its own checks, so the time in
+    /// which the whole process is paused does not count.
+    pub(super) fn watch(
+        self: &Arc<Self>,
+        timeout: Duration,
+        report: impl FnOnce(Fault) + Send + 'static,
+    ) -> io::Result<()> {
+        let guard = Arc::downgrade(self);
+        let thread = std::thread::Builder::new().name("watchdog".to_owned());
+        thread
+            .spawn(move || Self::await_timeout(&guard, timeout).map(report))
+            .map(drop)
+    }
+
+    fn await_timeout(guard: &Weak<Self>, timeout: Duration) -> Option<Fault> {
+        let (mut last, mut checks) = (StepId::default(), 0);
+        loop {
+            std::thread::sleep(timeout / CHECKS);
+            let guard = guard.upgrade()?;
+            let id = StepId {
+                step: guard.step.load(Ordering::Relaxed),
+                ..lock(&guard.running).entry
+            };
+            checks = if id == last && id.step > 0 {
+                checks + 1
+            } else {
+                0
+            };
+            last = id;
+            match checks {
+                // The process may run out of memory before the timeout.
+                1 => warn!("{}", guard.fault(id, "is slow".to_owned())),
+                CHECKS => {
+                    return Some(guard.fault(id, format!("did not return within {timeout:?}")));
+                }
+                _ => {}
+            }
+        }
+    }
+
+    fn fault(&self, id: StepId, cause: String) -> Fault {
+        let running = lock(&self.running);
+        Fault {
+            id,
+            command: running.command.to_owned(),
+            sender: running.sender.clone(),
+            cause,
+            build: VERSION.to_owned(),
+        }
+    }
+}
+
+/// Numbers the steps of one entry.
+struct Steps<'a> {
+    guard: &'a Guard,
+    id: StepId,
+    skipped: Vec<Fault>,
+    inner: &'a mut dyn Observer,
+}
+
+impl Steps<'_> {
+    fn name(&self, (command, sender): (&'static str, &str)) {
+        let mut running = lock(&self.guard.running);
+        (running.entry, running.command) = (self.id, command);
+        sender.clone_into(&mut running.sender);
+    }
+}
+
+impl Observer for Steps<'_> {
+    fn begin(&mut self, router: &Router, step: Step<'_>) -> bool {
+        self.id.step += 1;
+        self.guard.step.store(self.id.step, Ordering::Relaxed);
+        if let Some(fault) = self.skipped.iter().find(|it| it.id == self.id) {
+            warn!("skipped: {fault}");
+            return false;
+        }
+        match step {
+            Step::Restart => self.name(("Restart", "")),
+            Step::Command(command, _) => self.name(names(router, command)),
+            #[cfg(debug_assertions)]
+            Step::Stanza(text) => super::injection::trigger(text),
+            #[cfg(not(debug_assertions))]
+            Step::Stanza(_) => {}
+        }
+        self.inner.begin(router, step)
+    }
+
+    fn end(&mut self, router: &Router, bytes: usize) {
+        self.inner.end(router, bytes);
+    }
+}
+
+/// See [`Fault::command`] and [`Fault::sender`].
+fn names<'a>(router: &'a Router, command: &Command<'a>) -> (&'static str, &'a str) {
+    let (name, session) = command.summary();
+    let sender = match *command {
+        Command::Bind { domain: it, .. }
+        | Command::BindResource { username: it, .. }
+        | Command::BindTemporary { username: it, .. } => it,
+        _ => session
+            .and_then(|it| router.session(it))
+            .map_or("", |it| it.name.bare_str()),
+    };
+    (name, sender)
+}
+
+/// Catches a panic, and returns its place in the source. Its message is not printed, because it may quote a stanza.
+fn catch_quietly<T>(work: impl FnOnce() -> T) -> Result<T, String> {
+    thread_local! {
+        static CATCHING: Cell<bool> = const { Cell::new(false) };
+        static PLACE: RefCell<String> = const { RefCell::new(String::new()) };
+    }
+    static HOOK: Once = Once::new();
+    HOOK.call_once(|| {
+        let default = panic::take_hook();
+        panic::set_hook(Box::new(move |info| match info.location() {
+            Some(place) if CATCHING.get() => PLACE.set(place.to_string()),
+            _ => default(info),
+        }));
+    });
+    CATCHING.set(true);
+    let result = panic::catch_unwind(AssertUnwindSafe(work));
+    CATCHING.set(false);
+    result.map_err(|_| PLACE.take())
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// The checks of the watchdog within the timeout.
+const CHECKS: u32 = 10;
