@@ -32,6 +32,8 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
                 .erased_at()
                 .max(incarnation::removed_at(&router))
         };
+        // Without the entry, no new member and no other release can apply a step that was skipped.
+        let erased_at = erased_at.max(consensus.applied.guard().last_skipped());
         if erased_at > done {
             if scrub(&consensus).await.is_none() {
                 return;
