@@ -33,6 +33,7 @@ modules! {
     time::EntityTime,
     contact_addresses::ContactAddresses,
     accounts::Accounts,
+    abuse::Abuse,
     shared_roster::SharedRoster,
     transfer::Transfer,
     incarnation::Incarnations,

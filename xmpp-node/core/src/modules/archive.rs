@@ -12,10 +12,12 @@
 //! | `results` | answers it |
 //! | `transfer` | imports and exports messages, under the ids that other servers gave them |
 //! | `moderation` | moderators retract messages of a room (XEP-0425) |
+//! | `deletion` | administrators find and delete single messages |
 //!
 //! While the journal is full, or its sender has exceeded the quota of the day, a message that would be archived is refused.
 //! Anonymous users and the rooms of Jitsi have no archives.
 
+mod deletion;
 mod entry;
 mod moderation;
 mod preferences;
@@ -26,6 +28,8 @@ pub(super) mod transfer;
 
 use serde::{Deserialize, Serialize};
 
+pub(super) use self::deletion::delete;
+pub use self::deletion::{FoundMessage, StoredMessage};
 pub use self::entry::issuer;
 pub(super) use self::entry::{Entry, id_of_sent, receive};
 pub(super) use self::moderation::claims_moderation;

@@ -18,7 +18,7 @@ const THIS: Incarnations = Incarnations(());
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Incarnation(pub(crate) u32);
 
-/// The last removal of a user.
+/// The last removal of a user, or deletion by an administrator.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Removal {
     /// The index of its log entry.
@@ -27,7 +27,7 @@ pub(crate) struct Removal {
     record: u64,
 }
 
-/// The index of the entry that last removed a user, once the journal has none of that user's rows; otherwise 0.
+/// The index of the entry that last removed a user or deleted data, once the journal has none of those rows; otherwise 0.
 #[must_use]
 pub fn removed_at(router: &Router) -> u64 {
     let removal = router.state(THIS);
@@ -54,9 +54,14 @@ pub(crate) fn begin(cx: &mut Effects<'_>, user: BareJid<'_>, removed_generation:
 pub(crate) fn end(cx: &mut Effects<'_>, user: BareJid<'_>) {
     if cx.level() >= Incarnations::SINCE {
         roster::revoke_grants(cx, user.as_str());
-        let (index, record) = (cx.position().0, store::journal(cx).last());
-        cx.change_state(THIS, |it| *it = Removal { index, record });
+        request_scrubbing(cx);
     }
+}
+
+/// Makes the nodes remove from their logs what this command has erased.
+pub(super) fn request_scrubbing(cx: &mut Effects<'_>) {
+    let (index, record) = (cx.position().0, store::journal(cx).last());
+    cx.change_state(THIS, |it| *it = Removal { index, record });
 }
 
 impl Module for Incarnations {

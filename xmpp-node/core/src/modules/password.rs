@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::accounts;
+use super::{abuse, accounts};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::module::{Entity, Event, Iq, Module, Outcome, Stored, Target};
@@ -22,6 +22,8 @@ use crate::xml::element;
 const PATIENCE: u64 = 20_000;
 /// The longest request that is kept.
 const BYTES: usize = 4096;
+const FORMER_PASSWORD: &str =
+    "The password has changed since this session began. Log in with the new password first";
 
 #[derive(Clone, Copy)]
 pub(crate) struct Password(());
@@ -109,6 +111,9 @@ impl Module for Password {
                 element("username").text(user.local()),
                 element("password").empty(),
             ])),
+            _ if abuse::has_former_password(cx, iq.sender) => {
+                Outcome::Explained(StanzaCondition::NotAuthorized, FORMER_PASSWORD)
+            }
             _ => begin(cx, iq, user).map_or_else(Outcome::Error, |()| Outcome::Handled),
         })
     }
@@ -153,7 +158,18 @@ impl Module for Password {
                     .filter(|it| it.ticket == ticket)
                     .ok_or(ConfigureError::Unknown)?;
                 let request = take(cx, session);
+                // The password may have been replaced while the node derived the keys.
+                if abuse::has_former_password(cx, session) {
+                    let refuse = |it: RoutedStanza| {
+                        it.error_reply(StanzaCondition::NotAuthorized, Some(FORMER_PASSWORD))
+                    };
+                    if let Some(error) = request.and_then(refuse) {
+                        cx.send(session, error);
+                    }
+                    return Err(ConfigureError::Changed);
+                }
                 cx.set_credentials(session, sealed);
+                abuse::confirm_password(cx, session);
                 if let Some(result) = request.and_then(|it| it.result_reply("")) {
                     cx.send(session, result);
                 }

@@ -244,6 +244,15 @@ fn disable(
     Ok(())
 }
 
+/// Removes the registrations that the chosen resources of a user have made.
+pub(super) fn unregister(
+    cx: &mut Effects<'_>,
+    user: BareJid<'_>,
+    is_chosen: impl Fn(&str) -> bool,
+) {
+    remove(cx, user, |it| is_chosen(&it.resource));
+}
+
 fn remove(cx: &mut Effects<'_>, user: BareJid<'_>, is_removed: impl Fn(&Registration) -> bool) {
     let removed: Option<Vec<_>> = cx.change_user(THIS, user, |all| {
         all.0.extract_if(.., |it| is_removed(it)).collect()

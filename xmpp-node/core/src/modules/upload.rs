@@ -6,6 +6,7 @@
 //!
 //! Quotas and expiry count by days in UTC, so the state has one number for each day, and one for each user and day.
 
+mod deletion;
 mod file;
 mod service;
 mod slots;
@@ -15,6 +16,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+pub(super) use self::deletion::delete;
+pub use self::deletion::is_owner;
 pub use self::file::{FileId, Head, Keys, PART_BYTES};
 pub(super) use self::service::listed;
 pub use self::slots::{ATTEMPTS, SLOT_SECONDS, Slot};

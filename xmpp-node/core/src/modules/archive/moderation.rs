@@ -17,7 +17,7 @@ use crate::xml::{Xml, element};
 
 pub(super) const MODERATE: [&str; 2] =
     ["urn:xmpp:message-moderate:0", "urn:xmpp:message-moderate:1"];
-const RETRACT: [&str; 2] = ["urn:xmpp:message-retract:0", "urn:xmpp:message-retract:1"];
+pub(super) const RETRACT: [&str; 2] = ["urn:xmpp:message-retract:0", "urn:xmpp:message-retract:1"];
 const FASTEN: &str = "urn:xmpp:fasten:0";
 
 /// Whether the child of a message says what only a room may say: that a moderator has retracted something.
@@ -113,9 +113,56 @@ impl<'a> Retraction<'a> {
             muc::nick_of(cx, &self.from, room).unwrap_or_default()
         );
         let occupant_id = muc::occupant_id(cx, room, self.from.bare_str());
+        let notice = Notice {
+            room,
+            id,
+            by,
+            occupant_id,
+            reason: self.reason.as_deref(),
+        };
+        let (tombstone, announcement) = notice.stanzas(author, cx.now());
+        let entry =
+            Entry::of_room(cx, room, &announcement)?.ok_or(StanzaCondition::ServiceUnavailable)?;
+        store::append(cx, Change::erase(collection, row.id));
+        let foreign = (*id != row.id.to_string()).then(|| stanza_id(id, room));
+        Entry {
+            collection,
+            id: row.id,
+        }
+        .keep(cx, author, &tombstone, &foreign.unwrap_or_default());
+        muc::remove_from_history(cx, room, &self.id);
+        entry.keep(cx, room.as_str(), &announcement, &Xml::default());
+        muc::send_to_each(
+            cx,
+            room,
+            &announcement.with(None, &entry.stanza_id(room)),
+            |_, _| true,
+        );
+        Ok(())
+    }
+}
+
+/// Who has retracted the message with an id in a room, and why.
+pub(super) struct Notice<'a> {
+    pub(super) room: BareJid<'a>,
+    pub(super) id: &'a str,
+    pub(super) by: String,
+    pub(super) occupant_id: Xml,
+    pub(super) reason: Option<&'a str>,
+}
+
+impl Notice<'_> {
+    /// The tombstone and the announcement.
+    pub(super) fn stanzas(self, author: &str, now: u64) -> (RoutedStanza, RoutedStanza) {
+        let Self {
+            room,
+            id,
+            by,
+            occupant_id,
+            reason,
+        } = self;
         let reason = || {
-            self.reason
-                .as_ref()
+            reason
                 .map(|it| element("reason").text(it))
                 .unwrap_or_default()
         };
@@ -130,7 +177,7 @@ impl<'a> Retraction<'a> {
             .attr("by", &by)
             .child(occupant_id.clone())
             + reason();
-        let stamp = jiff::Timestamp::from_millisecond(cx.now().cast_signed()).unwrap_or_default();
+        let stamp = jiff::Timestamp::from_millisecond(now.cast_signed()).unwrap_or_default();
         let retracted = |version: usize| {
             element("retracted")
                 .ns(RETRACT[version])
@@ -155,23 +202,6 @@ impl<'a> Retraction<'a> {
             ("id", &name),
         ];
         let announcement = RoutedStanza::made(Kind::Message, &attributes, &content);
-        let entry =
-            Entry::of_room(cx, room, &announcement)?.ok_or(StanzaCondition::ServiceUnavailable)?;
-        store::append(cx, Change::erase(collection, row.id));
-        let foreign = (*id != row.id.to_string()).then(|| stanza_id(id, room));
-        Entry {
-            collection,
-            id: row.id,
-        }
-        .keep(cx, author, &tombstone, &foreign.unwrap_or_default());
-        muc::remove_from_history(cx, room, &self.id);
-        entry.keep(cx, room.as_str(), &announcement, &Xml::default());
-        muc::send_to_each(
-            cx,
-            room,
-            &announcement.with(None, &entry.stanza_id(room)),
-            |_, _| true,
-        );
-        Ok(())
+        (tombstone, announcement)
     }
 }

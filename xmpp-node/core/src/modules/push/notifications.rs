@@ -3,9 +3,9 @@
 use super::registration::{Registration, Unconfirmed};
 use super::{INTERVAL, PATIENCE, THIS, change, find, is_on, of};
 use crate::jid::{BareJid, Jid};
-use crate::modules::muc;
+use crate::modules::{accounts, muc};
 use crate::ns;
-use crate::router::{Effects, Router, SessionId};
+use crate::router::{Effects, Level, Router, SessionId};
 use crate::stanza::RoutedStanza;
 
 /// Notifies for a message that was just queued for a user.
@@ -131,7 +131,9 @@ fn wait(cx: &mut Effects<'_>, number: u64, time: u64, position: Option<(SessionI
 fn send(cx: &mut Effects<'_>, number: u64) {
     let now = cx.now();
     change(cx, number, |it| (it.notified, it.unconfirmed) = (now, None));
-    if let Some((user, registration)) = find(cx, number).filter(|_| is_on(cx)) {
+    if let Some((user, registration)) =
+        find(cx, number).filter(|(user, _)| is_on(cx) && !is_disabled(cx, user))
+    {
         let (service, request) = (
             registration.service.clone(),
             registration.notification(user.domain(), cx.position()),
@@ -140,6 +142,11 @@ fn send(cx: &mut Effects<'_>, number: u64) {
         cx.reserve(1);
         cx.send_to(&service, &request);
     }
+}
+
+fn is_disabled(router: &Router, user: &Jid) -> bool {
+    router.level() >= Level::V0_4
+        && accounts::account(router, user.as_str()).is_some_and(|it| it.disabled.is_some())
 }
 
 /// The session that has the resource which has registered.

@@ -226,6 +226,7 @@ impl Keys {
     pub fn objects(self, deletion: Deletion) -> (String, String) {
         match deletion {
             Deletion::Before(day) => (self.root(), self.day(day)),
+            Deletion::Object(file) => (self.object(file), self.object(file) + "~"),
             Deletion::Folder(day, collection) => {
                 let folder = self.folder(day, collection);
                 (folder.clone(), folder + "~")

@@ -38,6 +38,8 @@ pub enum Deletion {
     Folder(u32, u64),
     /// Those of all days before this one.
     Before(u32),
+    /// That of one file; from level 6 on.
+    Object(FileId),
 }
 
 pub(super) fn day_of(time: u64) -> u32 {
@@ -154,8 +156,11 @@ pub(super) fn expire(cx: &mut Effects<'_>) {
         it.first_day = first;
         if expired.values().any(|it| it.has_objects) {
             // So the deletions stay few while the bucket fails.
-            it.deletions
-                .retain(|it| matches!(it, Deletion::Folder(day, _) if *day >= first));
+            it.deletions.retain(|it| match it {
+                Deletion::Folder(day, _) => *day >= first,
+                Deletion::Object(file) => day_of(file.time) >= first,
+                Deletion::Before(_) => false,
+            });
             it.deletions.insert(Deletion::Before(first));
         }
     });

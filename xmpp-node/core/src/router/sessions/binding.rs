@@ -5,6 +5,7 @@ use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::Event;
 use crate::modules::SessionSlots;
+use crate::modules::abuse;
 use crate::router::{
     ApplyEvent, BindRequest, Bridge, Context, CounterBase, Level, NodeRun, Queue, Refusal, Router,
     Session, SessionId,
@@ -167,6 +168,7 @@ impl Router {
         self.contested.remove(&id);
         self.detached.remove(&id);
         context.events.push(ApplyEvent::Served(id));
+        abuse::confirm_password(&mut self.effects(context), id);
         if shared {
             self.forget_confirmed(id);
         }

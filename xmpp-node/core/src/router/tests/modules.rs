@@ -4,7 +4,7 @@ use super::rooms::{Place, full, session};
 use super::*;
 use crate::module::Module;
 use crate::modules::contact_addresses::{self, Addresses};
-use crate::modules::{archive, erasure, password, push, transfer};
+use crate::modules::{abuse, archive, erasure, password, push, transfer};
 use crate::stanza::{Kind, RoutedStanza};
 
 const ANN: &str = "ann@example.test";
@@ -48,6 +48,7 @@ fn used() -> Place {
     ] {
         place.ask("ann", kind, ANN, payload);
     }
+    use_abuse(&mut place);
     use_chat(&mut place);
     pep::use_pep(&mut place);
     set_contacts(&mut place, "admin", &["xmpp:admin@example.test"]);
@@ -69,6 +70,18 @@ fn used() -> Place {
     place.harness.propose(1, &schedule.into());
     place.forget();
     place
+}
+
+/// Ann's session has a former password, and an offline message was deleted.
+fn use_abuse(place: &mut Place) {
+    place.say("ann", "message", "to='dan@example.test'><body>b</body>");
+    let delete = abuse::Command::Delete {
+        owner: accounts::jid("dan"),
+        object: abuse::Object::OfflineMessages(None),
+        expected: 0,
+    };
+    place.harness.propose(1, &delete.into());
+    super::password::replace(place, "ann");
 }
 
 /// Ann has an archive with preferences and a registration for push, and waits for a lookup.

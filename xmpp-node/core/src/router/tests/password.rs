@@ -20,6 +20,20 @@ fn switched_on() -> Place {
     place
 }
 
+/// An administrator gives a user a password.
+pub(super) fn replace(place: &mut Place, name: &str) {
+    let expected = place.harness.router.user(name).expect("there").generation();
+    place.harness.propose(
+        1,
+        &Command::PutUser {
+            name,
+            expected,
+            sealed: b"replaced",
+            most: 99,
+        },
+    );
+}
+
 fn set(place: &mut Place, ticket: &str) -> Vec<u8> {
     let command = password::Command::Set {
         session: id(session("ann")),
@@ -124,5 +138,41 @@ fn nobody_registers_or_removes_an_account() {
         place
             .answer("ann", "get", DOMAIN, &request(""))
             .contains("<registered/><username>ann</username>")
+    );
+}
+
+#[test]
+fn a_session_of_a_former_password_cannot_change_the_new_one_until_it_proves_that() {
+    let (mut place, change) = (switched_on(), request("<password>1</password>"));
+    place.ask("ann", "set", DOMAIN, &change);
+    replace(&mut place, "ann");
+    assert_eq!(set(&mut place, "1"), b"replaced");
+    assert_eq!(place.heard("ann"), ["room!not-authorized"]);
+    assert_eq!(
+        place.answer("ann", "set", DOMAIN, &change),
+        "not-authorized"
+    );
+
+    let ann = place.harness.session(session("ann"));
+    let (node, h) = (ann.attached.expect("a stream").node, ann.queue.end() as u32);
+    let resume = Command::Resume {
+        session: id(session("ann")),
+        name: "ann@example.test",
+        generation: 2,
+        h,
+    };
+    place.streams[0] = place.harness.propose(node, &resume);
+    for _ in 0..2 {
+        place.ask("ann", "set", DOMAIN, &change);
+        assert_eq!(set(&mut place, "1"), b"new");
+    }
+    assert_eq!(
+        place
+            .harness
+            .router
+            .user("ann")
+            .expect("there")
+            .generation(),
+        4
     );
 }

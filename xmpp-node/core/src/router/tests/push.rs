@@ -2,7 +2,8 @@
 
 use super::rooms::{Place, full, session};
 use super::*;
-use crate::modules::push;
+use crate::modules::accounts::{self, DisabledBy};
+use crate::modules::{abuse, push};
 
 const BOB: &str = "bob@example.test";
 const SERVER: &str = "a.example.test";
@@ -134,4 +135,47 @@ fn a_registration_ends_by_request_by_lasting_errors_or_by_newer_ones() {
     }
     write(&mut place, "<body>b</body>");
     assert_eq!(notified(&mut place).len(), 0);
+}
+
+#[test]
+fn a_disabled_user_is_not_notified_and_only_a_lock_out_ends_its_registrations() {
+    let bob = || super::accounts::jid("bob");
+    for (command, later) in [
+        (
+            accounts::Command::Disable(bob(), DisabledBy::Administrator).into(),
+            1,
+        ),
+        (abuse::Command::LockOut(bob(), None).into(), 0),
+        (abuse::Command::LockOut(bob(), Some(vec![1])).into(), 0),
+    ] {
+        let mut place = registered();
+        place.harness.propose(1, &command);
+        write(&mut place, "<body>1</body>");
+        assert_eq!(notified(&mut place).len(), 0);
+        place
+            .harness
+            .propose(1, &accounts::Command::Enable(bob()).into());
+        write(&mut place, "<body>2</body>");
+        assert_eq!(notified(&mut place).len(), later);
+    }
+}
+
+#[test]
+fn a_registration_of_a_former_password_does_not_outlive_its_session() {
+    for is_connected in [false, true] {
+        let mut place = registered();
+        if is_connected {
+            password::replace(&mut place, "bob");
+            write(&mut place, "<body>1</body>");
+            assert_eq!(notified(&mut place).len(), 1);
+        }
+        place
+            .harness
+            .detach(2, session("bob"), place.streams[1], true);
+        if !is_connected {
+            password::replace(&mut place, "bob");
+        }
+        write(&mut place, "<body>2</body>");
+        assert_eq!(notified(&mut place).len(), 0);
+    }
 }

@@ -1,5 +1,6 @@
 //! HTTP File Upload (XEP-0363): the service, slots and quotas, with a store in memory.
 
+mod deletion;
 mod lifetime;
 
 use super::any_domain::Clients;

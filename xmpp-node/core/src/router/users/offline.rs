@@ -70,11 +70,15 @@ impl Offline {
 
     /// Removes and returns all stanzas for a full address, oldest first.
     pub(crate) fn take_for(&mut self, address: &str) -> Vec<Item> {
-        let is_for = |item: &Item| item.stanza.to().as_deref() == Some(address);
-        if !self.queue.items().any(is_for) {
+        self.take_if(|item| item.stanza.to().as_deref() == Some(address))
+    }
+
+    fn take_if(&mut self, is_taken: impl Fn(&Item) -> bool) -> Vec<Item> {
+        if !self.queue.items().any(&is_taken) {
             return Vec::new();
         }
-        let (taken, left): (Vec<Item>, Vec<Item>) = self.queue.take().into_iter().partition(is_for);
+        let (taken, left): (Vec<Item>, Vec<Item>) =
+            self.queue.take().into_iter().partition(is_taken);
         self.senders.clear();
         left.into_iter().for_each(|item| self.push(item));
         taken
@@ -183,6 +187,25 @@ impl Effects<'_> {
         for item in refused {
             self.expire(&item, Some(StanzaCondition::ResourceConstraint));
         }
+    }
+
+    /// Removes the chosen stanzas from the queue of a user, and sends errors to their senders. Returns whether there were any.
+    pub(crate) fn bounce_stored(
+        &mut self,
+        jid: BareJid<'_>,
+        is_chosen: impl Fn(&RoutedStanza) -> bool,
+    ) -> bool {
+        let take = |offline: &mut Offline| offline.take_if(|item| is_chosen(&item.stanza));
+        let taken = self
+            .router
+            .users
+            .change(jid, |user| take(&mut user.offline))
+            .unwrap_or_default();
+        self.router.queued_bytes -= taken.iter().map(Item::cost).sum::<u64>();
+        for item in &taken {
+            self.expire(item, Some(StanzaCondition::ServiceUnavailable));
+        }
+        !taken.is_empty()
     }
 
     /// Ends an item of an ended session by an error, or silently.

@@ -1,0 +1,157 @@
+//! What administrators do against abuse: lock out a lost device, and delete a message, a file or offline messages.
+//!
+//! `apply` cannot read the store, so a node looks up the message or the file, and the command carries what it has found. The command
+//! also carries the number of [`deletions`] before that lookup, so that two concurrent requests cannot delete the same thing twice.
+//!
+//! A session outlives a password that an administrator replaces. This module marks such a session: it cannot change the new password,
+//! and its push registrations end with it.
+
+use serde::{Deserialize, Serialize};
+
+use super::accounts::{self, DisabledBy};
+use super::archive::{self, StoredMessage};
+use super::upload::{self, FileId, Head};
+use super::{incarnation, push};
+use crate::jid::Jid;
+use crate::module::{Event, Module, Stored};
+use crate::router::{ConfigureError, Effects, Level, ModuleCommand, Router, SessionId};
+use crate::stanza::RoutedStanza;
+
+#[derive(Clone, Copy)]
+pub(crate) struct Abuse(());
+
+const THIS: Abuse = Abuse(());
+
+/// The commands of this module. Each fails with [`ConfigureError::Unknown`] if its object does not exist.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Command {
+    /// Ends all sessions and push registrations of a user. The user gets these sealed credentials, or without any is disabled.
+    LockOut(Jid, Option<Vec<u8>>),
+    /// Deletes something that belongs to a user or a room.
+    Delete {
+        /// The bare JID of the user or the room.
+        owner: Jid,
+        /// What is deleted.
+        object: Object,
+        /// The present value of [`deletions`], or else the command fails with [`ConfigureError::Changed`].
+        expected: u64,
+    },
+}
+
+/// What can be deleted.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Object {
+    /// A message. Its text is not needed.
+    Message(StoredMessage),
+    /// A file. Its name is not needed.
+    File(FileId, Head),
+    /// All offline messages, or those from one bare JID or domain. Their senders get errors.
+    OfflineMessages(Option<Jid>),
+}
+
+impl From<Command> for crate::router::Command<'static> {
+    fn from(command: Command) -> Self {
+        ModuleCommand::wrap::<Abuse>(&command)
+    }
+}
+
+/// The number of all deletions so far.
+#[must_use]
+pub fn deletions(router: &Router) -> u64 {
+    router.state(THIS).0
+}
+
+/// Whether the client of this session has only proved a password that was replaced since.
+pub(super) fn has_former_password(router: &Router, session: SessionId) -> bool {
+    router.session_state(THIS, session) == Some(&true)
+}
+
+/// The client of this session has proved or set the present password.
+pub(crate) fn confirm_password(cx: &mut Effects<'_>, session: SessionId) {
+    cx.change_session(THIS, session, |it| *it = false);
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Deletions(u64);
+
+impl Stored for Deletions {
+    fn size(&self) -> u64 {
+        0
+    }
+
+    fn checksum(&self) -> u64 {
+        self.0
+    }
+}
+
+impl Module for Abuse {
+    const SINCE: Level = Level::V0_4;
+
+    type State = Deletions;
+    type User = ();
+    /// See [`has_former_password`].
+    type Session = bool;
+    type Command = Command;
+
+    fn on(cx: &mut Effects<'_>, event: Event<'_>) {
+        match event {
+            Event::PasswordChanged(user) => {
+                let mut clients = Vec::new();
+                for session in cx.sessions_of(user) {
+                    cx.change_session(THIS, session, |it| *it = true);
+                    clients.extend(cx.jid_of(session));
+                }
+                push::unregister(cx, user, |resource| {
+                    clients.iter().all(|it| it.resource() != Some(resource))
+                });
+            }
+            Event::Unavailable(session, None) if has_former_password(cx, session) => {
+                if let Some(client) = cx.jid_of(session)
+                    && let Some(user) = client.entity()
+                {
+                    push::unregister(cx, user, |resource| client.resource() == Some(resource));
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
+        match command {
+            Command::LockOut(user, credentials) => {
+                let user = accounts::lasting(cx, &user)?;
+                push::unregister(cx, user, |_| true);
+                match credentials {
+                    Some(sealed) => {
+                        cx.put_user(user, &sealed, u32::MAX)?;
+                        cx.revoke(user);
+                    }
+                    None => accounts::disable(cx, user, DisabledBy::Administrator),
+                }
+            }
+            Command::Delete { expected, .. } if expected != deletions(cx) => {
+                return Err(ConfigureError::Changed);
+            }
+            Command::Delete { owner, object, .. } => {
+                let existed = owner.entity().is_some_and(|owner| match &object {
+                    Object::Message(message) => archive::delete(cx, owner, message),
+                    Object::File(file, head) => upload::delete(cx, owner, *file, head),
+                    Object::OfflineMessages(sender) => cx.bounce_stored(owner, |it| {
+                        sender.as_ref().is_none_or(|sender| is_from(it, sender))
+                    }),
+                });
+                if !existed {
+                    return Err(ConfigureError::Unknown);
+                }
+                cx.change_state(THIS, |it| it.0 += 1);
+                incarnation::request_scrubbing(cx);
+            }
+        }
+        Ok(())
+    }
+}
+
+fn is_from(stanza: &RoutedStanza, sender: &Jid) -> bool {
+    let from = stanza.from().and_then(|it| Jid::from_normalized(&it).ok());
+    from.is_some_and(|it| [it.bare_str(), it.domain()].contains(&sender.as_str()))
+}

@@ -1,0 +1,181 @@
+//! Administrators find and delete single messages, in an archive and in the history of a room.
+//!
+//! In the archive a tombstone (XEP-0424) takes the id of the message, since clients page after the last id that they have seen.
+//! A room announces the deletion like the retraction of a moderator, in its own name.
+
+use serde::{Deserialize, Serialize};
+
+use super::moderation::{Notice, RETRACT};
+use super::transfer::{collection, id_of, stanza_id};
+use super::{Entry, query};
+use crate::jid::BareJid;
+use crate::modules::muc;
+use crate::modules::pep::bookmarks::parsed;
+use crate::modules::store::{self, Change, Collection, Data, Query, Row, RowId};
+use crate::ns;
+use crate::router::{Effects, Router};
+use crate::stanza::{Kind, RoutedStanza};
+use crate::xml::{Xml, element};
+
+/// Where a message is, and what its tombstone keeps.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StoredMessage {
+    /// The id under which clients know it.
+    pub id: String,
+    /// Its sender; in a room, the JID of the occupant.
+    pub from: String,
+    /// Its recipient, unless it was sent to all occupants of a room.
+    pub to: Option<String>,
+    /// The collection, id and peer of its row; `None` if it is only in the history of a room.
+    pub row: Option<(Collection, RowId, String)>,
+}
+
+/// A message as an administrator sees it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FoundMessage {
+    /// What its deletion needs.
+    pub stored: StoredMessage,
+    /// When it was accepted, in milliseconds since 1970.
+    pub time: u64,
+    /// Its body, or else its subject.
+    pub text: String,
+}
+
+impl FoundMessage {
+    /// The message in a row of an archive; `None` for a tombstone or the announcement of one.
+    #[must_use]
+    pub fn of_row(collection: Collection, row: &Row) -> Option<Self> {
+        Self::read(id_of(row), row, Some(collection))
+    }
+
+    /// The subject and the messages in the history of a room that fit a query. Its collection and its ids are ignored.
+    #[must_use]
+    pub fn in_history(router: &Router, room: BareJid<'_>, query: &Query) -> Vec<Self> {
+        let query = Query {
+            ids: Vec::new(),
+            ..query.clone()
+        };
+        let found = history(router, room).filter_map(|(time, stanza)| {
+            let row = Row {
+                id: RowId { time, tag: 0 },
+                peer: stanza.from()?.into_owned(),
+                data: Data::copied(&stanza.bytes),
+            };
+            Self::read(first_id(stanza)?, &row, None).filter(|_| query.matches(&row))
+        });
+        found.collect()
+    }
+
+    /// What stands in a query for the message with this id.
+    #[must_use]
+    pub fn row_id(id: &str) -> RowId {
+        query::id(id)
+    }
+
+    fn read(id: String, row: &Row, collection: Option<Collection>) -> Option<Self> {
+        let message = parsed(str::from_utf8(&row.data.0).ok()?)?;
+        // A sender can add `<retracted/>` too, and must not hide other content behind it.
+        let is_notice = |name| {
+            matches!(
+                name,
+                "retracted" | "moderated" | "retract" | "apply-to" | "stanza-id"
+            )
+        };
+        if message.children().all(|it| is_notice(it.name)) {
+            return None;
+        }
+
+        Some(Self {
+            stored: StoredMessage {
+                id,
+                from: message
+                    .value("from")
+                    .map_or_else(|| row.peer.clone(), String::from),
+                to: message.value("to").map(String::from),
+                row: collection.map(|it| (it, row.id, row.peer.clone())),
+            },
+            time: row.id.time,
+            text: message
+                .text_of("body")
+                .or_else(|| message.text_of("subject"))
+                .unwrap_or_default(),
+        })
+    }
+}
+
+/// Deletes a message of a user or a room, and returns whether it existed. It works while the journal is full, too.
+pub(in crate::modules) fn delete(
+    cx: &mut Effects<'_>,
+    owner: BareJid<'_>,
+    message: &StoredMessage,
+) -> bool {
+    let StoredMessage { id, from, to, row } = message;
+    let has_id = |stanza: &RoutedStanza| first_id(stanza).as_ref() == Some(id);
+    let row = row
+        .as_ref()
+        .filter(|(of, ..)| collection(cx, owner) == Some(*of));
+    if row.is_none() && !history(cx, owner).any(|(_, it)| has_id(it)) {
+        return false;
+    }
+    let tombstone = if muc::find_room(cx, owner).is_some() {
+        retract(cx, owner, message)
+    } else {
+        cx.bounce_stored(owner, has_id);
+        let to = to.as_deref().unwrap_or_else(|| owner.as_str());
+        let retracted = element("retracted")
+            .ns(RETRACT[1])
+            .attr("id", format_args!("retract-{id}"));
+        RoutedStanza::made(
+            Kind::Message,
+            &[("from", from), ("to", to), ("type", "chat")],
+            &retracted.empty(),
+        )
+    };
+    if let Some(&(collection, row, ref peer)) = row {
+        store::append(cx, Change::erase(collection, row));
+        let foreign = (*id != row.to_string()).then(|| stanza_id(id, owner));
+        Entry {
+            collection,
+            id: row,
+        }
+        .keep(cx, peer, &tombstone, &foreign.unwrap_or_default());
+    }
+    true
+}
+
+/// Removes a message from the history of a room, tells the occupants, and returns the tombstone.
+fn retract(cx: &mut Effects<'_>, room: BareJid<'_>, message: &StoredMessage) -> RoutedStanza {
+    let notice = Notice {
+        room,
+        id: &message.id,
+        by: room.to_string(),
+        occupant_id: Xml::default(),
+        reason: None,
+    };
+    let (tombstone, mut announcement) = notice.stanzas(&message.from, cx.now());
+    muc::remove_from_history(cx, room, &message.id);
+    if let Ok(Some(entry)) = Entry::of_room(cx, room, &announcement) {
+        entry.keep(cx, room.as_str(), &announcement, &Xml::default());
+        announcement = announcement.with(None, &entry.stanza_id(room));
+    }
+    muc::send_to_each(cx, room, &announcement, |_, _| true);
+    tombstone
+}
+
+fn history<'a>(
+    router: &'a Router,
+    room: BareJid<'_>,
+) -> impl Iterator<Item = (u64, &'a RoutedStanza)> + use<'a> {
+    let room = muc::find_room(router, room).into_iter();
+    room.flat_map(|it| it.subject.iter().chain(it.history.iter()))
+        .map(|it| (it.stamp, &it.stanza))
+}
+
+/// The id that the server has put in front of the children of a message.
+fn first_id(stanza: &RoutedStanza) -> Option<String> {
+    let first = stanza
+        .children()
+        .next()
+        .filter(|it| it.is("stanza-id", ns::STANZA_ID));
+    first?.value("id").map(String::from)
+}

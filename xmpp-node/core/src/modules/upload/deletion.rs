@@ -1,0 +1,36 @@
+//! An administrator deletes one file.
+
+use super::usage::{self, day_of};
+use super::{Deletion, FileId, Head, THIS, uploads};
+use crate::jid::BareJid;
+use crate::modules::store;
+use crate::router::{Effects, Router};
+
+/// Whether this user has uploaded the file, and the file has not expired.
+#[must_use]
+pub fn is_owner(router: &Router, user: BareJid<'_>, file: FileId) -> bool {
+    let usage = router.user_state(THIS, user);
+    usage.is_some_and(|it| it.collection() == file.collection)
+        && day_of(file.time) >= uploads(router).first_day
+}
+
+/// Erases a file that a store has, and returns its bytes to the quotas. Returns whether it still existed.
+pub(in crate::modules) fn delete(
+    cx: &mut Effects<'_>,
+    user: BareJid<'_>,
+    file: FileId,
+    head: &Head,
+) -> bool {
+    if !is_owner(cx, user, file) {
+        return false;
+    }
+    // The head has the attempt 0.
+    store::append(cx, file.erase_parts(0));
+    if head.in_bucket {
+        cx.change_state(THIS, |it| it.deletions.insert(Deletion::Object(file)));
+    } else {
+        store::append(cx, file.erase_parts(head.attempt));
+    }
+    usage::give_back(cx, user.as_str(), file, head);
+    true
+}
