@@ -316,9 +316,13 @@ impl Connection {
         authenticate_by: Instant,
     ) -> Self {
         let now = Instant::now();
+        let mut framer = Framer::new(context.limits.before_authentication()).portable();
+        if matches!(machine, Machine::Client(_)) {
+            framer.limit_elements();
+        }
         Self {
             machine,
-            framer: Framer::new(context.limits.before_authentication()).portable(),
+            framer,
             out: Outgoing::default(),
             actions: Vec::new(),
             session: ServedSession::Nothing,

@@ -93,6 +93,8 @@ pub struct Framer {
     checker: Checker,
     stage: Stage,
     failed: Option<FrameError>,
+    /// The elements of the current frame, if their number is limited.
+    elements: Option<usize>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -127,6 +129,7 @@ impl Framer {
             checker: Checker::new(limits),
             stage: Stage::Beginning,
             failed: None,
+            elements: None,
         }
     }
 
@@ -135,6 +138,12 @@ impl Framer {
     pub fn portable(mut self) -> Self {
         self.checker.is_portable = true;
         self
+    }
+
+    /// Limits the elements of a stanza to 8192, or to one for each 32 bytes of [`Limits::max_stanza_bytes`] if that is more. Modules
+    /// parse a stanza several times, and that cost follows its elements rather than its bytes.
+    pub fn limit_elements(&mut self) {
+        self.elements.get_or_insert(0);
     }
 
     /// Changes the limit for children of the stream, from the next frame on. See
@@ -257,6 +266,7 @@ impl Framer {
                     // up to its end tag.
                     return Err(FrameError::BadFormat);
                 }
+                self.count_element()?;
                 self.checker.start_tag(&self.buffer, span)?
             }
             TokenKind::StartTag => return self.open(span).map(Some),
@@ -280,6 +290,20 @@ impl Framer {
         let outline = self.checker.take_outline();
         let bytes = self.cut(token.end).freeze();
         Ok(Some(Frame::Element(Element::new(bytes, outline))))
+    }
+
+    fn count_element(&mut self) -> Result<(), FrameError> {
+        if let Some(count) = &mut self.elements {
+            *count = if self.checker.depth() == 0 {
+                1
+            } else {
+                *count + 1
+            };
+            if *count > (self.limits.max_stanza_bytes / 32).max(8192) {
+                return Err(FrameError::LimitExceeded("stanza has too many elements"));
+            }
+        }
+        Ok(())
     }
 
     /// Reads the stream header.

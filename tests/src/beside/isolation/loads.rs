@@ -70,6 +70,8 @@ pub(super) fn ordinary(address: &str, room: &str) -> Vec<String> {
 
 pub(super) fn all() -> Vec<Load> {
     let elements = |count| "<a/>".repeat(count);
+    // Near the limits of both elements and bytes.
+    let dense = "<a b='' c='' d='' e='' f=''/>".repeat(8100);
     let message = |to: &str, kind: &str, more: &str| {
         format!("<message to='{to}' type='{kind}'><body>a b</body>{more}</message>")
     };
@@ -86,10 +88,7 @@ pub(super) fn all() -> Vec<Load> {
     let hall = join.clone() + &iq("set", HALL, &open);
     let history = hall.clone() + &message(HALL, "groupchat", &elements(250)).repeat(250);
     let invitations = times(20, &format!("<invite to='{GREEDY}/g§'/>"));
-    let invitations = format!(
-        "<x xmlns='{PROTOCOL}/muc#user'>{invitations}</x>{}",
-        elements(60_000)
-    );
+    let invitations = format!("<x xmlns='{PROTOCOL}/muc#user'>{invitations}</x>{dense}");
     let members = |kind| {
         let items = times(
             100,
@@ -186,12 +185,8 @@ pub(super) fn all() -> Vec<Load> {
             message(GREEDY, "chat", &format!("<b>{}</b>", "a ".repeat(120_000))),
         )
         .after("<presence/>"),
-        Load::public(
-            "messages of many elements",
-            message(GREEDY, "chat", &elements(60_000)),
-        )
-        .after(&carbons),
-        Load::of_user("carbons", message(ABSENT, "chat", &elements(60_000))).first(&carbons),
+        Load::public("messages of many elements", message(GREEDY, "chat", &dense)).after(&carbons),
+        Load::of_user("carbons", message(ABSENT, "chat", &dense)).first(&carbons),
         Load::public(
             "presence",
             (presence + "<presence type='unavailable'/>").repeat(8),
@@ -212,10 +207,10 @@ pub(super) fn all() -> Vec<Load> {
             publish(
                 "urn:example",
                 "§",
-                &format!("<b xmlns='urn:example'>{}</b>", elements(60_000)),
+                &format!("<b xmlns='urn:example'>{dense}</b>"),
             ),
         ),
-        Load::public("vCards", card("get", 0).repeat(8)).after(&card("set", 32_000)),
+        Load::public("vCards", card("get", 0).repeat(8)).after(&card("set", 8100)),
         Load::public(
             "archive pages",
             archive(&format!("<set xmlns='{PROTOCOL}/rsm'><max>250</max></set>")),
@@ -228,12 +223,9 @@ pub(super) fn all() -> Vec<Load> {
         Load::public("room messages", message(HALL, "groupchat", "").repeat(100))
             .after(&hall)
             .first(&join),
-        Load::public(
-            "large room messages",
-            message(HALL, "groupchat", &elements(60_000)),
-        )
-        .after(&hall)
-        .first(&join),
+        Load::public("large room messages", message(HALL, "groupchat", &dense))
+            .after(&hall)
+            .first(&join),
         Load::public(
             "entering rooms",
             (leave + &enter(HALL, &elements(3900))).repeat(4),

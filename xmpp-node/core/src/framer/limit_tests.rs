@@ -22,6 +22,25 @@ fn is_limit(error: Option<FrameError>) -> bool {
 }
 
 #[test]
+fn the_elements_of_each_stanza_are_limited_in_proportion_to_its_bytes() {
+    for (bytes, most) in [(64 << 10, 8192), (256 << 10, 8192), (1 << 20, 32_768)] {
+        let mut framer = Framer::new(Limits::default());
+        framer.limit_elements();
+        framer.allow_stanzas_of(bytes);
+        let mut read = |text: &str| {
+            framer.buffer().extend_from_slice(text.as_bytes());
+            framer.next_frame().err()
+        };
+        let stanza = |elements: usize| format!("<m>{}</m>", "<a/>".repeat(elements - 1));
+        assert_eq!(
+            [HEADER, &stanza(most), &stanza(most)].map(&mut read),
+            [None; 3]
+        );
+        assert!(is_limit(read(&stanza(most + 1))));
+    }
+}
+
+#[test]
 fn rfc_6120_13_12_elements_of_the_largest_size_are_accepted_and_larger_ones_refused() {
     let limits = Limits {
         max_stanza_bytes: 12_000,

@@ -144,10 +144,14 @@ impl<'a> Iterator for Children<'a> {
         }
         let at = start..self.consumed();
         let Name { prefix, local } = TagReader::new(tag).ok()?.name();
+        // Most tags declare nothing, and need not be read attribute by attribute.
+        let own = (tag.len() > "<a xmlns=''".len() && tag.contains("xmlns"))
+            .then(|| namespace_in(tag, prefix));
         let inherited = || self.declared.get(prefix).cloned();
         Some(Child {
             name: local,
-            namespace: namespace_in(tag, prefix)
+            namespace: own
+                .flatten()
                 .map(Rc::from)
                 .or_else(inherited)
                 .or_else(|| implied_namespace(prefix).map(Rc::from)),

@@ -40,9 +40,16 @@ struct Bookmark {
 impl Bookmark {
     /// The older form has extensions among its children, and the newer one in a child of their own.
     fn read(conference: &Child<'_>) -> Self {
-        let holder = conference
-            .child("extensions")
-            .unwrap_or_else(|| conference.clone());
+        let [mut holder, mut nick, mut password] = [None, None, None];
+        for child in conference.children() {
+            match child.name {
+                "extensions" => holder.get_or_insert(child),
+                "nick" => nick.get_or_insert(child),
+                "password" => password.get_or_insert(child),
+                _ => continue,
+            };
+        }
+        let holder = holder.as_ref().unwrap_or(conference);
         let is_free = !conference.declares_prefix() && !holder.declares_prefix();
         let extensions = holder
             .children()
@@ -50,9 +57,9 @@ impl Bookmark {
         Self {
             name: conference.value("name").map(String::from),
             autojoin: matches!(conference.value("autojoin").as_deref(), Some("1" | "true")),
-            nick: conference.text_of("nick"),
-            password: conference.text_of("password"),
-            extensions: extensions.map(|it| Xml::checked(it.whole)).collect(),
+            nick: nick.map(|it| it.text()),
+            password: password.map(|it| it.text()),
+            extensions: Xml::checked(&extensions.map(|it| it.whole).collect::<String>()),
         }
     }
 

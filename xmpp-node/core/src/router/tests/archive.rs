@@ -5,6 +5,7 @@ mod erasure;
 mod imports;
 mod moves;
 mod rooms;
+mod skipped;
 mod users;
 
 use std::ops::{Deref, DerefMut};
