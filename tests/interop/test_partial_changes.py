@@ -24,6 +24,7 @@ async def test_a_new_key_keeps_the_rules_for_tokens_also_those_of_the_file(harne
         rules = {"issuers": ["app"], "audiences": ["chat"], "algorithm": "HS256", "room_optional": True}
         assert tokens("--audience chat --algorithm HS256 --room-optional") == {"keys": {"key": OLD}, **rules}
         assert tokens("--token-key-file -", NEW) == {"keys": {"key": NEW}, **rules}
+        assert "room_optional" not in tokens("--room-required")
         assert tokens("--token-key-file - --replace", NEW) == {"keys": {"key": NEW}}
         assert NEW not in (node.directory / "node.log").read_text()
 
@@ -75,6 +76,8 @@ async def test_jitsi_keeps_its_login_accounts_and_relays(harness: Harness) -> No
         after = call(node, "reveal_settings", domain="meet.jitsi")["jitsi"]
         assert after | wanted == after and not after["features"]["polls"]
         assert (call(node, "list_users"), call(node, "list_rooms")) == before
+        xmpp(node, "jitsi setup --domain meet.jitsi --no-guests", code=1)
+        assert "guest.meet.jitsi" not in xmpp(node, "domain list")
 
 
 def test_another_interface_keeps_the_ports_and_the_advertised_name(harness: Harness, tmp_path: Path) -> None:

@@ -35,8 +35,11 @@ pub(crate) struct TokenOptions {
     #[arg(long, value_name = "NAME")]
     algorithm: Option<String>,
     /// Accept a token without the claim `room`, for all rooms.
-    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
-    room_optional: Option<bool>,
+    #[arg(long)]
+    room_optional: bool,
+    /// Require the claim `room` again.
+    #[arg(long, conflicts_with = "room_optional")]
+    room_required: bool,
 }
 
 impl TokenOptions {
@@ -86,9 +89,8 @@ impl TokenOptions {
                 .filter(|it| !it.is_empty()),
             issuers: list(&self.issuer, current.map(|it| &it.issuers)),
             audiences: list(&self.audience, current.map(|it| &it.audiences)),
-            room_optional: self
-                .room_optional
-                .unwrap_or_else(|| current.is_some_and(|it| it.room_optional)),
+            room_optional: self.room_optional
+                || (!self.room_required && current.is_some_and(|it| it.room_optional)),
         }))
     }
 }

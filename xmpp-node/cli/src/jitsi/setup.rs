@@ -39,8 +39,11 @@ pub(crate) struct Setup {
     #[arg(long, conflicts_with_all = ["TokenOptions"], conflicts_with_all = directory::GROUPS)]
     passwords: bool,
     /// Admit guests beside those with a password or token.
-    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
-    guests: Option<bool>,
+    #[arg(long)]
+    guests: bool,
+    /// Admit no guests any more.
+    #[arg(long, conflicts_with_all = ["guests", "env"])]
+    no_guests: bool,
     /// Switch features on, such as file-sharing, with commas between them.
     #[arg(long, value_name = "FEATURES", value_delimiter = ',')]
     with: Vec<String>,

@@ -28,7 +28,7 @@ impl Setup {
         let mut jitsi = current.unwrap_or_default();
         jitsi.domain = self.domain.clone().unwrap_or_default();
         jitsi.login = self.login(jitsi.login)?;
-        jitsi.guests = self.guests.unwrap_or(jitsi.guests);
+        jitsi.guests = (jitsi.guests || self.guests) && !self.no_guests;
         if jitsi.guests && jitsi.login == JitsiLogin::Anonymous {
             let text = "--guests needs --passwords, a directory or the keys of tokens; without them everybody may log in";
             return Err(Failure::Usage(text.to_owned()));
