@@ -58,6 +58,14 @@ async def test_xep_0124_14_requests_may_be_repeated_and_overtake_each_other(clus
     assert heard == ["1", "2", "3"]
 
 
+async def test_a_response_that_exceeds_a_frame_between_nodes_arrives_through_each_node(cluster: Cluster) -> None:
+    ann = await session(cluster).log_in()
+    # The answer repeats this namespace, with six bytes for each quote.
+    request = "<iq type='get' id='{}'><query xmlns='jabber:iq:private'><x xmlns='{}'/></query></iq>"
+    body = ann.next(request.format("first", "x" * 50_000) + request.format("second", '"' * 261_000))
+    assert [(await ann.post(body)).text.count("&quot;") for _ in cluster.nodes] == [261_000] * 3
+
+
 async def test_a_request_is_held_for_its_time_on_a_connection_that_stays_open(cluster: Cluster) -> None:
     ann = await session(cluster).log_in(wait=1)
     reader, writer = await asyncio.open_connection(*cluster.nodes[1].websocket, ssl=trusting(cluster.ca))

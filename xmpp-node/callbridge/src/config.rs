@@ -48,14 +48,16 @@ pub struct Config {
     pub timing: Timing,
 }
 
-/// The default of [`Config::limits`]: the largest limits of a node, and room for its additions.
+/// The default of [`Config::limits`]. A stanza may be as long as the largest queue, 1 GiB: one that the bridge refused would end its stream again after
+/// each resumption.
 const FROM_SERVERS: Limits = Limits {
-    max_stanza_bytes: 2 << 20,
-    max_depth: 512,
-    max_attributes: 128,
-    max_name_bytes: 256,
     max_header_bytes: 4096,
+    ..Limits::NONE
 };
+
+/// The longest reply that this crate makes by itself; every server accepts so many bytes (RFC 6120, 13.12). A reply repeats the `id` of
+/// its request, so the sender of a huge one could otherwise make the server close the bridge's stream.
+pub(crate) const MAX_REPLY_BYTES: usize = 10_000;
 
 impl Config {
     /// The configuration of a bridge that finds servers by SRV records and uses XEP-0198.

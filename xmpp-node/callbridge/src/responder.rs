@@ -8,8 +8,9 @@ use xmpp_core::stanza::{Kind, Stanza};
 use xmpp_core::xml::element;
 
 use crate::bridge::Incoming;
+use crate::config::MAX_REPLY_BYTES;
 
-/// The answer to a received stanza; `None` for messages, presences, results and errors.
+/// The answer to a received stanza; `None` for messages, presences, results and errors, and if a server might refuse its length.
 pub fn answer(incoming: &Incoming) -> Option<Bytes> {
     if incoming.kind != Kind::Iq {
         return None;
@@ -26,7 +27,9 @@ pub fn answer(incoming: &Incoming) -> Option<Bytes> {
         Some(("query", ns::DISCO_INFO)) if is_get => request.result_reply(&disco_info()),
         _ => request.error_reply(StanzaCondition::ServiceUnavailable, None),
     };
-    reply.map(|reply| reply.bytes)
+    reply
+        .map(|reply| reply.bytes)
+        .filter(|it| it.len() <= MAX_REPLY_BYTES)
 }
 
 fn disco_info() -> String {

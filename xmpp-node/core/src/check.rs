@@ -280,6 +280,9 @@ impl Checker {
         base: usize,
         bytes: &[u8],
     ) -> Result<(), FrameError> {
+        if self.scope.len() >= self.limits.max_declarations() {
+            return Err(FrameError::LimitExceeded("too many namespace declarations"));
+        }
         let raw = attribute.raw();
         let end = base + attribute.end - 1;
         self.scope

@@ -23,55 +23,18 @@
 
 mod element;
 mod header;
+mod limits;
 mod scan;
 
 use bytes::{Buf, BytesMut};
 
 pub use self::element::Element;
 pub use self::header::StreamHeader;
+pub use self::limits::Limits;
 use self::scan::{Place, Scanner, Token, TokenKind};
 use crate::check::{Checker, Header, Span, end_tag_name, start_tag_name};
 use crate::tag::is_empty_tag;
 use crate::text::{check_characters, check_text, is_space};
-
-/// Limits on what a peer may send. They are checked before anything is built from the bytes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Limits {
-    /// The bytes of one child of the stream, from 10 000 (RFC 6120, 13.12) to 1 GiB; by default 262
-    /// 144. A value outside this range counts as the nearer bound.
-    pub max_stanza_bytes: usize,
-    /// The levels of elements inside the stream, where a stanza is level 1; by default 64.
-    pub max_depth: usize,
-    /// The attributes and namespace declarations of one start tag; by default 64.
-    pub max_attributes: usize,
-    /// The bytes of one name with its prefix; by default 256.
-    pub max_name_bytes: usize,
-    /// The bytes of the stream header, and of the XML declaration; at most 1 GiB, by default 4096.
-    pub max_header_bytes: usize,
-}
-
-impl Limits {
-    /// For what the server writes itself, which has been checked before.
-    pub const NONE: Self = Self {
-        max_stanza_bytes: usize::MAX,
-        max_depth: usize::MAX,
-        max_attributes: usize::MAX,
-        max_name_bytes: usize::MAX,
-        max_header_bytes: usize::MAX,
-    };
-}
-
-impl Default for Limits {
-    fn default() -> Self {
-        Self {
-            max_stanza_bytes: 262_144,
-            max_depth: 64,
-            max_attributes: 64,
-            max_name_bytes: 256,
-            max_header_bytes: 4096,
-        }
-    }
-}
 
 /// A part of a stream.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -352,7 +315,7 @@ pub enum FrameError {
     /// Comment, processing instruction, DTD or a reference to an entity that is not predefined.
     #[error("comments, processing instructions, DTDs and entities are not allowed")]
     RestrictedXml,
-    /// A bound of [`Limits`], or more than 128 namespace declarations in scope at one place.
+    /// A bound of [`Limits`].
     #[error("{0}")]
     LimitExceeded(&'static str),
     /// The header's prefix is not `stream`, or an element uses a prefix that only the header

@@ -27,7 +27,8 @@ pub(super) struct Forwarding {
     peers: Peers,
     run: NodeRun,
     tickets: AtomicU64,
-    waiting: Mutex<HashMap<Ticket, oneshot::Sender<Outcome>>>,
+    /// For each request, where its outcome goes, and the parts of its body that have arrived.
+    waiting: Mutex<HashMap<Ticket, (oneshot::Sender<Outcome>, String)>>,
     /// What is left of [`BUDGET`], for each node to which messages are on their way.
     budgets: Mutex<HashMap<u64, Weak<Semaphore>>>,
 }
@@ -40,11 +41,13 @@ struct Ticket {
     number: u64,
 }
 
-/// The answer to either is empty if it was taken. Otherwise it is an [`Outcome`].
+/// The answer to each is empty if it was taken. Otherwise it is an [`Outcome`].
 #[derive(Debug, Serialize, Deserialize)]
 enum Message {
     Request(Ticket, SessionId, Request),
     Outcome(Ticket, Outcome),
+    /// The next part of a body that is too long for one frame. The outcome has the last part.
+    Part(Ticket, String),
 }
 
 /// Forgets a ticket when its request no longer waits.
@@ -74,7 +77,7 @@ impl Forwarding {
             number: self.tickets.fetch_add(1, Ordering::Relaxed),
         };
         let (sender, outcome) = oneshot::channel();
-        lock(&self.waiting).insert(ticket, sender);
+        lock(&self.waiting).insert(ticket, (sender, String::new()));
         let _waiting = Waiting(self, ticket);
         let mut events = self.peers.events();
         let failure = async {
@@ -90,6 +93,19 @@ impl Forwarding {
             outcome = outcome => outcome.unwrap_or(Outcome::Moved),
             outcome = failure => outcome,
         }
+    }
+
+    /// Sends an outcome back. A stanza that the server has made can be longer than any that it accepts.
+    async fn send_outcome(&self, ticket: Ticket, mut outcome: Outcome) -> Result<(), Outcome> {
+        while let Outcome::Body(body) = &mut outcome
+            && body.len() > PART_BYTES
+        {
+            let rest = body.split_off(body.floor_char_boundary(PART_BYTES));
+            let part = std::mem::replace(body, rest);
+            self.send(ticket.node, Message::Part(ticket, part)).await?;
+        }
+        self.send(ticket.node, Message::Outcome(ticket, outcome))
+            .await
     }
 
     /// Sends a message, and waits until the node has taken it.
@@ -140,9 +156,18 @@ impl Bosh {
             Ok(Message::Outcome(ticket, outcome)) => {
                 let waiting = lock(&self.forwarding.waiting).remove(&ticket);
                 waiting
-                    .and_then(|it| it.send(outcome).ok())
+                    .and_then(|(sender, parts)| match outcome {
+                        Outcome::Body(last) if !parts.is_empty() => {
+                            sender.send(Outcome::Body(parts + &last)).ok()
+                        }
+                        outcome => sender.send(outcome).ok(),
+                    })
                     .ok_or(Outcome::Moved)
             }
+            Ok(Message::Part(ticket, part)) => lock(&self.forwarding.waiting)
+                .get_mut(&ticket)
+                .map(|(_, parts)| parts.push_str(&part))
+                .ok_or(Outcome::Moved),
             Err(_) => Err(Outcome::Unavailable),
         };
         let refusal = taken.err().and_then(|it| postcard::to_allocvec(&it).ok());
@@ -162,9 +187,7 @@ impl Bosh {
         let (outcome, bosh) = (self.enqueue(id, request)?, Arc::clone(self));
         self.tasks.spawn(async move {
             let (outcome, receipt) = outcome.await;
-            let sent = bosh
-                .forwarding
-                .send(ticket.node, Message::Outcome(ticket, outcome));
+            let sent = bosh.forwarding.send_outcome(ticket, outcome);
             if matches!(timeout(2 * PATIENCE, sent).await, Ok(Ok(()))) {
                 receipt.sign();
             }
@@ -177,6 +200,8 @@ impl Bosh {
 pub(crate) const KIND: u8 = 34;
 /// Bytes on their way to one node.
 const BUDGET: usize = 2 << 20;
+/// The longest part of a body, which fits into a frame.
+const PART_BYTES: usize = 1400 << 10;
 /// The least that a message counts.
 const LEAST: usize = 16 << 10;
 /// How long a node may take to confirm a message.

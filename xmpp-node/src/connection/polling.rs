@@ -228,7 +228,9 @@ impl PolledStream {
         self.connection.observe();
         let now = self.now();
         // A response may let the next request be read.
-        while !self.connection.finished && (self.respond(now) || self.read()) {}
+        while !self.connection.finished
+            && (self.respond(now) || !self.connection.finished && self.read())
+        {}
         for reply in self.requests.overdue(now) {
             Outcome::Unavailable.send(reply);
         }

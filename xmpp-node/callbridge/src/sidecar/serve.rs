@@ -208,7 +208,8 @@ fn absent_reply(incoming: &Incoming) -> Option<Bytes> {
     let text = "the component is not connected; the stanza may not have been read";
     let reply = stanza
         .to_routed()
-        .error_reply(StanzaCondition::RemoteServerTimeout, Some(text))?;
+        .error_reply(StanzaCondition::RemoteServerTimeout, Some(text))
+        .filter(|it| it.bytes.len() <= crate::config::MAX_REPLY_BYTES)?;
     Some(reply.bytes)
 }
 

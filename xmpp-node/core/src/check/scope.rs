@@ -97,9 +97,6 @@ impl Scope {
         at: Span,
         raw: &str,
     ) -> Result<(), FrameError> {
-        if self.bindings.len() >= MAX_BINDINGS {
-            return Err(FrameError::LimitExceeded("too many namespace declarations"));
-        }
         let uri = match unescape_attribute(raw) {
             Cow::Borrowed(_) => Uri::At(at),
             Cow::Owned(text) => Uri::Text(text.into()),
@@ -184,6 +181,3 @@ impl Uri {
         }
     }
 }
-
-/// The most declarations in scope at one place. Each use of a prefix costs a search among them.
-const MAX_BINDINGS: usize = 128;

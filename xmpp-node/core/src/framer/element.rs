@@ -3,16 +3,12 @@
 use std::borrow::Cow;
 
 use bytes::Bytes;
-use quick_xml::escape::unescape;
-use quick_xml::events::Event;
+use quick_xml::XmlVersion;
 use quick_xml::events::attributes::Attributes;
-use quick_xml::name::{Namespace, PrefixDeclaration, QName, ResolveResult};
-use quick_xml::{NsReader, XmlVersion};
+use quick_xml::name::QName;
 
 use crate::check::{Outline, Span};
-use crate::ns;
-use crate::tag::{checked, text_at};
-use crate::text::escape;
+use crate::tag::{Children, checked, text_at};
 
 /// A complete element that has been checked. It is namespace-well-formed XML 1.0 in UTF-8 and
 /// contains nothing that RFC 6120, 11.1 forbids. It uses no prefix that only the stream header
@@ -91,37 +87,12 @@ impl Element {
 
     /// Local name and namespace of each child element, in order.
     pub fn children(&self) -> impl Iterator<Item = (&str, Cow<'_, str>)> {
-        let text = checked(&self.bytes);
-        let mut reader = NsReader::from_str(text);
-        reader.config_mut().check_end_names = false;
-        // The framer has bounded them.
-        let scope = reader.resolver_mut().set_max_namespace_bindings(usize::MAX);
-        // All that comes in from the stream header. Neither can fail: the limit is off, and neither prefix is reserved.
-        let _ = scope.add(
-            PrefixDeclaration::Default,
-            Namespace(&escape(&self.outline.stream_ns)),
-        );
-        let _ = scope.add(PrefixDeclaration::Named("stream"), Namespace(ns::STREAMS));
-        std::iter::from_fn(move || {
-            loop {
-                let start = reader.buffer_position() as usize + 1;
-                let tag = match reader.read_event().ok()? {
-                    Event::Start(tag) | Event::Empty(tag) => tag,
-                    Event::Eof => return None,
-                    _ => continue,
-                };
-                let scope = reader.resolver();
-                // The element itself has level 1.
-                if scope.level() == 2 {
-                    let (namespace, name) = scope.resolve_element(tag.name());
-                    let end = start + tag.name().into_inner().len();
-                    let namespace = match namespace {
-                        ResolveResult::Bound(Namespace(raw)) => unescape(raw).ok()?.into_owned(),
-                        ResolveResult::Unbound | ResolveResult::Unknown(_) => String::new(),
-                    };
-                    return Some((&text[end - name.into_inner().len()..end], namespace.into()));
-                }
-            }
+        let tag = self.start_tag();
+        let content = checked(self.bytes.get(tag.len()..).unwrap_or_default());
+        Children::new(tag, content).map(|child| {
+            let declared = child.declared_namespace().map(str::to_owned);
+            let inherited = Cow::Borrowed(&*self.outline.stream_ns);
+            (child.name, declared.map_or(inherited, Cow::Owned))
         })
     }
 

@@ -25,7 +25,7 @@ pub use self::request::{Creation, Head, Purpose, Request};
 pub use self::requests::{Arrival, Requests};
 use super::{client, failed, websocket};
 use crate::error::StreamCondition;
-use crate::framer::{Element, Frame, Framer, Limits};
+use crate::framer::{Element, Frame, FrameError, Framer, Limits, StreamHeader};
 use crate::jid::Jid;
 use crate::ns;
 use crate::router::{OPEN_REQUESTS, SessionId};
@@ -109,11 +109,10 @@ impl From<StreamCondition> for Condition {
 /// The session creation response (XEP-0124, 7.2; XEP-0206, 4). `written` is the beginning of the server's stream.
 #[must_use]
 pub fn created(sid: &str, creation: &Creation, written: &[u8]) -> String {
-    let header = frames(written).find_map(|frame| match frame {
-        Frame::Open(header) => Some(header),
-        Frame::Element(_) | Frame::Close => None,
-    });
-    let header = header.unwrap_or_default();
+    let header = match frames(written, Limits::NONE).next() {
+        Some(Ok(Frame::Open(header))) => header,
+        _ => StreamHeader::default(),
+    };
     let (major, minor) = creation.version.min(VERSION);
     let start = body()
         .attr("xmlns:xmpp", ns::XBOSH)
@@ -128,12 +127,20 @@ pub fn created(sid: &str, creation: &Creation, written: &[u8]) -> String {
         .attr_if("authid", header.id)
         .attr("xmpp:version", "1.0")
         .attr("xmpp:restartlogic", true);
-    wrap(start, written)
+    wrap(start, written).unwrap_or_else(internal_error)
 }
 
-/// A response with the elements that the server has `written` to its stream.
+/// A response with the elements that the server has `written` to its stream. It has all of them, or terminates the session.
 #[must_use]
 pub fn response(written: &[u8]) -> String {
+    try_response(written).unwrap_or_else(internal_error)
+}
+
+/// Like [`response`], for stanzas of a queue.
+///
+/// # Errors
+/// The text is not well-formed. The session must end then, before a further request confirms its stanzas.
+pub fn try_response(written: &[u8]) -> Result<String, FrameError> {
     wrap(body(), written)
 }
 
@@ -143,7 +150,7 @@ pub fn terminate(condition: Option<Condition>, written: &[u8]) -> String {
     let start = body()
         .attr("type", "terminate")
         .attr_if("condition", condition.map(Condition::as_str));
-    wrap(start, written)
+    wrap(start, written).unwrap_or_else(internal_error)
 }
 
 /// The answer to an element of XEP-0198, which is not offered: the numbers of requests do its work.
@@ -156,7 +163,7 @@ pub fn refuse_stream_management(element: &Element) -> Option<String> {
 /// has taken the session over makes it anew.
 #[must_use]
 pub fn bound_again(payload: &str, name: &Jid) -> Option<String> {
-    let Frame::Element(iq) = frames_within(payload.as_bytes(), Limits::default()).nth(1)? else {
+    let Ok(Frame::Element(iq)) = frames(payload.as_bytes(), Limits::default()).nth(1)? else {
         return None;
     };
     let (child, namespace) = iq.children().next()?;
@@ -168,28 +175,48 @@ fn body() -> xml::Element<'static> {
     element("body").ns(ns::BOSH)
 }
 
-fn wrap(start: xml::Element<'_>, written: &[u8]) -> String {
-    let elements = frames(written).filter(|frame| matches!(frame, Frame::Element(_)));
-    let payload: String = elements.map(|it| websocket::from_stream(&it)).collect();
-    match payload.is_empty() {
+fn wrap(start: xml::Element<'_>, written: &[u8]) -> Result<String, FrameError> {
+    let mut payload = String::new();
+    for frame in frames(written, Limits::NONE) {
+        if let frame @ Frame::Element(_) = frame? {
+            payload += &websocket::from_stream(&frame);
+        }
+    }
+    Ok(match payload.is_empty() {
         true => start.empty().into(),
         false => start.child(Xml::checked(&payload)).into(),
-    }
+    })
 }
 
-fn frames(written: &[u8]) -> impl Iterator<Item = Frame> {
-    frames_within(written, Limits::NONE)
+/// The response in place of one that cannot be written. A client would take a partial response for the whole, and confirm it.
+fn internal_error(_: FrameError) -> String {
+    let start = body().attr("type", "terminate");
+    start
+        .attr("condition", "internal-server-error")
+        .empty()
+        .into()
 }
 
-/// The frames of a part of a stream. The first one is a header, also if the part has none.
-fn frames_within(part: &[u8], limits: Limits) -> impl Iterator<Item = Frame> {
+/// The frames of a part of a stream, up to the first error. The first one is a header, also if the part has none.
+fn frames(part: &[u8], limits: Limits) -> impl Iterator<Item = Result<Frame, FrameError>> {
     let mut framer = Framer::new(limits);
     if !part.starts_with(b"<?xml") {
         let header = stream_header(ns::CLIENT).start_tag();
         framer.buffer().extend_from_slice(header.as_bytes());
     }
     framer.buffer().extend_from_slice(part);
-    std::iter::from_fn(move || framer.next_frame().ok()?)
+    let mut has_failed = false;
+    std::iter::from_fn(move || {
+        let next = match framer.next_frame() {
+            _ if has_failed => return None,
+            Ok(None) if !framer.is_empty() => {
+                Err(FrameError::NotWellFormed("element without its end"))
+            }
+            next => next.transpose()?,
+        };
+        has_failed = next.is_err();
+        Some(next)
+    })
 }
 
 /// The longest time for which a request is held, in seconds.

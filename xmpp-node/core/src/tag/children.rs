@@ -45,6 +45,11 @@ impl<'a> Child<'a> {
             .filter(|namespace| *namespace != ns::CLIENT)
     }
 
+    /// The namespace, if the child or its parent declares it.
+    pub(crate) fn declared_namespace(&self) -> Option<&str> {
+        self.namespace.as_deref()
+    }
+
     /// Whether the child declares a prefix.
     pub(crate) fn declares_prefix(&self) -> bool {
         declares_prefix(self.tag)

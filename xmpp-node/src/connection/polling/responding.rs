@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use bytes::BytesMut;
+use xmpp_core::error::StreamCondition;
 use xmpp_core::router::{Command, Poll, Router, Session};
 use xmpp_core::stream::bosh::{self, Request};
 
@@ -62,7 +63,7 @@ impl PolledStream {
     }
 
     /// Responds to a request that had its response before, perhaps from another node.
-    pub(super) fn repeat(&self, request: &Request, reply: Reply) {
+    pub(super) fn repeat(&mut self, request: &Request, reply: Reply) {
         let body = self.response(request.rid, &request.payload);
         body.map_or(Outcome::Moved, Outcome::Body).send(reply);
     }
@@ -85,8 +86,8 @@ impl PolledStream {
         }
     }
 
-    /// The response to a request with this payload; `None` if the session has left this node.
-    fn response(&self, rid: u64, payload: &str) -> Option<String> {
+    /// The response to a request with this payload; `None` if the session has left this node, or has just ended.
+    fn response(&mut self, rid: u64, payload: &str) -> Option<String> {
         if let Some((_, body)) = self.written.iter().find(|(of, _)| *of == rid) {
             return Some(body.clone());
         }
@@ -101,7 +102,13 @@ impl PolledStream {
             let result = unused.and_then(|name| bosh::bound_again(payload, &name));
             text.extend_from_slice(result.unwrap_or_default().as_bytes());
         }
-        Some(bosh::response(&text))
+        let response = bosh::try_response(&text);
+        if let Err(error) = response {
+            let name = self.connection.with_session(|_, it| it.name.to_string());
+            tracing::error!(%error, name, "a stanza for a BOSH session is malformed; closing the session without confirming it");
+            self.close(StreamCondition::InternalServerError);
+        }
+        response.ok()
     }
 }
 

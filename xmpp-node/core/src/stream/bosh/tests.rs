@@ -278,3 +278,14 @@ fn a_request_behind_a_gap_does_not_wait_for_ever() {
     arrive(&mut requests, 10, NOW);
     assert!(!requests.is_abandoned(soon));
 }
+
+#[test]
+fn a_response_has_all_stanzas_or_terminates_the_session() {
+    let nested = "<x xmlns='urn:x'>".repeat(300) + &"</x>".repeat(300);
+    let whole = response(format!("<message>{nested}</message><message id='last'/>").as_bytes());
+    assert!(whole.contains(&nested) && whole.contains("id='last'"));
+    for broken in ["<message/><message><p:x/></message>", "<message/><message>"] {
+        assert!(try_response(broken.as_bytes()).is_err());
+        assert!(response(broken.as_bytes()).contains("type='terminate'"));
+    }
+}
