@@ -128,6 +128,7 @@ fn sequence(
         return input.byte().map(|_| Term::Sequence(items));
     }
     loop {
+        input.allocate(size_of::<Term>())?;
         items.push(term(input, depth + 1)?);
         space(input)?;
         match input.byte()? {

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use crate::Error;
 
 const UNIT_BYTES: u64 = 16 << 20;
+const UNIT_MEMORY: usize = 64 << 20;
 pub(crate) const DEPTH: usize = 200;
 
 pub(crate) const TRUNCATED: &str = "the file ends too early, so it was cut off";
@@ -19,6 +20,8 @@ pub(crate) struct Input<R = BufReader<File>> {
     line: u64,
     offset: u64,
     unit_start: u64,
+    /// The memory that the values of this unit take, besides their texts.
+    allocated: usize,
 }
 
 impl Input {
@@ -62,12 +65,22 @@ impl<R: BufRead> Input<R> {
             line: 1,
             offset: 0,
             unit_start: 0,
+            allocated: 0,
         }
     }
 
     /// Tells that what was read so far is no longer in memory.
     pub(crate) const fn begin_unit(&mut self) {
-        self.unit_start = self.offset;
+        (self.unit_start, self.allocated) = (self.offset, 0);
+    }
+
+    /// Counts memory for a value of this unit. Tiny values take many times the bytes that they have in the file.
+    pub(crate) fn allocate(&mut self, bytes: usize) -> Result<(), Error> {
+        self.allocated += bytes;
+        match self.allocated {
+            ..=UNIT_MEMORY => Ok(()),
+            _ => Err("one element, table or row has so many parts that it needs more than 64 MiB of memory".into()),
+        }
     }
 
     pub(crate) fn peek(&mut self) -> Result<Option<u8>, Error> {

@@ -173,6 +173,7 @@ fn table(input: &mut Input<impl BufRead>, depth: usize) -> Result<Value, Error> 
     input.byte()?;
     let mut entries = Vec::new();
     loop {
+        input.allocate(2 * size_of::<Value>())?;
         entries.push(match space(input)?.ok_or(TRUNCATED)? {
             b'}' => return input.byte().map(|_| Value::Table(entries)),
             b'[' => {

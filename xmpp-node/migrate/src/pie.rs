@@ -150,29 +150,29 @@ impl<'a> Documents<'a> {
                 self.children(reader, Parent::Owner(&format!("{}@{host}", start.required("name")?)))
             }
             (Parent::Owner(owner), "archive", ARCHIVE) => {
-                while let Some(result) = reader.whole_child()? {
-                    user::archived(owner, &result, self.out)?;
+                while let Some(result) = reader.child()? {
+                    user::archived(owner, reader, &result, self.out)?;
                 }
                 Ok(())
             }
             (Parent::Owner(owner), "offline-messages", PIE) => {
                 let time = self.written();
-                while let Some(message) = reader.whole_child()? {
-                    user::waiting(owner, message, time, self.out)?;
+                while let Some(message) = reader.child()? {
+                    user::waiting(owner, reader, &message, time, self.out)?;
                 }
                 Ok(())
             }
             (Parent::Owner(owner), "pubsub", PUBSUB) => {
                 while let Some(items) = reader.child()? {
-                    while let Some(item) = reader.whole_child()? {
-                        user::item(owner, items.required("node")?, &item, self.out)?;
+                    while let Some(item) = reader.child()? {
+                        user::item(owner, reader, items.required("node")?, &item, self.out)?;
                     }
                 }
                 Ok(())
             }
-            (Parent::Owner(owner), ..) => user::part(owner, reader.fill(start)?, self.out),
-            (Parent::Host(host), ..) => reader.fill(start).map(|it| user::unknown(host, &it, self.out)),
-            (Parent::ServerData, ..) => reader.fill(start).map(|it| user::unknown("", &it, self.out)),
+            (Parent::Owner(owner), ..) => user::part(owner, reader, start, self.out),
+            (Parent::Host(host), ..) => reader.skip().map(|()| user::unknown(host, &start, self.out)),
+            (Parent::ServerData, ..) => reader.skip().map(|()| user::unknown("", &start, self.out)),
         }
     }
 

@@ -84,9 +84,7 @@ impl Piece {
 
     /// A message that has waited since the stamp that its server has added, or else since `time`. That stamp is added anew on delivery.
     pub(crate) fn waiting(mut message: Element, domain: &str, time: u64) -> Self {
-        let is_stamp = |it: &Element| {
-            it.is("delay", DELAY) && it.attribute("from").is_none_or(|it| it == domain)
-        };
+        let is_stamp = |it: &Element| is_stamp(it, domain);
         let stamp = message
             .children()
             .find(|it| is_stamp(it))
@@ -94,6 +92,11 @@ impl Piece {
         message.remove_children(is_stamp);
         Self::Waiting(message.moved_to(CLIENT).xml(), stamp.unwrap_or(time))
     }
+}
+
+/// Whether a child of a waiting message is the time stamp of the server of this domain.
+pub(crate) fn is_stamp(child: &Element, domain: &str) -> bool {
+    child.is("delay", DELAY) && child.attribute("from").is_none_or(|it| it == domain)
 }
 
 /// A contact with a subscription as RFC 6121 names it.

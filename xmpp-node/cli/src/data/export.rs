@@ -7,11 +7,11 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use clap::Args;
-use xmpp_migrate::Writer;
+use xmpp_migrate::{Notes, Writer};
 use xmpp_node_api::admin::{ErrorCode, MAX_PAGE, Request, Response, Search};
 use xmpp_node_client::admin::{AdminClient, ClientError};
 
-use super::report::{Found, kind_of};
+use super::report::{Found, kind_of, section};
 use super::{call, unexpected, with_progress};
 use crate::{Answer, Failure, Output};
 
@@ -45,6 +45,7 @@ struct Export<'a> {
     client: &'a AdminClient,
     target: Target,
     found: Found,
+    left_out: Notes,
     done: &'a AtomicU64,
 }
 
@@ -61,7 +62,10 @@ impl ExportArguments {
             return self
                 .write(client, Target::Document(document), output)
                 .await
-                .map(|_| Answer::new(String::new()));
+                .map(|(_, left_out)| {
+                    let _ = write!(io::stderr(), "{}", section("Left out", &left_out));
+                    Answer::new(String::new())
+                });
         }
         if self.target.symlink_metadata().is_ok() {
             return Err(Failure::Usage(format!(
@@ -86,19 +90,29 @@ impl ExportArguments {
                 .create(&path)
                 .map(|()| Target::Folder(path.clone())),
         };
-        let found = self.write(client, target.map_err(failed)?, output).await?;
+        let (found, left_out) = self.write(client, target.map_err(failed)?, output).await?;
         File::open(&path)
             .and_then(|it| it.sync_all())
             .and_then(|()| std::fs::rename(&path, &self.target))
             .map_err(failed)?;
+        let but = if left_out.0.is_empty() {
+            ""
+        } else {
+            " except what is left out"
+        };
         let text = || {
             format!(
-                "{}Success: {} has all this, and the keys of passwords. Keep it secret.\n",
+                "{}{}Success: {} has all this{but}, and the keys of passwords. Keep it secret.\n",
                 found.text(),
+                section("Left out", &left_out),
                 self.target.display()
             )
         };
-        Answer::of(output, &serde_json::json!({ "found": found }), text)
+        Answer::of(
+            output,
+            &serde_json::json!({ "found": found, "left_out": left_out }),
+            text,
+        )
     }
 
     async fn write(
@@ -106,12 +120,13 @@ impl ExportArguments {
         client: &AdminClient,
         target: Target,
         output: Output,
-    ) -> Result<Found, Failure> {
+    ) -> Result<(Found, Notes), Failure> {
         let done = AtomicU64::new(0);
         let mut export = Export {
             client,
             target,
             found: Found::default(),
+            left_out: Notes::default(),
             done: &done,
         };
         with_progress(
@@ -124,7 +139,7 @@ impl ExportArguments {
         if let Target::Document(document) = export.target {
             document.finish().map_err(failed)?;
         }
-        Ok(export.found)
+        Ok((export.found, export.left_out))
     }
 
     async fn chosen(&self, export: &mut Export<'_>) -> Result<(), Failure> {
@@ -227,6 +242,7 @@ impl Export<'_> {
                     }
                 };
                 out.add(record).map_err(failed)?;
+                self.left_out.extend(&out.take_left_out());
             }
             after = page.next;
             if after.is_none() {

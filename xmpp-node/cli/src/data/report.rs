@@ -139,7 +139,7 @@ pub(super) fn steps_text(steps: &[Step]) -> String {
         .join("\n")
 }
 
-fn section(title: &str, notes: &Notes) -> String {
+pub(super) fn section(title: &str, notes: &Notes) -> String {
     let lines = notes.0.iter().map(|(text, note)| {
         let more = if note.examples.len() >= 3 && note.count > 3 {
             ", ..."

@@ -2,7 +2,7 @@
 
 use xmpp_node_api::admin::transfer::{Contact, PepNode, RecordData, UserData};
 
-use super::{DRAFT, EXTENSION, PIE, PRIVACY, PRIVATE, PUBSUB_OWNER, ROSTER, SCRAM};
+use super::{DRAFT, EXTENSION, PIE, PRIVACY, PRIVATE, PUBSUB_OWNER, ROSTER, Reader, SCRAM};
 use crate::piece::{self, Collector, Piece, domain_of};
 use crate::xml::{CLIENT, Element, MAM};
 use crate::{Error, keys};
@@ -36,7 +36,39 @@ pub(super) fn account(owner: &str, user: &Element, out: &mut Collector) -> Resul
     }
 }
 
-pub(super) fn part(owner: &str, part: Element, out: &mut Collector) -> Result<(), Error> {
+/// Reads the rest of the child that has this start tag.
+pub(super) fn part(
+    owner: &str,
+    reader: &mut Reader<'_>,
+    start: Element,
+    out: &mut Collector,
+) -> Result<(), Error> {
+    match (start.name.as_str(), start.namespace.as_str()) {
+        ("presence", CLIENT | PIE | DRAFT) if start.attribute("type") == Some("subscribe") => {
+            let jid = start
+                .required("from")?
+                .split('/')
+                .next()
+                .unwrap_or_default();
+            let contact = Contact {
+                request: Some(reader.verbatim()?.stanza(&start)),
+                ..piece::request(jid, None)
+            };
+            out.data(owner, RecordData::Contacts(vec![contact]))
+        }
+        ("vCard", "vcard-temp") => out.data(owner, RecordData::Vcard(reader.verbatim()?.payload())),
+        ("query", PRIVATE) => {
+            while reader.inner_child()?.is_some() {
+                out.data(owner, RecordData::Private(reader.verbatim()?.payload()))?;
+            }
+            Ok(())
+        }
+        _ => structured(owner, reader.fill(start)?, out),
+    }
+}
+
+/// A child that contains no XML of a user.
+fn structured(owner: &str, part: Element, out: &mut Collector) -> Result<(), Error> {
     match (part.name.as_str(), part.namespace.as_str()) {
         ("scram-credentials", SCRAM) => {
             let texts = ["salt", "stored-key", "server-key"].map(|it| part.text_of(it));
@@ -50,22 +82,6 @@ pub(super) fn part(owner: &str, part: Element, out: &mut Collector) -> Result<()
             owner,
             RecordData::Contacts(part.named("item").map(contact).collect::<Result<_, _>>()?),
         ),
-        ("presence", CLIENT | PIE | DRAFT) if part.attribute("type") == Some("subscribe") => {
-            let jid = part
-                .required("from")?
-                .split('/')
-                .next()
-                .unwrap_or_default()
-                .to_owned();
-            out.data(
-                owner,
-                RecordData::Contacts(vec![piece::request(&jid, Some(part))]),
-            )
-        }
-        ("vCard", "vcard-temp") => out.data(owner, RecordData::Vcard(part.xml())),
-        ("query", PRIVATE) => part
-            .children()
-            .try_for_each(|it| out.data(owner, RecordData::Private(it.xml()))),
         ("query", PRIVACY) => privacy(owner, &part, out),
         ("pubsub", PUBSUB_OWNER) => part.children().try_for_each(|it| node(owner, it, out)),
         ("prefs", MAM) => out.data(owner, RecordData::ArchivePreferences(part.xml())),
@@ -184,40 +200,67 @@ fn node(owner: &str, part: &Element, out: &mut Collector) -> Result<(), Error> {
 
 pub(super) fn item(
     owner: &str,
+    reader: &mut Reader<'_>,
     node: &str,
     item: &Element,
     out: &mut Collector,
 ) -> Result<(), Error> {
-    let Some(payload) = item.children().next() else {
+    if reader.inner_child()?.is_none() {
         out.leave_out("items of PEP without a payload", owner);
         return Ok(());
-    };
+    }
+    let payload = reader.verbatim()?.payload();
+    reader.skip()?;
     out.add(
         owner,
-        Piece::item(node, item.required("id")?.to_owned(), payload.xml()),
+        Piece::item(node, item.required("id")?.to_owned(), payload),
     )
 }
 
+/// See [`Piece::waiting`].
 pub(super) fn waiting(
     owner: &str,
-    message: Element,
+    reader: &mut Reader<'_>,
+    start: &Element,
     time: u64,
     out: &mut Collector,
 ) -> Result<(), Error> {
-    out.add(owner, Piece::waiting(message, domain_of(owner), time))
+    let mut stamp = None;
+    let message = reader.verbatim_without("delay", |it| {
+        let is_stamp = piece::is_stamp(it, domain_of(owner));
+        stamp = stamp.or_else(|| piece::micros(it.attribute("stamp").filter(|_| is_stamp)?));
+        is_stamp
+    })?;
+    out.add(
+        owner,
+        Piece::Waiting(message.stanza(start), stamp.unwrap_or(time)),
+    )
 }
 
-pub(super) fn archived(owner: &str, result: &Element, out: &mut Collector) -> Result<(), Error> {
-    let forwarded = |name| result.child("forwarded").and_then(|it| it.child(name));
-    let time = forwarded("delay").and_then(|it| piece::micros(it.attribute("stamp")?));
+pub(super) fn archived(
+    owner: &str,
+    reader: &mut Reader<'_>,
+    result: &Element,
+    out: &mut Collector,
+) -> Result<(), Error> {
+    let (mut time, mut text) = (None, None);
+    while let Some(forwarded) = reader.inner_child()? {
+        while let Some(child) = reader.inner_child()? {
+            match (forwarded.name.as_str(), child.name.as_str()) {
+                ("forwarded", "message") if text.is_none() => {
+                    text = Some(reader.verbatim()?.stanza(&child))
+                }
+                ("forwarded", "delay") if time.is_none() => {
+                    time = child.attribute("stamp").and_then(piece::micros);
+                    reader.skip()?;
+                }
+                _ => reader.skip()?,
+            }
+        }
+    }
     let time =
         time.ok_or("an archived message lacks a <delay/> whose stamp is as 2026-01-31T12:00:00Z")?;
-    let message = forwarded("message").ok_or("a <result/> of an archive lacks its <message/>")?;
-    let text = if message.namespace == CLIENT {
-        message.xml()
-    } else {
-        message.clone().moved_to(CLIENT).xml()
-    };
+    let text = text.ok_or("a <result/> of an archive lacks its <message/>")?;
     out.add_at(
         owner,
         time,

@@ -1,5 +1,6 @@
 //! Writes records as XEP-0227. Prosody reads only the first element of each kind, so all nodes of a user are gathered in memory.
 
+use std::fmt::Display;
 use std::io::{self, Write};
 
 use xmpp_node_api::admin::transfer::{
@@ -9,7 +10,8 @@ use xmpp_node_api::admin::transfer::{
 use super::{
     ARCHIVE, EXTENSION, FORWARD, PIE, PRIVACY, PRIVATE, PUBSUB, PUBSUB_OWNER, ROSTER, SCRAM,
 };
-use crate::xml::{CLIENT, DELAY, Element, MAM};
+use crate::Notes;
+use crate::xml::{CLIENT, DELAY, Element, MAM, Verbatim};
 
 const FORMS: &str = "jabber:x:data";
 
@@ -23,6 +25,7 @@ pub struct Writer<W> {
     private: String,
     waiting: String,
     nodes: Vec<PepNode>,
+    left_out: Notes,
 }
 
 impl<W: Write> Writer<W> {
@@ -44,6 +47,7 @@ impl<W: Write> Writer<W> {
             private,
             waiting,
             nodes,
+            left_out: Notes::default(),
         })
     }
 
@@ -51,7 +55,10 @@ impl<W: Write> Writer<W> {
     ///
     /// # Errors
     /// Those of the output.
-    pub fn add(&mut self, Record { owner, data }: Record) -> io::Result<()> {
+    pub fn add(&mut self, Record { owner, mut data }: Record) -> io::Result<()> {
+        if !self.check(&owner, &mut data) {
+            return Ok(());
+        }
         match data {
             RecordData::User(user) => {
                 self.begin(&owner, Element::new("user", PIE), "</user>")?;
@@ -86,7 +93,8 @@ impl<W: Write> Writer<W> {
                 Ok(())
             }
             RecordData::Waiting(messages) => {
-                messages.iter().try_for_each(|it| self.wait(&owner, it))
+                messages.iter().for_each(|it| self.wait(&owner, it));
+                Ok(())
             }
             RecordData::Node(node) => {
                 match self.nodes.last_mut().filter(|it| it.name == node.name) {
@@ -96,6 +104,11 @@ impl<W: Write> Writer<W> {
                 Ok(())
             }
         }
+    }
+
+    /// What was left out since the last call, because it is not well-formed.
+    pub fn take_left_out(&mut self) -> Notes {
+        std::mem::take(&mut self.left_out)
     }
 
     /// Ends the document, and returns the output.
@@ -133,11 +146,60 @@ impl<W: Write> Writer<W> {
         self.line(&element.with_attribute("name", name).start_tag())
     }
 
-    fn wait(&mut self, owner: &str, message: &Message) -> io::Result<()> {
-        let stanza = Element::parse(&message.stanza).map_err(io::Error::other)?;
-        let stamp = delay(message).with_attribute("from", crate::piece::domain_of(owner));
-        self.waiting.push_str(&stanza.with([stamp]).xml());
-        Ok(())
+    /// Adds the declarations that the texts of a record need in a document, and removes the texts that would make it malformed.
+    /// Returns whether anything is left.
+    fn check(&mut self, owner: &str, data: &mut RecordData) -> bool {
+        let mut keeps = |kind: &str, name: &dyn Display, text: &mut String| {
+            let checked = Verbatim::parse(text).map(|it| *text = it.text);
+            if checked.is_err() {
+                let reason = format!("{kind}: the XML is not well-formed");
+                self.left_out
+                    .add(&reason, format!("{owner} {name}").trim_end());
+            }
+            checked.is_ok()
+        };
+        match data {
+            RecordData::User(_) | RecordData::Room(_) | RecordData::Blocked(_) => {}
+            RecordData::Vcard(text) => return keeps("vCards", &"", text),
+            RecordData::ArchivePreferences(text) => {
+                return keeps("preferences of archives", &"", text);
+            }
+            RecordData::Private(text) => return keeps("elements of private storage", &"", text),
+            RecordData::Archive(all) => {
+                all.retain_mut(|it| keeps("archived messages", &it.id, &mut it.stanza))
+            }
+            RecordData::Waiting(all) => {
+                all.retain_mut(|it| keeps("waiting messages", &it.time, &mut it.stanza))
+            }
+            RecordData::Node(node) => node.items.retain_mut(|it| {
+                keeps(
+                    "items of PEP",
+                    &format_args!("{} {}", node.name, it.id),
+                    &mut it.payload,
+                )
+            }),
+            RecordData::Contacts(all) => {
+                for it in all {
+                    it.request
+                        .take_if(|text| !keeps("texts of subscription requests", &it.jid, text));
+                }
+            }
+        }
+        true
+    }
+
+    fn wait(&mut self, owner: &str, message: &Message) {
+        let stamp = delay(message)
+            .with_attribute("from", crate::piece::domain_of(owner))
+            .xml();
+        let text = &message.stanza;
+        match text.strip_suffix("/>") {
+            Some(tag) => self.waiting.extend([tag, ">", &stamp, "</message>"]),
+            None => {
+                let (content, end) = text.split_at(text.rfind("</").unwrap_or_default());
+                self.waiting.extend([content, &stamp, end]);
+            }
+        }
     }
 
     fn archive(&mut self, messages: &[Message]) -> io::Result<()> {

@@ -168,3 +168,45 @@ fn tar_and_gzip_are_unpacked_only_if_they_are_whole() {
         );
     }
 }
+
+#[test]
+fn xml_of_users_is_copied_and_other_elements_have_limited_memory() {
+    // Each node of a tree has its own copy of its namespace.
+    let many = format!(
+        "<a xmlns='{}'>{}</a>",
+        "n".repeat(70_000),
+        "<b/>".repeat(1000)
+    );
+    let deep = "<a xmlns='a'>".repeat(300) + &"</a>".repeat(300);
+    let card = format!("<vCard xmlns='vcard-temp'>{many}{deep}</vCard>");
+    let of_ann = |part| read_text(document(&format!("<user name='ann'>{part}</user>")));
+    assert!(of_ann(&card).expect("read").of(ANN)[1]["vcard"] == card);
+    assert!(of_ann(&many).is_err_and(|it| it.contains("64 MiB")));
+}
+
+#[test]
+fn an_export_leaves_out_and_names_what_is_malformed() {
+    let message = |id, child| {
+        let stanza = format!("<message xmlns='jabber:client'>{child}</message>");
+        json!({"id": id, "time": "2026-01-01T00:00:00Z", "stanza": stanza})
+    };
+    let messages = [
+        message("1", "<p:x/>"),
+        message("2", "<x>"),
+        message("3", "<stream:x/>"),
+    ];
+    let mut writer = Writer::new(Vec::new()).expect("begun");
+    for data in [json!({"user": {}}), json!({"archive": messages})] {
+        let record = serde_json::from_value(json!({"owner": ANN, "data": data}));
+        writer.add(record.expect("a record")).expect("written");
+    }
+    let left_out = writer.take_left_out().0.into_values();
+    let named: Vec<_> = left_out.flat_map(|it| it.examples).collect();
+    assert_eq!(named, ["ann@x.test 1", "ann@x.test 2"]);
+    let text = String::from_utf8(writer.finish().expect("ended")).expect("UTF-8");
+    assert!(text.contains("xmlns:stream="));
+    assert_eq!(
+        read_text(text).expect("read").of(ANN)[1]["archive"][0]["id"],
+        "3"
+    );
+}

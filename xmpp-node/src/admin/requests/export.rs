@@ -7,20 +7,18 @@ use base64::prelude::BASE64_STANDARD;
 use secrecy::ExposeSecret as _;
 use xmpp_core::jid::{BareJid, Jid};
 use xmpp_core::modules::store::{self, Collection, Failure, Query, RowId};
-use xmpp_core::modules::transfer::{self, Part, PepNode, RoomData, Text};
-use xmpp_core::modules::{accounts, archive, muc, shared_roster};
+use xmpp_core::modules::transfer::{self, Part, Text};
+use xmpp_core::modules::{accounts, shared_roster};
 use xmpp_core::router::Router;
 use xmpp_core::scram::{Credentials, Hash};
 use xmpp_node_api::admin::transfer::{self as api, Exported, Record, RecordData};
-use xmpp_node_api::admin::{AdminError, AffiliationName, ErrorCode, RoomSettings, Secret};
-use xmpp_node_api::time::Timestamp;
+use xmpp_node_api::admin::{AdminError, ErrorCode, Secret};
+use xmpp_transfer::export;
 
-use super::rooms::{changes, normalised};
+use super::rooms::normalised;
 use crate::node::Node;
 
 const PAGE_BYTES: usize = 512 << 10;
-/// The most waiting messages, or items of a node, in one record. So many of the largest stanzas still fit into an answer.
-const RECORD_ITEMS: usize = 16;
 
 impl Node {
     pub(super) async fn export(
@@ -72,7 +70,12 @@ impl Node {
             next: None,
         };
         let mut bytes = 0;
-        for (at, part) in parts.into_iter().flat_map(split).enumerate().skip(given) {
+        for (at, part) in parts
+            .into_iter()
+            .flat_map(export::split)
+            .enumerate()
+            .skip(given)
+        {
             if bytes >= PAGE_BYTES {
                 page.next = Some(at.to_string());
                 return Ok(page);
@@ -139,56 +142,18 @@ impl Node {
         cursor: u64,
         bytes: &mut usize,
     ) -> Result<Option<RecordData>, AdminError> {
-        Ok(match part {
-            Part::Room(room) => Some(RecordData::Room(room_data(*room).into())),
-            Part::Groups(_) => None,
-            Part::Contacts(all) => (!all.is_empty())
-                .then(|| RecordData::Contacts(all.into_iter().map(contact).collect())),
-            Part::Blocked(jids) => (!jids.is_empty()).then_some(RecordData::Blocked(jids)),
-            Part::Private(text) => Some(RecordData::Private(text)),
-            Part::ArchivePreferences(text) => Some(RecordData::ArchivePreferences(text)),
-            Part::Vcard(text) => self.text(text, cursor, bytes).await?.map(RecordData::Vcard),
-            Part::Waiting(all) => {
-                *bytes += all.iter().map(|it| it.size() as usize).sum::<usize>();
-                let message = |it: &transfer::Message| api::Message {
-                    id: String::new(),
-                    time: Timestamp::from_unix_ms(it.time),
-                    stanza: it.stanza().exported(),
-                };
-                Some(RecordData::Waiting(all.iter().map(message).collect()))
-            }
-            Part::Node(PepNode {
-                name,
-                config,
-                affiliations,
-                subscribers,
-                items,
-            }) => {
-                let with = |wanted: bool| {
-                    affiliations
-                        .iter()
-                        .filter(|(_, it)| **it == wanted)
-                        .map(|(jid, _)| jid.clone())
-                        .collect()
-                };
-                let mut node = api::PepNode {
-                    name,
-                    config,
-                    members: with(true),
-                    outcasts: with(false),
-                    subscribers,
-                    items: Vec::new(),
-                };
-                for (id, text) in items {
-                    node.items.extend(
-                        self.text(text, cursor, bytes)
-                            .await?
-                            .map(|payload| api::PepItem { id, payload }),
-                    );
-                }
-                Some(RecordData::Node(node))
-            }
-        })
+        let mut texts = Vec::new();
+        for text in export::texts(&part) {
+            texts.push(self.text(text, cursor, bytes).await?);
+        }
+        if let Part::Waiting(all) = &part {
+            *bytes += all.iter().map(|it| it.size() as usize).sum::<usize>();
+        }
+        if let Part::Node(node) = &part {
+            let jids = node.subscribers.iter().chain(node.affiliations.keys());
+            *bytes += jids.map(String::len).sum::<usize>();
+        }
+        Ok(export::record_data(part, texts))
     }
 
     /// `None` if its owner has replaced it meanwhile.
@@ -253,11 +218,7 @@ impl Node {
                 .await;
         }
         let page = answer.map_err(|_| no_store())?;
-        let messages = page.rows.iter().map(|row| api::Message {
-            id: archive::id_of(row),
-            time: Timestamp::from_unix_ms(row.id.time),
-            stanza: String::from_utf8_lossy(&row.data.0).into_owned(),
-        });
+        let messages = page.rows.iter().map(export::archived);
         Ok((
             messages.collect(),
             page.rows
@@ -265,66 +226,6 @@ impl Node {
                 .filter(|_| !page.is_complete)
                 .map(|it| it.id),
         ))
-    }
-}
-
-fn split(part: Part<Text>) -> Vec<Part<Text>> {
-    match part {
-        Part::Waiting(all) => all
-            .chunks(RECORD_ITEMS)
-            .map(|it| Part::Waiting(it.to_vec()))
-            .collect(),
-        Part::Node(mut node) if node.items.len() > RECORD_ITEMS => {
-            let items = std::mem::take(&mut node.items);
-            items
-                .chunks(RECORD_ITEMS)
-                .map(|it| {
-                    Part::Node(PepNode {
-                        items: it.to_vec(),
-                        ..node.clone()
-                    })
-                })
-                .collect()
-        }
-        part => vec![part],
-    }
-}
-
-fn contact((jid, it): (String, transfer::Contact)) -> api::Contact {
-    api::Contact {
-        jid,
-        request: it.request().map(|it| it.exported()),
-        to: it.to,
-        from: it.from,
-        pending_out: it.pending_out,
-        pending_in: it.pending_in,
-        approved: it.approved,
-        unlisted: !it.listed,
-        name: it.name,
-        groups: it.groups,
-    }
-}
-
-fn room_data(room: RoomData) -> api::RoomData {
-    let affiliations = room.affiliations.into_iter().map(|(jid, it)| {
-        let name = match it {
-            muc::Affiliation::Outcast => AffiliationName::Outcast,
-            muc::Affiliation::None => AffiliationName::None,
-            muc::Affiliation::Member => AffiliationName::Member,
-            muc::Affiliation::Admin => AffiliationName::Admin,
-            muc::Affiliation::Owner => AffiliationName::Owner,
-        };
-        (jid, name)
-    });
-    api::RoomData {
-        settings: RoomSettings {
-            password: Some(Secret::new(room.settings.password.clone())),
-            ..changes::settings(&room.settings)
-        },
-        affiliations: affiliations.collect(),
-        nicks: room.nicks,
-        subject: room.subject,
-        subject_by: room.subject_by,
     }
 }
 

@@ -1,11 +1,7 @@
 //! The request `import`. Any member fulfils it.
 //!
-//! A thread checks and converts the records (`records`). Their commands then pass through the log, where the stanzas of this node queue
+//! A thread checks and converts the records ([`Converter`]). Their commands then pass through the log, where the stanzas of this node queue
 //! behind them. So at most [`WINDOW`] bytes are under way, and nothing is proposed while the journal is half full.
-
-mod messages;
-mod records;
-mod xml;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -17,26 +13,46 @@ use tokio::time::{Instant, sleep};
 use xmpp_core::jid::{BareJid, Jid};
 use xmpp_core::modules::store::{self, Failure, PAGE_ROWS, Query};
 use xmpp_core::modules::transfer::{self, Command, Message, Part, Progress};
-use xmpp_core::modules::{archive, pep};
 use xmpp_core::router::{self, ConfigureError, Level, Router};
+use xmpp_core::scram::{Credentials, DEFAULT_ITERATIONS};
 use xmpp_node_api::admin::transfer::{Import, Imported, LeftOut};
 use xmpp_node_api::admin::{AdminError, ErrorCode};
+use xmpp_node_api::time::Timestamp;
+use xmpp_transfer::import::{Converter, Secrets, Step, WINDOW};
 
-use self::records::{Converter, Service};
 use super::bridges::not_initialized;
 use crate::consensus::ConsensusError;
 use crate::node::Node;
+use crate::passwords;
+use crate::sealing::{self, SealingKey};
 
-/// The bytes of commands that are proposed together.
-const WINDOW: usize = 128 << 10;
 /// How long a request waits for space in the journal, and how often it looks.
 const JOURNAL_PATIENCE: Duration = Duration::from_secs(30);
 const LOOK: Duration = Duration::from_millis(20);
 
 const OTHER_ROOM: &str = "a room of this name exists here, and was not imported: destroy it (`xmpp room destroy`), and import again";
 
-/// A command, and the index of the record that it comes from.
-type Step = (usize, Command);
+/// Derives and seals the credentials of imported users.
+struct Passwords {
+    key: Arc<SealingKey>,
+    dry_run: bool,
+}
+
+impl Secrets for Passwords {
+    fn derive(&self, password: &str) -> Result<Option<Credentials>, &'static str> {
+        let prepared = passwords::prepared(password).filter(|it| !it.is_empty());
+        let prepared = prepared
+            .ok_or("it is empty, or has characters that no password may have (RFC 4013)")?;
+        let salt = || sealing::random().map_err(|_| "the system gave no random numbers");
+        let salts = [salt()?, salt()?];
+        Ok((!self.dry_run).then(|| Credentials::derive(&prepared, &salts, DEFAULT_ITERATIONS)))
+    }
+
+    fn seal(&self, user: &Jid, credentials: &Credentials) -> Result<Vec<u8>, String> {
+        let sealed = self.key.seal(user.as_str(), &credentials.encode());
+        sealed.map_err(|error| error.to_string())
+    }
+}
 
 /// The commands that are proposed together.
 #[derive(Default)]
@@ -89,31 +105,17 @@ impl Node {
                 Level::V0_3,
             ));
         }
-        let owners: BTreeSet<&str> = import.records.iter().map(|it| it.owner.as_str()).collect();
-        let domains: BTreeSet<String> = owners
-            .iter()
-            .filter_map(|it| Some(Jid::parse(it).ok()?.domain().to_owned()))
-            .collect();
-        let router = self.streams.applied.router();
-        let services = domains.into_iter().filter_map(|domain| {
-            if xmpp_core::modules::erasure::is_suspended(&router, &domain) {
-                return None;
-            }
-            let rooms = router
-                .room_service_at(&domain)
-                .map(|it| Service::Rooms(it.policy.defaults.clone()));
-            let service = rooms.or_else(|| router.is_local(&domain).then_some(Service::Users))?;
-            Some((domain, service))
-        });
-        Ok(Converter {
-            services: services.collect(),
-            key: Arc::clone(&key),
+        let passwords = Passwords {
+            key,
             dry_run: import.dry_run,
-            most_users: self.settings.clients.users,
-            limits: self.streams.limits.framer,
-            has_pep: pep::is_on(&router),
-            archive: archive::settings(&router),
-        })
+        };
+        Ok(Converter::new(
+            &self.streams.applied.router(),
+            &import.records,
+            Box::new(passwords),
+            Timestamp::now(),
+            self.settings.clients.users,
+        ))
     }
 
     async fn propose(&self, steps: Vec<Step>, done: &mut Imported) -> Result<(), AdminError> {

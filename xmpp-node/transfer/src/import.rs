@@ -1,43 +1,57 @@
 //! Turns the records of an import into commands. What cannot be taken is left out with its reason, and costs no other record anything.
 
-use std::collections::BTreeMap;
-use std::sync::Arc;
+mod messages;
+mod room;
+mod xml;
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use xmpp_core::framer::Limits;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::shared_roster::Membership;
-use xmpp_core::modules::transfer::{
-    Command, Contact, NewUser, Part, PepNode, Progress, RoomData, Tally,
-};
-use xmpp_core::modules::{archive, muc};
-use xmpp_core::scram::{Credentials, DEFAULT_ITERATIONS, Hash, Keys};
+use xmpp_core::modules::transfer::{Command, Contact, NewUser, Part, PepNode, Progress, Tally};
+use xmpp_core::modules::{archive, erasure, muc, pep};
+use xmpp_core::router::{self, Router};
+use xmpp_core::scram::{Credentials, Hash, Keys};
 use xmpp_core::stanza::Kind;
 use xmpp_node_api::admin::transfer::{self as api, LeftOut, Record, RecordData};
+use xmpp_node_api::config::MOST_STANZA_BYTES;
+use xmpp_node_api::time::Timestamp;
 
-use super::super::rooms::changes;
-use super::messages::chunks;
-use super::{Step, xml};
-use crate::passwords;
-use crate::sealing::{self, SealingKey};
+pub(crate) use self::messages::chunks;
+
+/// The bytes of commands that are proposed together.
+pub const WINDOW: usize = 128 << 10;
+/// The longest command that the log accepts.
+const COMMAND_BYTES: usize = MOST_STANZA_BYTES + (32 << 10);
+
+/// A command, and the index of the record that it comes from.
+pub type Step = (usize, Command);
 
 /// What is at a domain.
-pub(super) enum Service {
+enum Service {
     Users,
     /// Rooms with these default settings.
     Rooms(muc::RoomSettings),
 }
 
+/// The operations on passwords, which need random numbers and the key of the cluster. Errors are reasons for the report.
+pub trait Secrets {
+    /// The credentials for a password; `None` in a dry run.
+    fn derive(&self, password: &str) -> Result<Option<Credentials>, &'static str>;
+    /// Encrypts the credentials of a user.
+    fn seal(&self, user: &Jid, credentials: &Credentials) -> Result<Vec<u8>, String>;
+}
+
 /// All that the conversion needs to know of the cluster.
-pub(super) struct Converter {
-    pub(super) services: BTreeMap<String, Service>,
-    pub(super) key: Arc<SealingKey>,
-    pub(super) dry_run: bool,
-    pub(super) most_users: u32,
-    pub(super) limits: Limits,
-    pub(super) has_pep: bool,
-    pub(super) archive: archive::Settings,
+pub struct Converter {
+    services: BTreeMap<String, Service>,
+    secrets: Box<dyn Secrets + Send>,
+    now: Timestamp,
+    most_users: u32,
+    has_pep: bool,
+    archive: archive::Settings,
 }
 
 /// Notes what is left out of one record.
@@ -84,7 +98,41 @@ impl Omissions<'_> {
 }
 
 impl Converter {
-    pub(super) fn convert(&self, records: Vec<Record>) -> (Vec<Step>, Vec<LeftOut>) {
+    /// A converter for these records, in a cluster that may have `most_users`.
+    pub fn new(
+        router: &Router,
+        records: &[Record],
+        secrets: Box<dyn Secrets + Send>,
+        now: Timestamp,
+        most_users: u32,
+    ) -> Self {
+        let owners: BTreeSet<&str> = records.iter().map(|it| it.owner.as_str()).collect();
+        let domains: BTreeSet<String> = owners
+            .iter()
+            .filter_map(|it| Some(Jid::parse(it).ok()?.domain().to_owned()))
+            .collect();
+        let services = domains.into_iter().filter_map(|domain| {
+            if erasure::is_suspended(router, &domain) {
+                return None;
+            }
+            let rooms = router
+                .room_service_at(&domain)
+                .map(|it| Service::Rooms(it.policy.defaults.clone()));
+            let service = rooms.or_else(|| router.is_local(&domain).then_some(Service::Users))?;
+            Some((domain, service))
+        });
+        Self {
+            services: services.collect(),
+            secrets,
+            now,
+            most_users,
+            has_pep: pep::is_on(router),
+            archive: archive::settings(router),
+        }
+    }
+
+    /// The commands for the records, and what is left out.
+    pub fn convert(&self, records: Vec<Record>) -> (Vec<Step>, Vec<LeftOut>) {
         let (mut steps, mut all) = (Vec::new(), Vec::new());
         for (index, record) in records.into_iter().enumerate() {
             let mut omissions = Omissions {
@@ -136,9 +184,9 @@ impl Converter {
                     .map(|it| Command::Archive(owner.clone(), Progress::default(), it))
                     .collect());
             }
-            (RecordData::Vcard(text), _) => Part::Vcard(xml::checked(&text, self.limits)?),
+            (RecordData::Vcard(text), _) => Part::Vcard(xml::checked(&text)?),
             (RecordData::Room(room), Service::Rooms(defaults)) => {
-                Part::Room(self::room(&room, defaults, omissions)?.into())
+                Part::Room(room::convert(&room, defaults, omissions)?.into())
             }
             (RecordData::Room(_), Service::Users) => {
                 return Err(format!("{domain} has users here, and no rooms"));
@@ -158,9 +206,9 @@ impl Converter {
                     jid => Ok(tally.blocked(jid.as_str()).map(|()| jid.to_string())?),
                 }))
             }
-            (RecordData::Private(text), _) => Part::Private(xml::checked(&text, self.limits)?),
+            (RecordData::Private(text), _) => Part::Private(xml::checked(&text)?),
             (RecordData::ArchivePreferences(text), _) => {
-                Part::ArchivePreferences(xml::checked(&text, self.limits)?)
+                Part::ArchivePreferences(xml::checked(&text)?)
             }
             (RecordData::Node(node), _) => Part::Node(self.node(node, omissions)?),
             (RecordData::Waiting(messages), _) => {
@@ -171,7 +219,11 @@ impl Converter {
             }
         };
         part.fault().map_or(Ok(()), Err)?;
-        Ok(vec![Command::Add(owner, part)])
+        let command = Command::Add(owner, part);
+        if router::Command::from(command.clone()).encode().len() > COMMAND_BYTES {
+            return Err("it has more than 1 MiB".to_owned());
+        }
+        Ok(vec![command])
     }
 
     fn user(
@@ -187,14 +239,9 @@ impl Converter {
             );
             None
         });
-        let sealed = credentials
-            .as_ref()
-            .map(|it| self.key.seal(owner.as_str(), &it.encode()));
+        let sealed = credentials.as_ref().map(|it| self.secrets.seal(&owner, it));
         let new = NewUser {
-            sealed: sealed
-                .transpose()
-                .map_err(|error| error.to_string())?
-                .unwrap_or_default(),
+            sealed: sealed.transpose()?.unwrap_or_default(),
             lacks: credentials.and_then(|it| Hash::ALL.into_iter().find(|hash| !it.has(*hash))),
             is_disabled: user.disabled,
             most: self.most_users,
@@ -242,15 +289,7 @@ impl Converter {
             &user.password,
         ) {
             (None, None, None) => Ok(None),
-            (None, None, Some(password)) => {
-                let prepared = passwords::prepared(password.expose()).filter(|it| !it.is_empty());
-                let prepared = prepared
-                    .ok_or("it is empty, or has characters that no password may have (RFC 4013)")?;
-                let salt = || sealing::random().map_err(|_| "the system gave no random numbers");
-                let salts = [salt()?, salt()?];
-                Ok((!self.dry_run)
-                    .then(|| Credentials::derive(&prepared, &salts, DEFAULT_ITERATIONS)))
-            }
+            (None, None, Some(password)) => self.secrets.derive(password.expose()),
             (sha1, sha256, _) => Ok(Some(Credentials::imported(sha1, sha256))),
         }
     }
@@ -285,7 +324,7 @@ impl Converter {
         let request = given
             .request
             .filter(|_| contact.pending_in)
-            .and_then(|it| xml::stanza(&it, Kind::Presence, owner.domain(), self.limits).ok());
+            .and_then(|it| xml::stanza(&it, Kind::Presence, owner.domain()).ok());
         if let Some(mut request) =
             request.filter(|it| it.stanza_type().as_deref() == Some("subscribe"))
         {
@@ -348,53 +387,11 @@ impl Converter {
             .collect();
         omissions.convert(given.items, |item| {
             xml::text(&item.id)?;
-            let payload = xml::checked(&item.payload, self.limits)?;
+            let payload = xml::checked(&item.payload)?;
             node.item_fault(&item.id, &payload).map_or(Ok(()), Err)?;
             node.items.push((item.id, payload));
             Ok(())
         });
         Ok(node)
     }
-}
-
-fn room(
-    given: &api::RoomData,
-    defaults: &muc::RoomSettings,
-    omissions: &mut Omissions<'_>,
-) -> Result<RoomData, String> {
-    given
-        .settings
-        .fault()
-        .map_or(Ok(()), |fault| Err(fault.to_string()))?;
-    xml::text(&given.subject)?;
-    let nick = |text: &str| Some(Jid::resourcepart(text).ok()?.into_owned());
-    let mut room = RoomData {
-        settings: muc::RoomSettings {
-            persistent: true,
-            ..changes::changed(defaults.clone(), &given.settings)
-        },
-        subject: given.subject.clone(),
-        subject_by: nick(&given.subject_by).unwrap_or_default(),
-        ..RoomData::default()
-    };
-    for (jid, affiliation) in &given.affiliations {
-        let jid = omissions.address(jid, "an affiliation");
-        room.affiliations
-            .extend(jid.map(|it| (it.bare_str().to_owned(), changes::affiliation(*affiliation))));
-    }
-    for (jid, text) in &given.nicks {
-        match Jid::parse(jid)
-            .ok()
-            .filter(|it| room.affiliations.get(it.bare_str()) >= Some(&muc::Affiliation::Member))
-            .zip(nick(text))
-        {
-            Some((jid, nick)) => drop(room.nicks.insert(jid.bare_str().to_owned(), nick)),
-            None => omissions.note(
-                None,
-                "only a reserved nick is left out, which is not valid or belongs to no member"
-                    .to_owned(),
-            ),
-        }
-    }
-    Ok(room)
 }

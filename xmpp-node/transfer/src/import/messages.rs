@@ -4,10 +4,8 @@ use xmpp_core::jid::Jid;
 use xmpp_core::modules::transfer::Message;
 use xmpp_core::stanza::Kind;
 use xmpp_node_api::admin::transfer as api;
-use xmpp_node_api::time::Timestamp;
 
-use super::records::Converter;
-use super::{WINDOW, xml};
+use super::{Converter, WINDOW, xml};
 
 const DAY: u64 = 86_400_000;
 /// The longest id of an archived message, in bytes.
@@ -21,7 +19,7 @@ impl Converter {
         } else {
             owner.domain()
         };
-        let mut stanza = xml::stanza(&given.stanza, Kind::Message, ids_of, self.limits)?;
+        let mut stanza = xml::stanza(&given.stanza, Kind::Message, ids_of)?;
         stanza.from.get_or_insert_with(|| owner.clone());
         stanza.to = Some(owner.clone());
         Ok(Message::new(
@@ -37,7 +35,7 @@ impl Converter {
         is_room: bool,
         given: api::Message,
     ) -> Result<Message, String> {
-        let (time, now) = (given.time.unix_ms(), Timestamp::now().unix_ms());
+        let (time, now) = (given.time.unix_ms(), self.now.unix_ms());
         if time > now {
             return Err("its time is in the future: check the clocks, and import again".to_owned());
         }
@@ -52,7 +50,7 @@ impl Converter {
             return Err("its id must have 1 to 256 bytes".to_owned());
         }
         xml::text(&given.id)?;
-        let mut stanza = xml::stanza(&given.stanza, Kind::Message, owner.domain(), self.limits)?;
+        let mut stanza = xml::stanza(&given.stanza, Kind::Message, owner.domain())?;
         let from = stanza.from.get_or_insert_with(|| owner.clone());
         if is_room && from.bare_str() != owner.as_str() {
             return Err("it is not from an occupant of its room".to_owned());
@@ -67,11 +65,13 @@ impl Converter {
 }
 
 /// Cuts messages into lists that each fill about one window.
-pub(super) fn chunks(messages: Vec<Message>) -> impl Iterator<Item = Vec<Message>> {
+pub(crate) fn chunks(messages: Vec<Message>) -> impl Iterator<Item = Vec<Message>> {
     let mut rest = messages.into_iter().peekable();
     std::iter::from_fn(move || {
         let (mut chunk, mut bytes) = (Vec::new(), 0);
-        while let Some(message) = rest.next_if(|_| bytes < WINDOW as u64) {
+        while let Some(message) =
+            rest.next_if(|it| bytes == 0 || bytes + it.size() <= WINDOW as u64)
+        {
             bytes += message.size();
             chunk.push(message);
         }

@@ -1,4 +1,4 @@
-//! Checks the XML of an import by the rules of a stream, so that clients can read all that is stored.
+//! Checks the XML of an import by the rules of a stream and the limits of stored data, so that clients can read all that is stored.
 
 use xmpp_core::framer::{Element, Frame, Framer, Limits};
 use xmpp_core::jid::Jid;
@@ -7,23 +7,17 @@ use xmpp_core::stanza::{Kind, Stanza};
 use xmpp_core::xml::stream_header;
 
 /// The one element of a text.
-pub(super) fn element(text: &str, limits: Limits) -> Result<Element, String> {
-    let mut framer = Framer::new(limits).portable();
+pub(super) fn element(text: &str) -> Result<Element, String> {
+    let mut framer = Framer::new(Limits::STORED).portable();
     framer
         .buffer()
         .extend_from_slice(stream_header(ns::CLIENT).start_tag().as_bytes());
     framer.buffer().extend_from_slice(text.trim().as_bytes());
     let text = text.trim();
-    if text.len() > limits.max_stanza_bytes {
-        return Err("its XML is longer than limits.max_stanza_bytes".to_owned());
+    if text.len() > Limits::STORED.max_stanza_bytes {
+        return Err("its XML is longer than 1 MiB".to_owned());
     }
     match framer.next_frame().and_then(|_| framer.next_frame()) {
-        // No other stream declares this prefix.
-        Ok(Some(Frame::Element(_)))
-            if text.contains("<stream:") && !text.contains("xmlns:stream") =>
-        {
-            Err("its XML uses a prefix that it does not declare".to_owned())
-        }
         Ok(Some(Frame::Element(element))) if framer.is_empty() => Ok(element),
         Ok(_) => Err("its XML is not one whole element".to_owned()),
         Err(error) => Err(format!("a stream may not have its XML: {error}")),
@@ -31,18 +25,13 @@ pub(super) fn element(text: &str, limits: Limits) -> Result<Element, String> {
 }
 
 /// The same as a text.
-pub(super) fn checked(text: &str, limits: Limits) -> Result<String, String> {
-    element(text, limits).map(|_| text.trim().to_owned())
+pub(super) fn checked(text: &str) -> Result<String, String> {
+    element(text).map(|_| text.trim().to_owned())
 }
 
 /// A stanza of this kind, without the `<stanza-id/>`s in the name of `ids_of`.
-pub(super) fn stanza(
-    text: &str,
-    kind: Kind,
-    ids_of: &str,
-    limits: Limits,
-) -> Result<Stanza, String> {
-    let parsed = Stanza::parse(&element(text, limits)?, None, ns::CLIENT, ids_of)
+pub(super) fn stanza(text: &str, kind: Kind, ids_of: &str) -> Result<Stanza, String> {
+    let parsed = Stanza::parse(&element(text)?, None, ns::CLIENT, ids_of)
         .ok()
         .flatten();
     let stanza = parsed

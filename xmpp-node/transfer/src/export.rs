@@ -1,0 +1,146 @@
+//! Turns the parts of a user or a room into records.
+
+use xmpp_core::modules::store::Row;
+use xmpp_core::modules::transfer::{self, Part, PepNode, RoomData, Text};
+use xmpp_core::modules::{archive, muc};
+use xmpp_node_api::admin::transfer::{self as api, RecordData};
+use xmpp_node_api::admin::{AffiliationName, RoomSettings, Secret};
+use xmpp_node_api::time::Timestamp;
+
+use crate::import::chunks;
+use crate::rooms;
+
+/// The most items of a node in one record. So many of the largest stanzas still fit into an answer, even if JSON doubles their length.
+const RECORD_ITEMS: usize = 6;
+
+/// The texts that [`record_data`] needs for a part.
+pub fn texts(part: &Part<Text>) -> Vec<Text> {
+    match part {
+        Part::Vcard(text) => vec![text.clone()],
+        Part::Node(node) => node.items.iter().map(|(_, text)| text.clone()).collect(),
+        _ => Vec::new(),
+    }
+}
+
+/// Converts a part; `None` if it is empty. `texts` has the content of each of its [`texts`] that still exists.
+pub fn record_data(part: Part<Text>, texts: Vec<Option<String>>) -> Option<RecordData> {
+    let mut texts = texts.into_iter();
+    match part {
+        Part::Room(room) => Some(RecordData::Room(room_data(*room).into())),
+        Part::Groups(_) => None,
+        Part::Contacts(all) => {
+            (!all.is_empty()).then(|| RecordData::Contacts(all.into_iter().map(contact).collect()))
+        }
+        Part::Blocked(jids) => (!jids.is_empty()).then_some(RecordData::Blocked(jids)),
+        Part::Private(text) => Some(RecordData::Private(text)),
+        Part::ArchivePreferences(text) => Some(RecordData::ArchivePreferences(text)),
+        Part::Vcard(_) => texts.next().flatten().map(RecordData::Vcard),
+        Part::Waiting(all) => {
+            let message = |it: &transfer::Message| api::Message {
+                id: String::new(),
+                time: Timestamp::from_unix_ms(it.time),
+                stanza: it.stanza().exported(),
+            };
+            Some(RecordData::Waiting(all.iter().map(message).collect()))
+        }
+        Part::Node(PepNode {
+            name,
+            config,
+            affiliations,
+            subscribers,
+            items,
+        }) => {
+            let with = |wanted: bool| {
+                affiliations
+                    .iter()
+                    .filter(|(_, it)| **it == wanted)
+                    .map(|(jid, _)| jid.clone())
+                    .collect()
+            };
+            let mut node = api::PepNode {
+                name,
+                config,
+                members: with(true),
+                outcasts: with(false),
+                subscribers,
+                items: Vec::new(),
+            };
+            for (id, _) in items {
+                node.items.extend(
+                    texts
+                        .next()
+                        .flatten()
+                        .map(|payload| api::PepItem { id, payload }),
+                );
+            }
+            Some(RecordData::Node(node))
+        }
+    }
+}
+
+/// The message in a row of an archive.
+pub fn archived(row: &Row) -> api::Message {
+    api::Message {
+        id: archive::id_of(row),
+        time: Timestamp::from_unix_ms(row.id.time),
+        stanza: String::from_utf8_lossy(&row.data.0).into_owned(),
+    }
+}
+
+/// Cuts a long list into several parts.
+pub fn split(part: Part<Text>) -> Vec<Part<Text>> {
+    match part {
+        Part::Waiting(all) => chunks(all).map(Part::Waiting).collect(),
+        Part::Node(mut node) if node.items.len() > RECORD_ITEMS => {
+            let items = std::mem::take(&mut node.items);
+            items
+                .chunks(RECORD_ITEMS)
+                .map(|it| {
+                    Part::Node(PepNode {
+                        items: it.to_vec(),
+                        ..node.clone()
+                    })
+                })
+                .collect()
+        }
+        part => vec![part],
+    }
+}
+
+fn contact((jid, it): (String, transfer::Contact)) -> api::Contact {
+    api::Contact {
+        jid,
+        request: it.request().map(|it| it.exported()),
+        to: it.to,
+        from: it.from,
+        pending_out: it.pending_out,
+        pending_in: it.pending_in,
+        approved: it.approved,
+        unlisted: !it.listed,
+        name: it.name,
+        groups: it.groups,
+    }
+}
+
+fn room_data(room: RoomData) -> api::RoomData {
+    let affiliations = room.affiliations.into_iter().map(|(jid, it)| {
+        let name = match it {
+            muc::Affiliation::Outcast => AffiliationName::Outcast,
+            muc::Affiliation::None => AffiliationName::None,
+            muc::Affiliation::Member => AffiliationName::Member,
+            muc::Affiliation::Admin => AffiliationName::Admin,
+            muc::Affiliation::Owner => AffiliationName::Owner,
+        };
+        (jid, name)
+    });
+    api::RoomData {
+        settings: RoomSettings {
+            password: Some(Secret::new(room.settings.password.clone())),
+            ..rooms::settings(&room.settings)
+        },
+        affiliations: affiliations.collect(),
+        nicks: room.nicks,
+        subject: room.subject,
+        subject_by: room.subject_by,
+    }
+}

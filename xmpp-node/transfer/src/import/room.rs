@@ -1,0 +1,74 @@
+//! Checks and converts a room of an import.
+
+use xmpp_core::jid::Jid;
+use xmpp_core::modules::muc;
+use xmpp_core::modules::transfer::RoomData;
+use xmpp_node_api::admin::{RoomSettings, Secret, transfer as api};
+
+use super::{Omissions, xml};
+use crate::rooms;
+
+/// The longest title, description or password, in bytes.
+const TEXT_BYTES: usize = 1023;
+
+pub(super) fn convert(
+    given: &api::RoomData,
+    defaults: &muc::RoomSettings,
+    omissions: &mut Omissions<'_>,
+) -> Result<RoomData, String> {
+    check(&given.settings)?;
+    xml::text(&given.subject)?;
+    let nick = |text: &str| Some(Jid::resourcepart(text).ok()?.into_owned());
+    let mut room = RoomData {
+        settings: muc::RoomSettings {
+            persistent: true,
+            ..rooms::changed(defaults.clone(), &given.settings)
+        },
+        subject: given.subject.clone(),
+        subject_by: nick(&given.subject_by).unwrap_or_default(),
+        ..RoomData::default()
+    };
+    for (jid, affiliation) in &given.affiliations {
+        let jid = omissions.address(jid, "an affiliation");
+        room.affiliations
+            .extend(jid.map(|it| (it.bare_str().to_owned(), rooms::affiliation(*affiliation))));
+    }
+    for (jid, text) in &given.nicks {
+        match Jid::parse(jid)
+            .ok()
+            .filter(|it| room.affiliations.get(it.bare_str()) >= Some(&muc::Affiliation::Member))
+            .zip(nick(text))
+        {
+            Some((jid, nick)) => drop(room.nicks.insert(jid.bare_str().to_owned(), nick)),
+            None => omissions.note(
+                None,
+                "only a reserved nick is left out, which is not valid or belongs to no member"
+                    .to_owned(),
+            ),
+        }
+    }
+    Ok(room)
+}
+
+/// Owners may use all characters of XML, also the control characters that admin requests refuse.
+fn check(settings: &RoomSettings) -> Result<(), String> {
+    let mut rest = settings.clone();
+    let (title, description, password) = (
+        rest.title.take(),
+        rest.description.take(),
+        rest.password.take(),
+    );
+    let texts = [
+        ("title", title.as_deref()),
+        ("description", description.as_deref()),
+        ("password", password.as_ref().map(Secret::expose)),
+    ];
+    for (field, text) in texts {
+        if text.is_some_and(|it| it.len() > TEXT_BYTES || xml::text(it).is_err()) {
+            return Err(format!(
+                "settings.{field}: must have at most {TEXT_BYTES} bytes, and only characters that XML allows"
+            ));
+        }
+    }
+    rest.fault().map_or(Ok(()), |fault| Err(fault.to_string()))
+}
