@@ -5,8 +5,8 @@ use xmpp_node_api::admin::{ErasureTarget, MAX_ERASURE_TARGETS, PendingErasure, R
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::nearest::instead;
 
-use super::confirm::{Erasure, InScripts};
-use super::{Answer, Failure, Output, managed, odd};
+use super::confirm::{Erasure, InScripts, current_settings};
+use super::{Answer, Failure, Output, managed, odd, room};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum ErasureCommand {
@@ -63,6 +63,7 @@ impl ErasureCommand {
             Self::Cancel { chosen } => {
                 managed::refuse("what is in service")?;
                 let targets = chosen.among(&pending)?;
+                restore_default_service(client, &targets).await?;
                 send(client, &targets, |targets| Request::CancelErasure {
                     targets,
                 })
@@ -103,6 +104,30 @@ pub(super) async fn list(client: &AdminClient) -> Result<Vec<PendingErasure>, Fa
         Response::Erasures(pending) => Ok(pending),
         other => Err(odd(&other)),
     }
+}
+
+/// Makes the former default room service the default again, unless there is another. `cancel_erasure` would leave it a further one.
+async fn restore_default_service(
+    client: &AdminClient,
+    targets: &[ErasureTarget],
+) -> Result<(), Failure> {
+    for target in targets {
+        if let ErasureTarget::RoomService { domain } = target
+            && let Some(settings) = current_settings(client, Some(domain)).await?
+            && let Some(service) = settings
+                .room_service
+                .filter(|_| settings.was_default_service)
+            && room::list(client).await?.domain.is_none()
+        {
+            let request = Request::ServeRooms {
+                domain: Some(service.domain),
+                creators: service.creators,
+                owners: service.owners,
+            };
+            client.call(&request).await?;
+        }
+    }
+    Ok(())
 }
 
 async fn send(

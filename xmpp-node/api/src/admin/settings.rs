@@ -17,6 +17,8 @@ pub struct Settings {
     pub jitsi: Option<Jitsi>,
     /// The room service at the domain, also if its erasure is pending.
     pub room_service: Option<RoomService>,
+    /// Whether its erasure is pending, and it was the default service before.
+    pub was_default_service: bool,
     /// The services that were on when chat was last disabled, at level 6 or later.
     pub disabled_chat: Option<Chat>,
     /// The CAs in PEM by which PostgreSQL is verified.

@@ -30,6 +30,8 @@ use crate::router::{ConfigureError, Digest, Effects, Level, ModuleCommand, Route
 const AT_ONCE: usize = 16;
 /// The maximum number of pending room services.
 const SERVICES: usize = 512;
+/// What a pending room service holds if it was the default one.
+pub(super) const DEFAULT_SERVICE: &str = "default room service";
 const DAY: u64 = 86_400_000;
 /// How long a domain that still has users waits for the next attempt, in milliseconds.
 const RETRY: u64 = 60_000;
@@ -106,6 +108,12 @@ pub fn is_suspended(router: &Router, domain: &str) -> bool {
         Some(service) => schedule.room_services().any(|it| it == service.domain),
         None => schedule.get(&Target::Domain(domain.to_owned())).is_some(),
     }
+}
+
+/// Whether this pending room service was the default one.
+#[must_use]
+pub fn was_default_service(router: &Router, domain: &str) -> bool {
+    schedule(router).holds.contains(domain, DEFAULT_SERVICE)
 }
 
 /// The retention in days that users see while a longer one still keeps the data.

@@ -1,5 +1,6 @@
 //! The request `reveal_settings`. Any member fulfils it.
 
+use xmpp_core::modules::erasure;
 use xmpp_node_api::admin::Settings;
 
 use crate::node::Node;
@@ -9,6 +10,8 @@ use crate::store::external::Login;
 impl Node {
     pub(super) fn reveal_settings(&self, domain: Option<&str>) -> Settings {
         let room_service = domain.and_then(|it| self.room_service_rules(it));
+        let was_default_service = domain
+            .is_some_and(|it| erasure::was_default_service(&self.streams.applied.router(), it));
         let served = domain.and_then(|it| self.served(it));
         let domain = served.as_ref().map(|it| &it.settings);
         Settings {
@@ -18,6 +21,7 @@ impl Node {
             directory: domain.and_then(|it| it.directory.clone()),
             jitsi: domain.and_then(|it| self.jitsi_settings(it)),
             room_service,
+            was_default_service,
             disabled_chat: self.disabled_chat(),
             store_ca: self.store_ca(),
         }

@@ -20,6 +20,10 @@ pub(in crate::modules) struct Holds {
 type Pairs = BTreeSet<(String, String)>;
 
 impl Holds {
+    pub(super) fn contains(&self, holder: &str, held: &str) -> bool {
+        self.by_holder.contains(&(holder.into(), held.into()))
+    }
+
     pub(in crate::modules) fn is_held(&self, held: &str) -> bool {
         partners(&self.by_held, held).next().is_some()
     }

@@ -6,22 +6,15 @@ use super::departures::end_if_empty;
 use super::owner::{empty_room, end_room, rooms_of};
 use super::{THIS, find_room};
 use crate::jid::{BareJid, Jid};
-use crate::modules::erasure::{self, Step, Target};
+use crate::modules::erasure::{self, DEFAULT_SERVICE, Step, Target};
 use crate::modules::transfer;
 use crate::router::{Effects, Level};
-
-/// What a suspended service holds if it was the default one.
-const DEFAULT_SERVICE: &str = "default room service";
 
 pub(super) fn take_step(cx: &mut Effects<'_>, target: &Target, step: Step) {
     match (target, step) {
         (Target::RoomService(domain), Step::Suspend) => suspend(cx, domain),
-        (Target::RoomService(domain), Step::Resume) => {
-            let was_default = !release(cx, domain).is_empty();
-            if was_default && cx.state(THIS).service.is_none() {
-                cx.change_state(THIS, |rooms| rooms.make_default(domain));
-            }
-        }
+        // It stays a further service, which is how the operator moves a domain to `spec.roomServices`.
+        (Target::RoomService(domain), Step::Resume) => drop(release(cx, domain)),
         // The schedule names only services that exist.
         (Target::RoomService(domain), Step::Erase) => drop(remove_service(cx, domain)),
         // Rooms that are empty now wait for the user, and end when they next become empty.

@@ -133,19 +133,15 @@ fn a_temporary_room_outlasts_its_other_occupants_while_an_erasure_is_pending() {
 }
 
 #[test]
-fn cancelling_restores_the_default_room_service_unless_there_is_another() {
-    for expected in [ROOMS, TYPO] {
-        let mut chat = Chat::new();
-        chat.configure("ann", &[("persistentroom", "1")]);
-        chat.schedule(&service(ROOMS), 7);
-        if expected == TYPO {
-            chat.run(serve(TYPO));
-        }
-        chat.run(erasure::Command::Cancel(service(ROOMS)));
-        let router = &chat.harness.router;
-        assert_eq!(router.room_service().expect("a default").domain, expected);
-        assert_eq!(router.rooms_after("").count(), 1);
-    }
+fn a_cancelled_default_room_service_keeps_its_rooms_beside_the_next_default() {
+    let mut chat = Chat::new();
+    chat.configure("ann", &[("persistentroom", "1")]);
+    chat.schedule(&service(ROOMS), 7);
+    assert!(erasure::was_default_service(&chat.harness.router, ROOMS));
+    chat.run(erasure::Command::Cancel(service(ROOMS)));
+    chat.run(serve(TYPO));
+    assert!(!erasure::was_default_service(&chat.harness.router, ROOMS));
+    assert_eq!(chat.harness.router.rooms_after("").count(), 1);
 }
 
 #[test]
