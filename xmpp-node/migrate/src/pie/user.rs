@@ -58,8 +58,16 @@ pub(super) fn part(
         }
         ("vCard", "vcard-temp") => out.data(owner, RecordData::Vcard(reader.verbatim()?.payload())),
         ("query", PRIVATE) => {
-            while reader.inner_child()?.is_some() {
-                out.data(owner, RecordData::Private(reader.verbatim()?.payload()))?;
+            while let Some(start) = reader.inner_child()? {
+                let is_prefixed =
+                    start.is("storage", "storage:bookmarks") && reader.declares_prefix();
+                let mut text = reader.verbatim()?.payload();
+                // The server takes a list of bookmarks apart, so its children must not depend on its start tag.
+                if is_prefixed && let Ok(mut list) = Element::parse(&text) {
+                    list.attributes.clear();
+                    text = list.xml();
+                }
+                out.data(owner, RecordData::Private(text))?;
             }
             Ok(())
         }

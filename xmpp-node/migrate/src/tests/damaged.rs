@@ -210,3 +210,14 @@ fn an_export_leaves_out_and_names_what_is_malformed() {
         "3"
     );
 }
+
+#[test]
+fn a_list_of_bookmarks_loses_the_prefixes_of_its_start_tag() {
+    let list = "<storage xmlns='storage:bookmarks' xmlns:p='p'><p:x/></storage>";
+    let user = format!("<user name='ann'><query xmlns='jabber:iq:private'>{list}</query></user>");
+    let read = read_text(document(&user)).expect("read");
+    assert_eq!(
+        read.of(ANN)[1]["private"],
+        "<storage xmlns='storage:bookmarks'><x xmlns='p'/></storage>"
+    );
+}

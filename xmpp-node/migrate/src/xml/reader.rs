@@ -150,6 +150,14 @@ impl<'a, R: BufRead> Reader<'a, R> {
         }
     }
 
+    /// Whether the last start tag declares a prefix.
+    pub(crate) fn declares_prefix(&self) -> bool {
+        self.tag
+            .attributes()
+            .flatten()
+            .any(|it| split(it.key.0).0 == "xmlns")
+    }
+
     /// Skips the rest of the open element.
     pub(crate) fn skip(&mut self) -> Result<(), Error> {
         let depth = self.scope.depth;

@@ -24,9 +24,12 @@ pub(super) fn element(text: &str) -> Result<Element, String> {
     }
 }
 
-/// The same as a text.
+/// The same as a text. The declaration of `stream` that an export has added is removed, so the text is stored as it was before.
 pub(super) fn checked(text: &str) -> Result<String, String> {
-    element(text).map(|_| text.trim().to_owned())
+    element(text)?;
+    let (text, added) = (text.trim(), format!(" xmlns:stream='{}'", ns::STREAMS));
+    let (name, rest) = text.split_at(text.find([' ', '>', '\t', '\r', '\n']).unwrap_or_default());
+    Ok([name, rest.strip_prefix(&added).unwrap_or(rest)].concat())
 }
 
 /// A stanza of this kind, without the `<stanza-id/>`s in the name of `ids_of`.
