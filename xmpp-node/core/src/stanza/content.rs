@@ -39,6 +39,19 @@ impl RoutedStanza {
         }
     }
 
+    /// The stanza with other addresses, and with these pieces of XML as its content.
+    pub(crate) fn with_content(&self, from: &str, to: &str, content: [&str; 2]) -> Self {
+        let mut out = BytesMut::new();
+        let tag_len = self.put_start_tag(&mut out, from, Some(to));
+        content.iter().for_each(|it| out.put_slice(it.as_bytes()));
+        out.put_slice(self.kind.end_tag());
+        Self {
+            tag_len,
+            bytes: out.freeze(),
+            ..*self
+        }
+    }
+
     /// A copy with `insert`, which is XML, in front of its children, and with the recipient `to` if
     /// one is given.
     pub(crate) fn with(&self, to: Option<&str>, insert: &str) -> Self {

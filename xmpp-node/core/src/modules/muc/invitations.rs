@@ -4,6 +4,7 @@ use super::admin::{change_affiliation, change_role, check_space_for_affiliation}
 use super::broadcast::{broadcast_each, send_final_to_all};
 use super::departures::remove_full;
 use super::guards::{guard_queue, guard_request, has_guards, is_banned};
+use super::messages::is_forged;
 use super::presence::is_ours;
 use super::{Affiliation, Role, RoomRequest, THIS, bare_address, find_room};
 use crate::data_form::{DataForm, Field};
@@ -19,6 +20,8 @@ use crate::xml::{Xml, element};
 
 /// The most invitations in one message.
 const INVITATIONS: usize = 20;
+/// The most bytes of further content that one message has copied into its second and later invitations.
+const COPIED_BYTES: usize = 32 << 10;
 
 /// Handles a message to the room itself.
 pub(super) fn handle_normal_message(
@@ -85,6 +88,19 @@ fn invite(
             .child(invite + password.unwrap_or_default())
     };
     let payloads: Vec<Xml> = invitations.iter().map(payload).collect();
+    let is_dropped = |child: &Child<'_>| match cx.level() >= Level::V0_4 {
+        true => is_forged(cx, child),
+        false => is_ours(cx, child),
+    };
+    let kept = request.stanza.children().filter(|it| !is_dropped(it));
+    let kept: String = kept.map(|it| it.whole).collect();
+    // Modules read each invitation again on its way.
+    if cx.level() >= Level::V0_4 && kept.len() * (invited.len() - 1) > COPIED_BYTES {
+        return Ok(Outcome::Explained(
+            StanzaCondition::NotAcceptable,
+            "The message is too large for so many invitations. Send them one by one",
+        ));
+    }
     if settings.members_only {
         let new = |to: &&Jid| {
             cx.state(THIS).affiliation(request.room, to.bare_str()) == Affiliation::None
@@ -102,11 +118,9 @@ fn invite(
     let stanzas = invited.iter().zip(&payloads).map(|(to, payload)| {
         let is_blocked =
             cx.level() >= Level::V0_3 && blocklists::has_blocked(cx, to.as_str(), &inviter);
-        let is_ours = |child: &Child<'_>| is_ours(cx, child);
-        let stanza =
-            request
-                .stanza
-                .passed_on(address.as_str(), Some(to.as_str()), payload, is_ours);
+        let stanza = request
+            .stanza
+            .with_content(address.as_str(), to.as_str(), [payload, &kept]);
         (!is_blocked && !keeps_apart(cx, request, to)).then_some((to, stanza))
     });
     let stanzas = stanzas.collect();
