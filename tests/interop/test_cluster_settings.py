@@ -24,16 +24,21 @@ async def test_a_budget_is_lowered_and_raised_under_a_client(cluster: Cluster) -
     used = cluster.xmpp(first, "cluster", "limits")["budgets"]["roster"]["used"]
     try:
         cluster.xmpp(first, "cluster", "limits", "--budget", f"roster={used + 65536}")
-        with pytest.raises(IqError, match="resource-constraint"):
-            for number in range(100):
-                await ann.update_roster(f"c{number}@{cluster.domain}", name="n" * 1000)
-        assert 50 < number < 60
+        # Each user gets a share of what is left, so it takes several to fill four fifths.
+        others = [await user(cluster, f"budgeted{number}") for number in range(8)]
+        added = []
+        for client in (ann, *others):
+            with pytest.raises(IqError, match="resource-constraint.*budget `roster`"):
+                for number in range(100):
+                    await client.update_roster(f"c{number}@{cluster.domain}", name="n" * 1000)
+            added.append(number)
+        assert 9 < added[0] < 15 and 44 < sum(added) < 60
         assert diagnosis.run(cluster.binaries, "--socket", cluster.nodes[1].socket, "doctor").one("budget_nearly_full", "module roster")
     finally:
         limits = cluster.xmpp(third, "cluster", "limits", "--budget", "roster=default")
     assert limits["budgets"]["roster"]["limit"] == limits["state_bytes"] // 4
     await ann.update_roster(f"more@{cluster.domain}")
-    await end(ann)
+    await end(ann, *others)
 
 
 async def test_limits_change_wholly_or_not_at_all(cluster: Cluster) -> None:

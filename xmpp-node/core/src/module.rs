@@ -4,20 +4,22 @@
 //! holds them, and takes care of snapshots, digests, budgets and removal. Only a value of the module's own type opens them, and only
 //! the module can make that value. All else that a module changes goes through [`Effects`].
 
+mod list;
+
 use std::fmt::Debug;
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+pub(crate) use self::list::{Entry, Listed, modules};
 use crate::data_form::{DataForm, Field};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::modules::erasure;
 use crate::modules::muc::RoomEvent;
 use crate::modules::store::{Answer, Lookup};
-use crate::modules::{SessionSlots, States, UserSlots};
 use crate::router::{
-    ConfigureError, Digest, Effects, Item, Level, Position, Router, SessionId, TokenClaims,
+    ConfigureError, Digest, Effects, Item, Level, Position, Router, SessionId, Tally, TokenClaims,
 };
 use crate::stanza::RoutedStanza;
 use crate::xml::Xml;
@@ -36,6 +38,8 @@ pub(crate) trait Module: Copy {
     const XEPS: &[(u16, &str)] = &[];
     /// Whether the size of its state can be more than 0.
     const HAS_BUDGET: bool = false;
+    /// Whether the last part of its budget is kept for essential claims.
+    const HAS_RESERVE: bool = false;
     /// The version of its section in snapshots. A change of a stored type after a release needs a new one, and [`Self::upgrade`].
     const VERSION: u32 = 1;
 
@@ -110,6 +114,14 @@ pub(crate) trait Module: Copy {
 
     /// Cleans up after a user who was removed, and gets the state that the user had.
     fn user_removed(cx: &mut Effects<'_>, user: BareJid<'_>, state: Self::User) {}
+
+    /// Converts its state after the level has risen by one.
+    fn level_raised(cx: &mut Effects<'_>) {}
+
+    /// Counts who holds its state for the cluster, after a snapshot was read. See [`Effects::attribute`].
+    fn holders(router: &Router) -> Tally {
+        Tally::default()
+    }
 
     /// Whether the module runs a service at this domain. The kernel asks for each stanza.
     fn serves(state: &Self::State, domain: &str) -> bool {
@@ -324,71 +336,3 @@ pub(crate) struct OwnPresence<'a> {
     /// The nick of the occupant who has caused it, or nothing.
     pub(crate) actor: &'a str,
 }
-
-/// The state of a module for the whole cluster, with its quota.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Entry<S> {
-    pub(crate) state: S,
-    /// The size of all three kinds of its state.
-    pub(crate) used: u64,
-    /// The budget that an administrator has set.
-    pub(crate) budget: Option<u64>,
-}
-
-/// Where the kernel holds the state of a listed module. [`modules!`] implements it.
-pub(crate) trait Listed: Module {
-    /// The name of its folder. It tags its section, its commands and its budget, so it never changes.
-    const NAME: &str;
-
-    fn entry(states: &States) -> &Entry<Self::State>;
-    fn entry_mut(states: &mut States) -> &mut Entry<Self::State>;
-    fn user(slots: &UserSlots) -> &Self::User;
-    fn user_mut(slots: &mut UserSlots) -> &mut Self::User;
-    fn session(slots: &SessionSlots) -> &Self::Session;
-    fn session_mut(slots: &mut SessionSlots) -> &mut Self::Session;
-}
-
-/// Declares the listed modules, the structures that hold their state, and `each_module!(M => expression)`, which yields an array
-/// with the value of the expression for each module `M`, in order.
-macro_rules! modules {
-    ($($name:ident::$type:ident,)*) => {
-        $(pub mod $name;)*
-
-        #[derive(Debug, Clone, Default, PartialEq, Eq)]
-        pub(crate) struct States {
-            $($name: Entry<<$name::$type as Module>::State>,)*
-        }
-
-        #[derive(Debug, Clone, Default, PartialEq, Eq)]
-        pub(crate) struct UserSlots {
-            $($name: <$name::$type as Module>::User,)*
-        }
-
-        #[derive(Debug, Clone, Default, PartialEq, Eq)]
-        pub(crate) struct SessionSlots {
-            $($name: <$name::$type as Module>::Session,)*
-        }
-
-        $(impl Listed for $name::$type {
-            const NAME: &str = stringify!($name);
-
-            fn entry(states: &States) -> &Entry<Self::State> { &states.$name }
-            fn entry_mut(states: &mut States) -> &mut Entry<Self::State> { &mut states.$name }
-            fn user(slots: &UserSlots) -> &Self::User { &slots.$name }
-            fn user_mut(slots: &mut UserSlots) -> &mut Self::User { &mut slots.$name }
-            fn session(slots: &SessionSlots) -> &Self::Session { &slots.$name }
-            fn session_mut(slots: &mut SessionSlots) -> &mut Self::Session { &mut slots.$name }
-        })*
-
-        macro_rules! each_module {
-            ($module:ident => $expression:expr) => {
-                [$({
-                    type $module = $crate::modules::$name::$type;
-                    $expression
-                }),*]
-            };
-        }
-        pub(crate) use each_module;
-    };
-}
-pub(crate) use modules;

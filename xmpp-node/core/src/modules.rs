@@ -39,6 +39,7 @@ modules! {
     incarnation::Incarnations,
     web_accounts::WebAccounts,
     disabled_chat::DisabledChat,
+    shares::Shares,
     store::Store,
 }
 

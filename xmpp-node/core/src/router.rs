@@ -18,6 +18,7 @@
 //! | `routing` | where a stanza goes, and what happens if it cannot go there |
 //! | `dispatch`, `effects` | how the kernel calls modules, and all that they may ask of it |
 //! | `quota` | how much may wait, and how much modules may store |
+//! | `shares` | how much of that one user, one domain or all guests may use |
 //! | `bridges` | bridges and their secrets; bridges that several connections share |
 //! | `domains` | the domains at which users are |
 //! | `users` | users and their credentials; anonymous users; the queue of a user |
@@ -58,6 +59,7 @@ mod quota;
 mod recovery;
 mod routing;
 mod sessions;
+mod shares;
 mod snapshot;
 mod steps;
 #[cfg(test)]
@@ -92,6 +94,8 @@ pub use sessions::item::Item;
 pub use sessions::polling::{OPEN_REQUESTS, Poll, Polling};
 pub use sessions::queue::Queue;
 pub use sessions::{BindRequest, CounterBase, NodeRun, Session, SessionId};
+pub use shares::GUESTS;
+pub(crate) use shares::{Held, Leases, Party, Pool, Priority, Shortage, Tally};
 pub use steps::{Observer, Step};
 pub use users::User;
 use users::Users;

@@ -52,7 +52,7 @@ const MAM: &str = "urn:xmpp:mam:2";
 const EXTENDED: &str = "urn:xmpp:mam:2#extended";
 const SEARCH: &str = "urn:xmpp:fulltext:0";
 const HOUR: u64 = 3_600_000;
-/// About 200 000 short messages. Without a quota, one user could fill the disks of all members within an hour.
+/// About 100 000 short messages. Without a quota, one user could fill the disks of all members within an hour.
 pub const DAILY_BYTES: u64 = 100 << 20;
 /// The bytes that the archive of a user or room counts for in memory.
 const OVERHEAD: u64 = 64;
@@ -69,7 +69,7 @@ pub struct Settings {
     pub is_on: bool,
     /// The days after which messages are erased, also while the archive is off.
     pub days: Option<u32>,
-    /// The bytes of messages that a user may send in a day of UTC; by default [`DAILY_BYTES`].
+    /// The bytes of rows that a user may cause in a day of UTC; by default [`DAILY_BYTES`].
     pub daily_bytes: Option<u64>,
 }
 

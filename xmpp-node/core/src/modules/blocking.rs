@@ -252,11 +252,12 @@ fn block(
         jids.without(&old),
         old.entries().chain(jids.entries()).collect(),
     );
-    let fits = all.0.len() <= BLOCKED
-        && all.items().len() as u64 <= LIST_BYTES
-        && cx.budget(THIS).fits(new.size());
-    if !fits && !new.0.is_empty() {
-        return Err(StanzaCondition::ResourceConstraint);
+    let fits = all.0.len() <= BLOCKED && all.items().len() as u64 <= LIST_BYTES;
+    if !new.0.is_empty() {
+        if !fits {
+            return Err(cx.exceeds("The blocklist has the maximum number or size of JIDs"));
+        }
+        cx.claim_for(THIS, user, new.size())?;
     }
     // Unavailable presence must go out while it still may.
     let level = cx.level();

@@ -17,8 +17,8 @@ use super::{pep, presence};
 use crate::module::{Envelope, Event, Module, NoCommand, Outcome, Stored};
 use crate::ns;
 use crate::router::{
-    ChecksumHasher, ChecksumInput, ChecksummedMap, Effects, Level, Router, SessionId, Shared,
-    checksum,
+    ChecksumHasher, ChecksumInput, ChecksummedMap, Effects, Held, Level, Party, Priority, Router,
+    SessionId, Shared, checksum,
 };
 use crate::stanza::{Kind, RoutedStanza};
 use crate::tag::Child;
@@ -257,7 +257,22 @@ fn take_answer(cx: &mut Effects<'_>, session: SessionId, stanza: &RoutedStanza) 
     } else {
         format!("{:x}", session.0)
     };
-    if cx.budget(THIS).fits(size(&key, &interests)) {
+    // Clients share their interests, so nobody holds them. Guests count as if they held all.
+    let (pool, payer) = (cx.pool(THIS), cx.payer());
+    let own = if *payer == Party::Guests {
+        pool.budget.used
+    } else {
+        0
+    };
+    if cx
+        .claim_in(
+            pool,
+            (payer, Held { own, domain: 0 }),
+            size(&key, &interests),
+            Priority::Normal,
+        )
+        .is_ok()
+    {
         adopt(cx, session, &key, interests);
     }
     Some(Outcome::Handled)

@@ -95,7 +95,7 @@ impl Module for LastActivity {
         {
             let status = farewell.and_then(|it| it.child_text("status"));
             let status = status
-                .filter(|_| !cx.budget(THIS).is_full())
+                .filter(|_| cx.claim_for(THIS, user, 1).is_ok())
                 .unwrap_or_default();
             let status = status[..status.floor_char_boundary(STATUS_BYTES)].to_owned();
             // A session outlives its connection.

@@ -34,6 +34,7 @@
 //! | `guards` | what is refused to protect occupants and owners |
 //! | `refusals`, `errors` | errors that a room sends, and those that it gets |
 //! | `legacy` | what was different below level 5 |
+//! | `shares` | who is charged for rooms and occupants |
 //! | `cost` | the limits, and how many stanzas a command causes |
 //!
 //! # One stanza for all
@@ -75,6 +76,7 @@ mod room;
 mod services;
 mod settings;
 pub(crate) mod shared_nicks;
+mod shares;
 pub(crate) mod snapshot;
 pub(crate) mod state;
 mod suspension;
@@ -106,7 +108,7 @@ use self::state::Rooms;
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Envelope, Event, Module, Outcome};
-use crate::router::{ConfigureError, Digest, Effects, Item, Level, Router, SessionId};
+use crate::router::{ConfigureError, Digest, Effects, Item, Level, Router, SessionId, Tally};
 use crate::stanza::{Kind, RoutedStanza};
 
 /// Rooms in all.
@@ -137,6 +139,7 @@ impl Module for Muc {
         (421, "Occupant identifiers for semi-anonymous MUCs"),
     ];
     const HAS_BUDGET: bool = true;
+    const HAS_RESERVE: bool = true;
 
     type State = Rooms;
     type User = ();
@@ -200,7 +203,25 @@ impl Module for Muc {
 
     fn user_removed(cx: &mut Effects<'_>, user: BareJid<'_>, (): ()) {
         suspension::end_kept_rooms(cx, user);
-        cx.change_state(THIS, |rooms| rooms.forget_affiliations(user.as_str()));
+        // The next user of that name must not inherit them.
+        for room in cx
+            .state(THIS)
+            .affiliated_with(user.as_str())
+            .iter()
+            .filter_map(Jid::entity)
+        {
+            shares::set_affiliation(cx, room, user.as_str(), Affiliation::None);
+        }
+    }
+
+    fn level_raised(cx: &mut Effects<'_>) {
+        if cx.level() == Level::V0_4 {
+            shares::adopt_rooms(cx);
+        }
+    }
+
+    fn holders(router: &Router) -> Tally {
+        shares::holders(router)
     }
 
     fn serves(rooms: &Rooms, domain: &str) -> bool {
@@ -345,24 +366,30 @@ pub(super) fn route(
         refusals::refuse(
             stanza,
             condition,
-            refusals::refusal_text(cx, &request, condition),
+            cx.error_text(condition, refusals::refusal_text(cx, &request, condition))
+                .as_deref(),
         )
     })
 }
 
 /// Whether something that a room keeps may be replaced.
-fn may_replace(router: &Router, old: u64, new: u64) -> Result<(), StanzaCondition> {
-    if new > old && router.budget(THIS).is_full() {
-        return Err(StanzaCondition::ResourceConstraint);
+fn may_replace(
+    cx: &Effects<'_>,
+    room: BareJid<'_>,
+    old: u64,
+    new: u64,
+) -> Result<(), StanzaCondition> {
+    if new > old {
+        shares::claim_kept(cx, room)?;
     }
     Ok(())
 }
 
-/// Changes a room, if it exists.
+/// Changes a room, if it exists. Occupants change through [`shares::change_seat`].
 fn change_room<T>(
     cx: &mut Effects<'_>,
     room: BareJid<'_>,
     change: impl FnOnce(&mut Room) -> T,
 ) -> Option<T> {
-    cx.change_state(THIS, |rooms| rooms.change(room, change))
+    shares::change_kept(cx, room, |rooms| rooms.change(room, change))
 }

@@ -130,6 +130,7 @@ impl Module for Pep {
         (486, "MUC Avatars"),
     ];
     const HAS_BUDGET: bool = true;
+    const HAS_RESERVE: bool = true;
 
     type State = State;
     type User = Directory;

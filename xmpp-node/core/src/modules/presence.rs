@@ -23,7 +23,7 @@ use super::{blocking, roster};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Envelope, Event, Module, NoCommand, Outcome};
-use crate::router::{Effects, Level, Router, SessionId};
+use crate::router::{Effects, Level, Priority, Router, SessionId};
 use crate::stanza::{Kind, RoutedStanza};
 
 /// The longest presence that is accepted and stored, in bytes.
@@ -245,10 +245,15 @@ fn direct(
     let covered = state.availability.is_some() && roster::is_subscribed(cx, bare, user);
     match stanza.stanza_type().as_deref() {
         None if covered || state.directed.contains_key(to) => {}
-        None if state.directed.len() >= most || cx.budget(THIS).is_full() => {
-            return Err(StanzaCondition::ResourceConstraint);
+        None if state.directed.len() >= most => {
+            return Err(cx.exceeds(
+                "This client has sent directed presence to the maximum number of recipients",
+            ));
         }
-        None => drop(cx.change_session(THIS, session, |it| it.directed.insert(to.to_owned(), ()))),
+        None => {
+            cx.claim_for(THIS, user, 1)?;
+            cx.change_session(THIS, session, |it| it.directed.insert(to.to_owned(), ()));
+        }
         Some("unavailable") => drop(cx.change_session(THIS, session, |it| it.directed.remove(to))),
         Some("error") => {}
         // Probes are sent by servers, not by clients (RFC 6121, 4.3).
@@ -270,7 +275,7 @@ fn update(cx: &mut Effects<'_>, (session, client): Client<'_>, stanza: &RoutedSt
                 (it.availability, it.presence) = (Some(availability), None)
             });
             // The copy does not keep its batch in memory.
-            let kept = if cx.budget(THIS).is_full() {
+            let kept = if cx.claim(THIS, cx.payer(), 1, Priority::Normal).is_err() {
                 RoutedStanza::made(Kind::Presence, &[("from", full), ("to", full)], "")
             } else {
                 stanza.readdressed(full, full)

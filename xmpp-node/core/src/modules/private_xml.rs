@@ -138,9 +138,11 @@ pub(super) fn put<'a>(
             .insert(bookmarks::KEY.to_owned(), list.rest.clone());
     }
     let growth = new.size().saturating_sub(old.size());
-    let fits = new.size() <= STORED_BYTES && cx.budget(THIS).fits(growth);
-    if new.0.len() > ELEMENTS || growth > 0 && !fits {
-        return Err(StanzaCondition::ResourceConstraint);
+    if new.0.len() > ELEMENTS || growth > 0 && new.size() > STORED_BYTES {
+        return Err(cx.exceeds("Private storage has the maximum number or size of elements"));
+    }
+    if growth > 0 {
+        cx.claim_for(THIS, user, growth)?;
     }
     cx.change_user(THIS, user, |stored| *stored = new);
     if let Some(list) = list {

@@ -215,8 +215,8 @@ fn enable(cx: &mut Effects<'_>, user: BareJid<'_>, iq: &Iq<'_>) -> Result<(), St
     cx.bridge(new.service.domain())
         .ok_or(StanzaCondition::RemoteServerNotFound)?;
     let is_same = |old: &Registration| old.service == new.service && old.node == new.node;
-    if !of(cx, user).iter().any(is_same) && !cx.budget(THIS).fits(new.size()) {
-        return Err(StanzaCondition::ResourceConstraint);
+    if !of(cx, user).iter().any(is_same) {
+        cx.claim_for(THIS, user, new.size())?;
     }
     remove(cx, user, is_same);
     let oldest = of(cx, user)

@@ -200,17 +200,21 @@ fn change_contact(
     }
     let after = contact.item_bytes(jid);
     if after > before && roster.item_bytes() - before + after > LIST_BYTES {
-        return Err(StanzaCondition::ResourceConstraint);
+        return Err(cx.exceeds("The roster has reached its maximum size"));
     }
     cx.change_user(THIS, user, |roster| roster.put(jid, contact));
     Ok(effect)
 }
 
-/// Whether there is space for this contact. An existing contact may always change, because it must always be possible to end a
+/// Checks that there is space for this contact. An existing contact may always change, because it must always be possible to end a
 /// subscription.
-fn has_space_for(router: &Router, user: BareJid<'_>, jid: &str) -> bool {
-    let roster = router.user_state(THIS, user);
-    roster.is_none_or(|it| {
-        it.contains_key(jid) || it.len() < CONTACTS && !router.budget(THIS).is_full()
-    })
+fn check_space(cx: &Effects<'_>, user: BareJid<'_>, jid: &str) -> Result<(), StanzaCondition> {
+    let roster = cx.user_state(THIS, user);
+    match roster.filter(|it| !it.contains_key(jid)) {
+        Some(it) if it.len() >= CONTACTS => {
+            Err(cx.exceeds("The roster has the maximum number of contacts"))
+        }
+        Some(_) => cx.claim_for(THIS, user, 1),
+        None => Ok(()),
+    }
 }

@@ -201,7 +201,7 @@ fn set(cx: &mut Effects<'_>, user: BareJid<'_>, new: Membership) -> Result<(), C
     }
     let is_full = |name: &String| {
         group(cx, user, name).is_some_and(|it| it.members.len() >= MEMBERS)
-            || cx.budget(THIS).is_full()
+            || cx.claim_for(THIS, user, 1).is_err()
     };
     if new
         .groups

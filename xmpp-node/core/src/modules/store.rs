@@ -20,7 +20,8 @@ use serde::{Deserialize, Serialize};
 use siphasher::sip128::SipHasher24;
 
 pub(super) use self::access::{
-    append, has_space, is_on, last_row, look_up, new_collection, reply, row_id, secret,
+    append, claim, has_space_for_file, is_on, last_row, look_up, new_collection, reply, row_id,
+    secret,
 };
 pub use self::model::Model;
 pub use self::owners::Owners;
@@ -268,6 +269,7 @@ impl Stored for Journal {
 impl Module for Store {
     const SINCE: Level = Level::V0_3;
     const HAS_BUDGET: bool = true;
+    const HAS_RESERVE: bool = true;
 
     type State = Journal;
     type User = ();
@@ -279,7 +281,7 @@ impl Module for Store {
             Event::Unavailable(session, None) => {
                 let numbers = journal(cx).lookups_of(session).map(|(number, _)| number);
                 for number in numbers.collect::<Vec<_>>() {
-                    cx.change_state(THIS, |it| it.end_lookup(session, number));
+                    end_lookup(cx, session, number);
                 }
             }
             Event::BridgeGone(_) => end_orphans(cx),
@@ -326,6 +328,7 @@ impl Module for Store {
                 })?,
             Command::Trim(last) | Command::TrimFor(_, last) => {
                 end_orphans(cx);
+                cx.change_usage(|it| it.journal.remove_through(last));
                 let (index, _) = cx.position();
                 cx.change_state(THIS, |it| {
                     it.trimmed = last.clamp(it.trimmed, it.last);
@@ -339,8 +342,8 @@ impl Module for Store {
                 });
             }
             Command::Answer(session, number, answer) => {
-                if let Some(lookup) = cx.change_state(THIS, |it| it.end_lookup(session, number)) {
-                    cx.emit(Event::Answered(&lookup, &answer));
+                if let Some(lookup) = end_lookup(cx, session, number) {
+                    cx.on_behalf_of(session, |cx| cx.emit(Event::Answered(&lookup, &answer)));
                 }
             }
         }
@@ -369,6 +372,12 @@ fn end_orphans(cx: &mut Effects<'_>) {
         .filter(|(session, _)| cx.session(*session).is_none())
         .collect::<Vec<_>>()
     {
-        cx.change_state(THIS, |it| it.end_lookup(session, number));
+        end_lookup(cx, session, number);
     }
+}
+
+fn end_lookup(cx: &mut Effects<'_>, session: SessionId, number: u64) -> Option<Lookup> {
+    let lookup = cx.change_state(THIS, |it| it.end_lookup(session, number))?;
+    cx.change_usage(|it| it.lookups.remove(number));
+    Some(lookup)
 }

@@ -21,6 +21,7 @@ pub use self::deletion::is_owner;
 pub use self::file::{FileId, Head, Keys, PART_BYTES};
 pub(super) use self::service::listed;
 pub use self::slots::{ATTEMPTS, SLOT_SECONDS, Slot};
+pub(crate) use self::usage::bytes_of;
 use self::usage::{DAY, Day, Usage};
 pub use self::usage::{Deletion, erased_bytes};
 use super::erasure::{self, Step, Target};
@@ -128,7 +129,7 @@ pub fn is_hidden(router: &Router, file: FileId, now: u64) -> bool {
 /// Whether the journal has space for a part now.
 #[must_use]
 pub fn takes_part(router: &Router) -> bool {
-    store::has_space(router, Content::Files, PART_BYTES)
+    store::has_space_for_file(router, PART_BYTES)
 }
 
 impl Uploads {
@@ -290,8 +291,14 @@ impl Module for Upload {
         Ok(())
     }
 
-    fn user_removed(cx: &mut Effects<'_>, _: BareJid<'_>, usage: Usage) {
-        usage::erase(cx, &usage);
+    fn user_removed(cx: &mut Effects<'_>, user: BareJid<'_>, usage: Usage) {
+        usage::erase(cx, user, &usage);
+    }
+
+    fn level_raised(cx: &mut Effects<'_>) {
+        if cx.level() == Level::V0_4 {
+            usage::count_domains(cx);
+        }
     }
 
     fn deadline(state: &Uploads) -> Option<u64> {

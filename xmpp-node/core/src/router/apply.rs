@@ -8,6 +8,7 @@ use super::entry::command::next_command;
 use super::entry::open_batch;
 use super::entry::packing::next_stanza;
 use super::sessions::clients::ResourceRequest;
+use super::shares::Cause;
 use super::{
     BindRequest, ChunkHeader, Command, ConfigureError, CounterBase, Item, Malformed, NodeRecord,
     NodeRun, Observer, Router, Session, SessionId, Step, Unreadable, legacy,
@@ -83,6 +84,7 @@ pub(crate) struct Context {
     pub(super) from_shared: bool,
     /// See [`Effects::add_work`](super::Effects::add_work).
     pub(super) work: usize,
+    pub(super) cause: Cause,
     pub(super) events: Vec<ApplyEvent>,
 }
 
@@ -94,6 +96,7 @@ impl Context {
             stamp,
             from_shared: false,
             work: 0,
+            cause: Cause::default(),
             events,
         }
     }
@@ -450,7 +453,7 @@ impl Router {
                 step,
             } => self.poll(session, (at, stream), step, context),
             Command::Tick => self.emit(Event::Tick, context),
-            Command::Raise { to } => configured(self.raise(to), context),
+            Command::Raise { to } => configured(self.raise(to, context), context),
             Command::PutBridge { domain, sealed } => {
                 configured(self.put_bridge(domain, sealed), context)
             }
@@ -552,6 +555,9 @@ impl Router {
         upto: u64,
         context: &mut Context,
     ) {
+        if self.has_leases() && self.served(session, at, stream).is_some() {
+            self.end_leases(session, upto);
+        }
         let Some(found) = self.served(session, at, stream) else {
             return;
         };

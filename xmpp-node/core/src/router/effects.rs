@@ -96,7 +96,7 @@ impl Effects<'_> {
         let users = &mut self.router.users;
         let (done, sizes) =
             users.change(user, |user| measured(M::user_mut(&mut user.slots), change))?;
-        self.router.charge::<M>(sizes);
+        self.router.charge_user::<M>(user, sizes);
         Some(done)
     }
 
@@ -113,7 +113,11 @@ impl Effects<'_> {
             .get_mut(&id)
             .filter(|it| it.is_client())?;
         let (done, sizes) = measured(M::session_mut(&mut session.slots), change);
-        self.router.charge::<M>(sizes);
+        if sizes.0 != sizes.1
+            && let Some(user) = session.name.clone().entity()
+        {
+            self.router.charge_user::<M>(user, sizes);
+        }
         Some(done)
     }
 
@@ -132,7 +136,7 @@ impl Effects<'_> {
         let mut item = self.context.item(stanza.clone(), true);
         item.relayed =
             self.level >= Level::V0_3 && self.session(to).is_some_and(|it| it.is_client());
-        let fits = self.router.enqueue(to, item, self.context).is_ok();
+        let fits = self.enqueue_accepted(to, item).is_ok();
         if fits {
             self.router.note_sent(to, stanza);
         }
@@ -155,10 +159,9 @@ impl Effects<'_> {
         stanzas: Vec<Option<(&Jid, RoutedStanza)>>,
     ) -> Outcome {
         for (number, next) in stanzas.into_iter().enumerate() {
-            if number > 0 {
-                self.router.ledger.accepted += 1;
-                self.context.offset += 1;
-            }
+            self.router.ledger.accepted += u64::from(number > 0);
+            // The accepted stanza may be in its sender's archive, under the id of this position.
+            self.context.offset += u32::from(number > 0 || self.level >= Level::V0_4);
             match next {
                 Some((to, stanza)) => {
                     let packed = Packed {

@@ -11,7 +11,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{ConfigureError, Router};
+use super::{ConfigureError, Context, Router};
+use crate::module::Module;
+use crate::modules::each_module;
 
 /// A level. The first one is 0.
 #[derive(
@@ -101,11 +103,14 @@ impl Router {
     }
 
     /// Raises the level by one step. The level never sinks, and a repeated step has no effect.
-    pub(super) fn raise(&mut self, to: Level) -> Result<(), ConfigureError> {
+    pub(super) fn raise(&mut self, to: Level, context: &mut Context) -> Result<(), ConfigureError> {
         if to > self.level.next() {
             return Err(ConfigureError::LevelSkipped);
         }
-        self.level = self.level.max(to);
+        if to > self.level {
+            self.level = to;
+            each_module!(M => if to >= M::SINCE { M::level_raised(&mut self.effects(context)) });
+        }
         Ok(())
     }
 }

@@ -8,7 +8,7 @@
 //! | other stanzas of the server | 2, without the accepted ones | 2 |
 //!
 //! So no talk in a room takes the space of a personal message, and no personal message pushes an occupant out of its
-//! rooms.  Each module has a [`Budget`]. `legacy::quota` has the rules of old levels.
+//! rooms.  Each module has a [`Budget`], which `shares` divides. `legacy::quota` has the rules of old levels.
 
 use serde::{Deserialize, Serialize};
 
@@ -25,6 +25,8 @@ use crate::stanza::RoutedStanza;
 /// One user may fill this part of the free space, all sessions together. However many users take as
 /// much as they may, some space remains for the next one.
 const USER_SHARE: u64 = 4;
+/// The equal part of a guest assumes at least this many users.
+const GUEST_PARTS: u64 = 1024;
 /// The default budget of a module is this part of [`Limits::state_bytes`].
 pub(super) const BUDGET_SHARE: u64 = 4;
 
@@ -38,12 +40,9 @@ pub struct Budget {
 }
 
 impl Budget {
-    pub(crate) const fn is_full(self) -> bool {
-        self.used >= self.limit
-    }
-
-    pub(crate) const fn fits(self, more: u64) -> bool {
-        self.used + more <= self.limit
+    /// Whether so much is in use that it is worth recording who adds to it.
+    pub(crate) const fn is_contended(self) -> bool {
+        self.used > self.limit / 8
     }
 }
 
@@ -206,7 +205,7 @@ impl Router {
             let user = session.name.entity().and_then(|it| self.users.get(it));
             user.is_none_or(|user| {
                 let waits: u64 = self.queues(user).map(|it| it.broadcast_load().bytes).sum();
-                waits + cost <= self.user_share(space, used)
+                waits + cost <= self.user_share(user, (space, space / 4 * 3), used)
             })
         };
         used + cost <= space
@@ -270,17 +269,25 @@ impl Router {
             .queues(user)
             .map(|it| self.personal_load(it).bytes)
             .sum();
-        user.offline.cost() + waits + cost <= self.user_share(space, self.personal_bytes())
+        let spaces = (space, self.offline_budget().limit / 4 * 3);
+        user.offline.cost() + waits + cost <= self.user_share(user, spaces, self.personal_bytes())
     }
 
     /// A quarter of the space that is left, or an equal part of half of `space` if that is more: however little is left,
     /// a user who has next to nothing waiting may have some of it.
-    fn user_share(&self, space: u64, used: u64) -> u64 {
+    ///
+    /// Anybody can add guests, so their quarter is of a smaller space, and their equal part shrinks with what is left.
+    fn user_share(&self, user: &User, (space, for_guests): (u64, u64), used: u64) -> u64 {
+        if user.is_temporary() && self.level >= Level::V0_4 {
+            let least =
+                (space / 16 * 15).saturating_sub(used) / GUEST_PARTS.max(self.users.len() as u64);
+            return least.max(for_guests.saturating_sub(used) / USER_SHARE);
+        }
         let least = space / 2 / self.users.len() as u64;
         least.max(space.saturating_sub(used) / USER_SHARE)
     }
 
-    fn queues<'a>(&'a self, user: &'a User) -> impl Iterator<Item = &'a Queue> {
+    pub(super) fn queues<'a>(&'a self, user: &'a User) -> impl Iterator<Item = &'a Queue> {
         let sessions = user.sessions.values();
         sessions.filter_map(|id| Some(&self.sessions.get(id)?.queue))
     }

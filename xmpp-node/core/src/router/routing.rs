@@ -45,6 +45,7 @@ impl Router {
             to_service: self.is_service(to),
             stanza: &stanza,
         };
+        let outer = std::mem::replace(&mut context.cause, self.cause(sender, envelope.from_client));
         let outcome = match reject {
             Some(condition) => first!(self, M => M::reject(self, &envelope, condition))
                 .unwrap_or(Outcome::Error(condition)),
@@ -52,6 +53,7 @@ impl Router {
                 .unwrap_or_else(|| self.route_by_domain(&envelope, context)),
         };
         self.record(sender, &stanza, outcome, context);
+        context.cause = outer;
     }
 
     fn route_by_domain(&mut self, envelope: &Envelope<'_>, context: &mut Context) -> Outcome {
@@ -148,6 +150,8 @@ impl Router {
                     Outcome::Explained(_, text) => Some(text),
                     _ => None,
                 };
+                let text = self.effects(context).error_text(condition, text);
+                let text = text.as_deref();
                 let error = match stanza.to() {
                     Some(_) => stanza.error_reply(condition, text),
                     // The stanza was not sent to a valid JID, so the error comes from the server.
@@ -182,11 +186,9 @@ impl Router {
             .from_shared
             .then(|| Request::sent(&stanza))
             .flatten();
-        if self
-            .enqueue(recipient, context.item(stanza, true), context)
-            .is_err()
-        {
-            return Outcome::Error(StanzaCondition::ResourceConstraint);
+        let item = context.item(stanza, true);
+        if let Err(condition) = self.effects(context).enqueue_accepted(recipient, item) {
+            return Outcome::Error(condition);
         }
         if let Some(request) = request {
             self.remember_request(sender, request, context);
@@ -201,6 +203,7 @@ impl Router {
         condition: StanzaCondition,
         context: &mut Context,
     ) {
+        self.end_lease(item);
         if !item.original {
             self.ledger.replies_dropped += 1;
             return;

@@ -112,6 +112,7 @@ impl Router {
             return Err(malformed("snapshot has a tail"));
         }
         each_module!(M => router.charge::<M>((0, router.count::<M>())));
+        each_module!(M => M::entry_mut(&mut router.modules).holders = router.count_holders::<M>());
         Ok(router)
     }
 

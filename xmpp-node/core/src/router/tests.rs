@@ -25,6 +25,7 @@ mod routing;
 mod second_domain;
 mod sessions;
 mod shared_roster;
+mod shares;
 mod simulation;
 mod snapshots;
 mod traffic;
@@ -584,6 +585,7 @@ fn check_consistency(router: &Router) {
     assert_eq!(router.queued_bytes(), bytes);
     assert_eq!(router.copies, copies);
     check_rooms(router);
+    shares::check_holders(router);
     let counted = each_module!(M => router.count::<M>());
     assert_eq!(each_module!(M => M::entry(&router.modules).used), counted);
     assert_eq!(

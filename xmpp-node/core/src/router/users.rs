@@ -320,9 +320,11 @@ impl Router {
         }
         let mut user = self.users.remove(jid)?;
         self.removed_generation = self.removed_generation.max(user.generation());
+        each_module!(M => self.discharge_user::<M>(jid, &user));
         for session in user.sessions.values() {
             self.end_client(*session, context);
         }
+
         each_module!(M => self.charge::<M>((M::user(&user.slots).size(), 0)));
         each_module!(M => self.emit_user_removed::<M>(jid, &mut user.slots, context));
         if !user.is_temporary() {

@@ -10,7 +10,7 @@ use crate::jid::BareJid;
 use crate::module::{Envelope, Outcome};
 use crate::modules::store::{self, Change, Collection, Content, Data, Row, RowId};
 use crate::ns;
-use crate::router::{Effects, Level, Router, Session};
+use crate::router::{Effects, Level, Priority, Router, Session, Shortage};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::Xml;
 
@@ -36,15 +36,13 @@ impl Entry {
             collection,
             id: store::row_id(cx, collection),
         };
-        store::has_space(cx, Content::Messages, message.bytes.len())
-            .then_some(entry)
-            .ok_or(StanzaCondition::ResourceConstraint)
+        store::claim(cx, message.bytes.len(), Priority::Normal).map(|()| entry)
     }
 
     /// The entry for a message that a user sends to `peer` or gets from it, if it is to be archived.
     ///
     /// # Errors
-    /// The journal is full.
+    /// The journal is full, or the quota of the sender is used up.
     pub(in crate::modules) fn of_user(
         cx: &mut Effects<'_>,
         user: BareJid<'_>,
@@ -77,12 +75,12 @@ impl Entry {
         Ok(Some(entry))
     }
 
-    /// The outcome of a message that has got no entry, with this condition, because the journal is full.
-    pub(in crate::modules) fn refusal(router: &Router, condition: StanzaCondition) -> Outcome {
+    /// The outcome of a message that has got no entry, with this condition.
+    pub(in crate::modules) fn refusal(cx: &Effects<'_>, condition: StanzaCondition) -> Outcome {
         let text = "The server cannot archive this message, because its storage is full or unavailable. Tell its administrator";
-        match router.level() >= Level::V0_4 {
-            true => Outcome::Explained(condition, text),
-            false => Outcome::Error(condition),
+        match cx.shortage() {
+            Some(Shortage::Full(_) | Shortage::Share(..)) => Outcome::Explained(condition, text),
+            Some(Shortage::Limit(_)) | None => Outcome::Error(condition),
         }
     }
 
@@ -212,8 +210,12 @@ pub fn issuer<'a>(router: &Router, client: &'a Session, stanza: &RoutedStanza) -
     }
 }
 
-/// Counts a message towards the quota of its sender, and refuses it beyond that if anybody could archive it.
+/// Counts a message towards the quota of its sender, and refuses it beyond that if anybody could archive it. From level 6 on, the store
+/// counts rows instead.
 pub(super) fn charge(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
+    if cx.level() >= Level::V0_4 {
+        return None;
+    }
     let (client, today) = (cx.jid_of(envelope.sender)?, cx.now() / (24 * HOUR));
     let sent = cx.change_user(THIS, client.entity()?, |it| {
         // The clock of a new leader may be behind.

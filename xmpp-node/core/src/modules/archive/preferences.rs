@@ -103,8 +103,8 @@ pub(super) fn set(
     prefs: &Child<'_>,
 ) -> Result<(), StanzaCondition> {
     let new = Preferences::read(prefs)?;
-    if new.bytes > of(cx, user).map_or(0, |old| old.bytes) && !cx.budget(THIS).fits(new.bytes) {
-        return Err(StanzaCondition::ResourceConstraint);
+    if new.bytes > of(cx, user).map_or(0, |old| old.bytes) {
+        cx.claim_for(THIS, user, new.bytes)?;
     }
     cx.change_user(THIS, user, |it| {
         it.preferences = (new != Preferences::default()).then(|| new.into())

@@ -11,10 +11,10 @@ use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::modules::muc;
 use crate::modules::pep::bookmarks::parsed;
-use crate::modules::store::{self, Change, Collection, Content, Data, Row, RowId};
+use crate::modules::store::{self, Change, Collection, Data, Row, RowId};
 use crate::modules::transfer::Message;
 use crate::ns;
-use crate::router::{ConfigureError, Effects, Router};
+use crate::router::{ConfigureError, Effects, Priority, Router};
 use crate::tag::Child;
 use crate::xml::{Xml, element};
 
@@ -62,7 +62,7 @@ pub(in crate::modules) fn import(
     messages: &[Message],
 ) -> Result<(), ConfigureError> {
     let bytes = messages.iter().map(Message::size).sum::<u64>();
-    if !store::is_on(cx) || !store::has_space(cx, Content::Messages, bytes as usize) {
+    if !store::is_on(cx) || store::claim(cx, bytes as usize, Priority::Normal).is_err() {
         return Err(ConfigureError::Full);
     }
     let shows_addresses = muc::find_room(cx, owner).map(|it| it.settings.shows_addresses);

@@ -19,7 +19,7 @@ use super::{Site, THIS, conference};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid, JidMap};
 use crate::module::Stored;
-use crate::router::{Effects, Router, SessionId, Shared, checksum_numbers};
+use crate::router::{Effects, Party, Priority, Router, SessionId, Shared, checksum_numbers};
 
 /// Bytes for a room, and for each of its participants.
 const CONTENT: (u64, u64) = (256 << 10, 8 << 10);
@@ -254,27 +254,26 @@ pub(super) fn change_standing<T>(
 }
 
 /// Whether moderators may add something.
-pub(super) fn check_budget(router: &Router) -> Result<(), StanzaCondition> {
-    (!router.budget(THIS).is_full())
-        .then_some(())
-        .ok_or(StanzaCondition::ResourceConstraint)
+pub(super) fn check_budget(cx: &Effects<'_>) -> Result<(), StanzaCondition> {
+    // Only conferences use this budget, and each has limits of its own.
+    cx.claim(THIS, &Party::Server, 1, Priority::Conference)
 }
 
 /// Whether participants may add something to a room.
-pub(super) fn check_space(router: &Router, room: BareJid<'_>) -> Result<(), StanzaCondition> {
-    let budget = router.budget(THIS);
+pub(super) fn check_space(cx: &Effects<'_>, room: BareJid<'_>) -> Result<(), StanzaCondition> {
+    let budget = cx.budget(THIS);
     let (base, each) = if budget.used < budget.limit / 2 {
         CONTENT
     } else {
         SMALL
     };
-    let people = super::muc::find_room(router, room).map_or(0, |it| it.occupants.len() as u64);
+    let people = super::muc::find_room(cx, room).map_or(0, |it| it.occupants.len() as u64);
     let content = |it: &Conference| {
         it.polls.bytes() + it.votes.bytes() + it.speakers.bytes() + it.files.bytes()
     };
-    match conference(router, room).map_or(0, content) < base + each * people {
-        true => check_budget(router),
-        false => Err(StanzaCondition::ResourceConstraint),
+    match conference(cx, room).map_or(0, content) < base + each * people {
+        true => check_budget(cx),
+        false => Err(cx.exceeds("The share of one conference in the budget `jitsi` is used up")),
     }
 }
 

@@ -10,6 +10,7 @@ use super::departures::{Departure, remove_occupants};
 use super::guards::{guard_changes, has_guards, is_banned};
 use super::presence::change_occupant;
 use super::registration::may_reserve;
+use super::shares;
 use super::{
     AFFILIATION_BYTES, AFFILIATIONS, Affiliation, Role, RoomRequest, THIS, bare_address,
     change_room, find_room, may_replace,
@@ -136,14 +137,13 @@ pub(super) fn handle_admin_set(
 
 /// The nicks that items name beside an address, with these addresses (XEP-0045, 9.3 and 9.5).
 fn nicks_to_reserve(
-    router: &Router,
+    cx: &Effects<'_>,
     request: &RoomRequest<'_>,
     changes: &[Change],
     items: &[Child<'_>],
 ) -> Result<Vec<(String, String)>, StanzaCondition> {
     let mut nicks: Vec<(String, String)> = Vec::new();
-    let Some(room) = find_room(router, request.room).filter(|_| router.level() >= Level::V0_3)
-    else {
+    let Some(room) = find_room(cx, request.room).filter(|_| cx.level() >= Level::V0_3) else {
         return Ok(nicks);
     };
     for (change, item) in changes.iter().zip(items) {
@@ -153,8 +153,8 @@ fn nicks_to_reserve(
             && item.attribute("jid").is_some()
         {
             if !nick.is_empty() {
-                may_reserve(router, room, &nick, address)?;
-                may_replace(router, 0, nick.len() as u64)?;
+                may_reserve(cx, room, &nick, address)?;
+                may_replace(cx, request.room, 0, nick.len() as u64)?;
                 if nicks.iter().any(|(other, _)| *other == nick) {
                     return Err(StanzaCondition::Conflict);
                 }
@@ -167,27 +167,27 @@ fn nicks_to_reserve(
 
 /// Reads one change, if the sender may make it.
 fn permitted(
-    router: &Router,
+    cx: &Effects<'_>,
     request: &RoomRequest<'_>,
     item: &Child<'_>,
 ) -> Result<Change, StanzaCondition> {
     let bad = StanzaCondition::BadRequest;
-    let room = request.existing_room(router)?;
-    let own = request.affiliation(router);
+    let room = request.existing_room(cx)?;
+    let own = request.affiliation(cx);
     let nick = item.value("nick");
     let target = nick.as_deref().and_then(|nick| room.occupants.get(nick));
     if let Some(role) = item.value("role") {
-        let interop = router.level() >= Level::V0_3;
+        let interop = cx.level() >= Level::V0_3;
         // An item changes either a role or an affiliation (XEP-0045, 17.4).
         let is_clear = !interop || item.attribute("affiliation").is_none();
         let role = Role::from_name(&role).filter(|_| is_clear).ok_or(bad)?;
-        let actor = request.own_nick(router);
+        let actor = request.own_nick(cx);
         let actor = actor.and_then(|actor| room.occupants.get(actor));
         if actor.is_none_or(|actor| actor.role < Role::Moderator) {
             return Err(StanzaCondition::Forbidden);
         }
         let target = target.ok_or(StanzaCondition::ItemNotFound)?;
-        let theirs = target.affiliation(router, request.room);
+        let theirs = target.affiliation(cx, request.room);
         own.may_change_role(theirs, target.role, role)?;
         // Nobody takes the voice of an equal (XEP-0045, 8.4).
         if interop && role == Role::Visitor && theirs >= own {
@@ -204,12 +204,12 @@ fn permitted(
         None => target.ok_or(StanzaCondition::ItemNotFound)?.address.bare(),
     };
     let address = address.as_str();
-    let old = router.state(THIS).affiliation(request.room, address);
+    let old = cx.state(THIS).affiliation(request.room, address);
     own.may_change(old, new)?;
     if new == Affiliation::Outcast && address == request.bare() {
         return Err(StanzaCondition::Conflict);
     }
-    let owners = find_room(router, router.state(THIS).root(request.room))
+    let owners = find_room(cx, cx.state(THIS).root(request.room))
         .unwrap_or(room)
         .affiliations
         .values()
@@ -218,27 +218,26 @@ fn permitted(
     if old == Affiliation::Owner && new < old && owners <= 1 {
         return Err(StanzaCondition::Conflict);
     }
-    check_space_for_affiliation(router, request.room, address, new)?;
+    check_space_for_affiliation(cx, request.room, address, new)?;
     Ok(Change::Affiliation(address.to_owned(), new))
 }
 
 /// Whether a room can remember one more affiliation.
 pub(super) fn check_space_for_affiliation(
-    router: &Router,
+    cx: &Effects<'_>,
     room: BareJid<'_>,
     address: &str,
     new: Affiliation,
 ) -> Result<(), StanzaCondition> {
-    let known = find_room(router, router.state(THIS).root(room)).map(|room| &room.affiliations);
-    let fits = known.is_none_or(|known| {
-        let space = known.len() < AFFILIATIONS && known.bytes() < AFFILIATION_BYTES;
-        new == Affiliation::None
-            || known.contains_key(address)
-            || space && !router.budget(THIS).is_full()
-    });
-    match fits {
-        true => Ok(()),
-        false => Err(StanzaCondition::ResourceConstraint),
+    let root = cx.state(THIS).root(room);
+    match find_room(cx, root).map(|room| &room.affiliations) {
+        Some(known) if new != Affiliation::None && !known.contains_key(address) => {
+            if known.len() >= AFFILIATIONS || known.bytes() >= AFFILIATION_BYTES {
+                return Err(cx.exceeds("The room has the maximum number or size of affiliations"));
+            }
+            shares::claim_kept(cx, root)
+        }
+        _ => Ok(()),
     }
 }
 
@@ -267,7 +266,7 @@ pub(in crate::modules) fn change_affiliation(
     why: (&str, &str),
 ) {
     let old = cx.state(THIS).affiliation(name, address);
-    cx.change_state(THIS, |rooms| rooms.affiliate(name, address, new));
+    shares::set_affiliation(cx, name, address, new);
     let root = cx.state(THIS).root(name).to_jid();
     let children = root
         .entity()

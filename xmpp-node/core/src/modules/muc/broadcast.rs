@@ -13,7 +13,8 @@ use super::departures::remove_full;
 use super::extension::{RoomEvent, emit};
 use super::presence::change_occupant;
 use super::shared_nicks::Recipient;
-use super::{Affiliation, Occupant, Role, Room, THIS, change_room, find_occupant, find_room};
+use super::shares;
+use super::{Affiliation, Occupant, Role, Room, THIS, find_occupant, find_room};
 use crate::jid::{BareJid, Jid};
 use crate::module::OwnPresence;
 use crate::modules::incarnation;
@@ -315,7 +316,7 @@ pub(super) fn put_occupant(
     occupant: Occupant,
 ) {
     cx.change_state(THIS, |rooms| rooms.put_place(&occupant.address, room, nick));
-    change_room(cx, room, |room| room.occupants.insert(nick, occupant));
+    shares::change_seat(cx, room, nick, |room| room.occupants.insert(nick, occupant));
 }
 
 /// The element that tells occupants apart who use the same nick one after the other (XEP-0421). Nobody can compute

@@ -12,7 +12,7 @@ use super::{
 };
 use crate::jid::Jid;
 use crate::modules::erasure::{self, Target};
-use crate::router::{ConfigureError, Effects, Level, ModuleCommand};
+use crate::router::{ConfigureError, Effects, Level, ModuleCommand, Party, Priority};
 use crate::xml::element;
 
 /// What an administrator wants of a room.
@@ -178,11 +178,13 @@ pub(super) fn put_room(
     }
     let too_many =
         after.affiliations.len() > AFFILIATIONS || after.affiliations.bytes() > AFFILIATION_BYTES;
-    if after.bytes() > before && (too_many || cx.budget(THIS).is_full()) {
+    if after.bytes() > before
+        && (too_many || cx.claim(THIS, &Party::Server, 1, Priority::Normal).is_err())
+    {
         return Err(ConfigureError::Full);
     }
     if change.expected.is_none() {
-        put_new_room(cx, name, Traits::default());
+        put_new_room(cx, name, Traits::default(), Party::Server);
     }
     // New members must not be removed when the room becomes members-only.
     for (address, new) in &change.affiliations {

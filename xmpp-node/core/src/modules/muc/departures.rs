@@ -14,8 +14,9 @@ use super::extension::{RoomEvent, emit};
 use super::messages::is_forged;
 use super::owner::destroy_room;
 use super::shared_nicks::take_client;
+use super::shares;
 use super::suspension::is_held;
-use super::{Occupant, Role, THIS, change_room, find_room};
+use super::{Occupant, Role, THIS, find_room};
 use crate::jid::{BareJid, Jid};
 use crate::modules::presence::PRESENCE_BYTES;
 use crate::router::{Effects, Level, Router, User};
@@ -226,7 +227,7 @@ pub(super) fn take_occupant(
     room: BareJid<'_>,
     nick: &str,
 ) -> Option<Occupant> {
-    let occupant = change_room(cx, room, |room| room.occupants.remove(nick))??;
+    let occupant = shares::change_seat(cx, room, nick, |room| room.occupants.remove(nick))??;
     cx.change_state(THIS, |rooms| {
         occupant
             .addresses()

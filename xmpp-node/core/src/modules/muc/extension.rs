@@ -13,13 +13,12 @@ use super::history::HistoryEntry;
 use super::join::put_new_room;
 use super::owner::configure_room;
 use super::presence::change_occupant;
-use super::{
-    Affiliation, Occupant, ROOMS, RoomSettings, THIS, change_room, find_occupant, find_room,
-};
+use super::shares;
+use super::{Affiliation, Occupant, RoomSettings, THIS, change_room, find_occupant, find_room};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::Event;
-use crate::router::{Effects, Router};
+use crate::router::{Effects, Priority, Router};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::element;
 
@@ -99,13 +98,18 @@ pub(in crate::modules) fn create(
     room: BareJid<'_>,
     traits: Traits,
 ) -> Result<(), StanzaCondition> {
-    if cx.state(THIS).len() >= ROOMS || cx.budget(THIS).is_full() {
-        return Err(StanzaCondition::ResourceConstraint);
-    }
+    // A room has one lobby, but a moderator can ask for many breakout rooms.
+    let (creator, priority) = match traits.parent.as_ref().and_then(Jid::entity) {
+        Some(parent) if traits.isolated => {
+            (shares::creator(cx, parent).clone(), Priority::Conference)
+        }
+        _ => (cx.payer().clone(), Priority::Essential),
+    };
+    shares::claim_room(cx, &creator, priority)?;
     if find_room(cx, room).is_some() || !cx.state(THIS).serves(room.domain()) {
         return Err(StanzaCondition::Conflict);
     }
-    put_new_room(cx, room, traits);
+    put_new_room(cx, room, traits, creator);
     change_room(cx, room, |room| room.locked = false);
     Ok(())
 }
@@ -138,7 +142,7 @@ pub(in crate::modules) fn affiliate(
 ) -> bool {
     let fits = check_space_for_affiliation(cx, room, bare, new).is_ok();
     if fits {
-        cx.change_state(THIS, |rooms| rooms.affiliate(room, bare, new));
+        shares::set_affiliation(cx, room, bare, new);
     }
     fits
 }

@@ -17,14 +17,15 @@ use super::guards::{has_guards, is_banned};
 use super::history::Wanted;
 use super::presence::{introduction, presence_in_room};
 use super::shared_nicks::{put_client, shares_nick};
+use super::shares;
 use super::{
-    Affiliation, Occupant, ROOMS, ROOMS_OF_ANONYMOUS, ROOMS_OF_ONE, Role, Room, RoomRequest, THIS,
+    Affiliation, Occupant, ROOMS_OF_ANONYMOUS, ROOMS_OF_ONE, Role, Room, RoomRequest, THIS,
     change_room, find_occupant, find_room,
 };
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, MAX_PART_BYTES};
 use crate::ns;
-use crate::router::{Effects, Router, Session};
+use crate::router::{Effects, Party, Router, Session};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::element;
 
@@ -57,8 +58,9 @@ pub(super) fn join(
         true => ROOMS_OF_ANONYMOUS,
         false => ROOMS_OF_ONE,
     };
-    if cx.budget(THIS).is_full() || elsewhere >= most && !request.owns_all(cx) {
-        return Err(StanzaCondition::ResourceConstraint);
+    shares::claim_seat(cx, request)?;
+    if elsewhere >= most && !request.owns_all(cx) {
+        return Err(cx.exceeds("This client is in the maximum number of rooms. Leave one first"));
     }
     if is_banned(cx, request.room, &request.from) {
         return Err(StanzaCondition::Forbidden);
@@ -187,18 +189,20 @@ fn create_room(cx: &mut Effects<'_>, request: &RoomRequest<'_>) -> Result<(), St
     if !service.is_some_and(|it| it.may_create(cx, &request.from)) {
         return Err(StanzaCondition::NotAllowed);
     }
-    if cx.state(THIS).len() >= ROOMS {
-        return Err(StanzaCondition::ResourceConstraint);
-    }
-    put_new_room(cx, request.room, Traits::default());
-    cx.change_state(THIS, |rooms| {
-        rooms.affiliate(request.room, request.bare(), Affiliation::Owner)
-    });
+    let creator = shares::party_at(cx, request.room, &request.from);
+    shares::claim_room(cx, &creator, shares::priority(cx, request.room))?;
+    put_new_room(cx, request.room, Traits::default(), creator);
+    shares::set_affiliation(cx, request.room, request.bare(), Affiliation::Owner);
     Ok(())
 }
 
 /// Adds a room that is not configured yet.
-pub(super) fn put_new_room(cx: &mut Effects<'_>, name: BareJid<'_>, traits: Traits) {
+pub(super) fn put_new_room(
+    cx: &mut Effects<'_>,
+    name: BareJid<'_>,
+    traits: Traits,
+    creator: Party,
+) {
     let policy = cx
         .state(THIS)
         .service_at(name.domain())
@@ -211,6 +215,7 @@ pub(super) fn put_new_room(cx: &mut Effects<'_>, name: BareJid<'_>, traits: Trai
         ..Room::default()
     };
     cx.change_state(THIS, |rooms| rooms.insert(name, room));
+    shares::set_creator(cx, name, creator);
 }
 
 /// The nick that a newcomer gets: the wanted one, or one with a number if another client of the same user has it.

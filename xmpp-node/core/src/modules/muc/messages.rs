@@ -17,6 +17,7 @@ use super::owner::{handle_owner_iq, show_settings};
 use super::presence::is_ours;
 use super::registration::{register, show_registration};
 use super::shared_nicks::copy_private;
+use super::shares;
 use super::{
     Affiliation, Occupant, Role, RoomRequest, THIS, bare_address, change_room, find_room,
     may_replace,
@@ -146,21 +147,18 @@ fn handle_groupchat(
     if changes_subject {
         may_replace(
             cx,
+            request.room,
             room.subject.as_ref().map_or(0, HistoryEntry::cost),
             said.cost(),
         )?;
         change_room(cx, request.room, |room| room.subject = Some(said));
-    } else if kept
-        && cx.level() >= Level::CONFORMANCE
-        && cx.budget(THIS).used >= cx.budget(THIS).limit / 2
-    {
-        // Histories do not age, so they must never take the space that occupants and contacts need.
+    } else if kept && shares::may_grow_history(cx, request.room) {
+        change_room(cx, request.room, |room| room.history.push(said));
+    } else if kept && cx.level() >= Level::CONFORMANCE {
         let before = room.history.bytes();
         change_room(cx, request.room, |room| {
             room.history.push_within(said, before)
         });
-    } else if kept && !cx.budget(THIS).is_full() {
-        change_room(cx, request.room, |room| room.history.push(said));
     }
     if let Some(entry) = entry {
         // Clients need the real JID for OMEMO (XEP-0313, 6.1.2).
@@ -197,6 +195,12 @@ pub(super) fn is_forged(router: &Router, child: &Child<'_>) -> bool {
             })
         }
         _ if router.level() >= Level::V0_3 && archive::claims_moderation(child) => true,
+        // Clients trust a result of the archive by the bare JID of its sender.
+        Some(namespace)
+            if router.level() >= Level::V0_4 && namespace.starts_with("urn:xmpp:mam:") =>
+        {
+            true
+        }
         _ => is_ours(router, child),
     }
 }

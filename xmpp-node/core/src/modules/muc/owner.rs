@@ -5,6 +5,7 @@ use super::broadcast::{Notice, broadcast_each, send_final_to_all, statuses};
 use super::departures::{end_if_empty, remove_full, remove_occupants, take_occupant};
 use super::extension::{RoomEvent, emit};
 use super::guards::has_guards;
+use super::shares;
 use super::{
     Affiliation, Role, RoomRequest, RoomService, RoomSettings, THIS, bare_address, change_room,
     find_room, may_replace,
@@ -13,7 +14,7 @@ use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::Outcome;
 use crate::ns;
-use crate::router::{Effects, Router};
+use crate::router::{Effects, Party, Router};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::{Xml, element};
 
@@ -60,7 +61,7 @@ pub(super) fn handle_owner_iq(
             if new.persistent && !old.persistent && cx.is_temporary(request.sender) {
                 return Err(StanzaCondition::NotAllowed);
             }
-            may_replace(cx, old.cost(), new.cost())?;
+            may_replace(cx, request.room, old.cost(), new.cost())?;
             let actor = request.own_nick(cx).unwrap_or_default().to_owned();
             configure_room(cx, request.room, &old, new, &actor);
         }
@@ -208,7 +209,10 @@ pub(super) fn end_room(
     }
     empty_room(cx, name, destroy, codes);
     let children = cx.state(THIS).children(name);
-    cx.change_state(THIS, |rooms| rooms.remove(name));
+    // The next room of this name must not learn of them.
+    cx.change_state(THIS, |rooms| rooms.forget_departures(name));
+    shares::change_kept(cx, name, |rooms| rooms.remove(name));
+    shares::set_creator(cx, name, Party::Server);
     emit(cx, name, RoomEvent::Ended);
     for child in children.iter().filter_map(Jid::entity) {
         end_room(cx, child, destroy, codes);

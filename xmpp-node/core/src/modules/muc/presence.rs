@@ -14,7 +14,8 @@ use super::messages::is_forged;
 use super::refusals::is_blank;
 use super::room::Introduction;
 use super::shared_nicks::{put_client, shares_nick, take_client};
-use super::{Affiliation, Occupant, RoomRequest, change_room, find_room, may_replace};
+use super::shares;
+use super::{Affiliation, Occupant, RoomRequest, find_room};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::module::Outcome;
@@ -113,7 +114,9 @@ fn update(
     let room = find_room(cx, request.room);
     let old = room.and_then(|room| room.occupants.get(nick));
     let old = old.map_or(0, |occupant| occupant.presence.bytes.len());
-    may_replace(cx, old as u64, presence.bytes.len() as u64)?;
+    if presence.bytes.len() > old {
+        shares::claim_seat(cx, request)?;
+    }
     let change = |occupant: &mut Occupant| occupant.update(request, presence);
     change_occupant(cx, request.room, nick, change);
     let mut children = request.stanza.children();
@@ -155,8 +158,9 @@ fn rename(
     let with_address = room.shows_addresses_to(occupant.role);
     let mut occupant = occupant.only(&request.from);
     let presence = presence_in_room(cx, request, new);
-    let sizes = [&occupant.presence, &presence].map(|it| it.bytes.len() as u64);
-    may_replace(cx, sizes[0], sizes[1])?;
+    if presence.bytes.len() > occupant.presence.bytes.len() {
+        shares::claim_seat(cx, request)?;
+    }
     let from = format!("{}/{old}", request.room);
     let attributes = [("from", from.as_str()), ("type", "unavailable")];
     let id = occupant_id(cx, request.room, request.bare());
@@ -203,7 +207,7 @@ pub(super) fn change_occupant(
     };
     let affiliation = occupant.affiliation(cx, room);
     let introduction = introduction(cx, affiliation);
-    change_room(cx, room, |room| {
+    shares::change_seat(cx, room, nick, |room| {
         if let Some(mut occupant) = room.occupants.remove(nick) {
             change(&mut occupant);
             occupant.introduction = introduction;

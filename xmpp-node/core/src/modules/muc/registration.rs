@@ -75,6 +75,7 @@ pub(super) fn register(
     check_space_for_affiliation(cx, request.room, request.bare(), new)?;
     may_replace(
         cx,
+        request.room,
         old.as_ref().map_or(0, String::len) as u64,
         nick.len() as u64,
     )?;

@@ -217,7 +217,7 @@ impl<V: Counts + ChecksumInput> Counted<V> {
     }
 }
 
-fn cost(key: &str, value: &impl Counts) -> u64 {
+pub(super) fn cost(key: &str, value: &impl Counts) -> u64 {
     (key.len() + value.bytes()) as u64 + ENTRY_OVERHEAD
 }
 

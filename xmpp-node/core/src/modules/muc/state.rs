@@ -125,7 +125,7 @@ impl Rooms {
         Some(done)
     }
 
-    /// Forgets a room that nobody is in. The next room of its name must not learn of its departures.
+    /// Forgets a room that nobody is in.
     pub(crate) fn remove(&mut self, jid: BareJid<'_>) {
         let Some(room) = self.map.remove(jid) else {
             return;
@@ -142,7 +142,6 @@ impl Rooms {
                 self.children.remove(parent);
             }
         }
-        self.forget_departures(jid);
     }
 
     /// Forgets the departures of which a room was not told yet.
@@ -187,14 +186,6 @@ impl Rooms {
     /// The rooms in which a bare JID has an affiliation.
     pub(super) fn affiliated_with(&self, address: &str) -> BTreeSet<Jid> {
         self.affiliated.get(address).cloned().unwrap_or_default()
-    }
-
-    /// Ends all affiliations of a removed user, so that the next user of that name inherits none.
-    pub(super) fn forget_affiliations(&mut self, address: &str) {
-        let rooms = self.affiliated.remove(address).unwrap_or_default();
-        for room in rooms.iter().filter_map(Jid::entity) {
-            self.affiliate(room, address, Affiliation::None);
-        }
     }
 
     fn index_affiliation(&mut self, address: &str, room: BareJid<'_>, has_one: bool) {

@@ -63,14 +63,12 @@ fn hash(router: &Router, user: BareJid<'_>, is_directed: bool) -> Option<String>
 
 /// The items to publish, each with its node, for a vCard with this photo. A new photo is public, like the vCard.
 pub(super) fn items_for(
-    router: &Router,
+    cx: &Effects<'_>,
     user: BareJid<'_>,
     photo: Option<&Photo>,
 ) -> Result<Vec<(&'static str, Config, String, Xml)>, Refusal> {
     let config = |name: &str| {
-        let old = directory(router, user)
-            .node(name)
-            .map(|it| it.config.clone());
+        let old = directory(cx, user).node(name).map(|it| it.config.clone());
         let mut config = old.unwrap_or_else(|| Config::for_node(name));
         if photo.is_some() {
             config.access = Access::Open;
@@ -79,7 +77,7 @@ pub(super) fn items_for(
     };
     let metadata = element("metadata").ns(METADATA);
     let items = match photo {
-        _ if current(router, user).map(|(_, it)| &it.id) == photo.map(|it| &it.hash) => Vec::new(),
+        _ if current(cx, user).map(|(_, it)| &it.id) == photo.map(|it| &it.hash) => Vec::new(),
         None => vec![(
             METADATA,
             config(METADATA),
@@ -108,7 +106,7 @@ pub(super) fn items_for(
         }
     };
     for (name, config, id, payload) in &items {
-        check_space(router, user, (name, config), id, payload)?;
+        check_space(cx, user, (name, config), id, payload)?;
     }
     Ok(items)
 }

@@ -76,16 +76,13 @@ pub(super) struct Config {
 impl Config {
     /// The defaults of XEP-0163, or what the standard of a well-known node needs. Not all clients send publish-options.
     pub(super) fn for_node(name: &str) -> Self {
-        let is_omemo = ["eu.siacs.conversations.axolotl.", "urn:xmpp:omemo:"]
-            .iter()
-            .any(|it| name.starts_with(it));
         let (access, max_items, send_last) = match name {
             bookmarks::NODE | "urn:xmpp:mds:displayed:0" => {
                 (Access::Whitelist, ITEMS, SendLast::Never)
             }
             "urn:xmpp:openpgp:0:secret-key" => (Access::Whitelist, 1, SendLast::OnPresence),
             "urn:xmpp:omemo:2:bundles" => (Access::Open, ITEMS, SendLast::OnPresence),
-            _ if is_omemo => (Access::Open, 1, SendLast::OnPresence),
+            _ if is_omemo(name) => (Access::Open, 1, SendLast::OnPresence),
             _ => (Access::Presence, 1, SendLast::OnPresence),
         };
         Self {
@@ -285,4 +282,9 @@ fn choice<T: PartialEq>(var: &str, label: &'static str, table: &[(&str, T)], val
     Field::new(var, "list-single", label)
         .values(table.iter().filter(|it| it.1 == *value).map(|it| it.0))
         .options(table.iter().map(|it| (it.0, it.0)))
+}
+
+/// Whether a node holds the devices or keys of OMEMO.
+pub(super) fn is_omemo(name: &str) -> bool {
+    name.starts_with("eu.siacs.conversations.axolotl.") || name.starts_with("urn:xmpp:omemo:")
 }

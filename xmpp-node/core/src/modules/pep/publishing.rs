@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::config::Config;
+use super::config::{Config, is_omemo};
 use super::directory::{
     Directory, Item, MEMORY_BYTES, NAME_BYTES, NODES, Node, Payload, STORED_BYTES, entry_size,
 };
@@ -11,7 +11,7 @@ use super::{PUBSUB, Refusal, Request, THIS, avatar, bookmarks, change_node, dire
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::modules::store::{self, Change, Collection, Content, Data, Row};
-use crate::router::{Effects, Router, checksum_numbers};
+use crate::router::{Effects, Party, Priority, Router, checksum_numbers};
 use crate::tag::{Child, TagReader, checked, first_tag};
 use crate::xml::{Xml, element};
 
@@ -123,13 +123,13 @@ pub(super) fn retract(
 
 /// Checks that a node may have these settings and this item.
 pub(super) fn check_space(
-    router: &Router,
+    cx: &Effects<'_>,
     owner: BareJid<'_>,
     (name, config): (&str, &Config),
     id: &str,
     text: &str,
 ) -> Result<(), Refusal> {
-    let all = directory(router, owner);
+    let all = directory(cx, owner);
     let is_inline = is_inline(all, name, text);
     if id.len() > NAME_BYTES {
         return Err(Refusal::unacceptable(
@@ -150,22 +150,24 @@ pub(super) fn check_space(
     });
     let size = entry_size(id.len() + if is_inline { text.len() } else { 0 });
     let growth = size.saturating_sub(displaced.map_or(0, Item::size));
-    check_growth(
-        router,
-        owner,
-        name,
-        growth + settings_growth(all, name, config),
-    )?;
+    check_growth(cx, owner, name, growth + settings_growth(all, name, config))?;
     if is_inline {
         Ok(())
     } else if all.stored_bytes() - displaced.map_or(0, Item::stored_bytes) + text.len() as u64
         > STORED_BYTES
     {
         Err(Refusal::USER_FULL)
-    } else if store::has_space(router, Content::Items, text.len()) {
-        Ok(())
     } else {
-        Err(Refusal::SERVER_FULL)
+        store::claim(cx, text.len(), priority(name)).map_err(|_| Refusal::no_space(cx))
+    }
+}
+
+/// Nobody can write to a new device until its keys are published.
+fn priority(name: &str) -> Priority {
+    if is_omemo(name) {
+        Priority::Essential
+    } else {
+        Priority::Normal
     }
 }
 
@@ -178,12 +180,12 @@ pub(super) fn settings_growth(all: &Directory, name: &str, config: &Config) -> u
 
 /// Checks that a node may exist, and grow by so many bytes.
 pub(super) fn check_growth(
-    router: &Router,
+    cx: &Effects<'_>,
     owner: BareJid<'_>,
     name: &str,
     mut growth: u64,
 ) -> Result<(), Refusal> {
-    let all = directory(router, owner);
+    let all = directory(cx, owner);
     if all.node(name).is_none() {
         if name.len() > NAME_BYTES {
             return Err(Refusal::unacceptable(
@@ -197,8 +199,9 @@ pub(super) fn check_growth(
     }
     if growth > 0 && all.memory_bytes() + growth > MEMORY_BYTES {
         Err(Refusal::USER_FULL)
-    } else if growth > 0 && !router.budget(THIS).fits(growth) {
-        Err(Refusal::SERVER_FULL)
+    } else if growth > 0 {
+        cx.claim(THIS, &Party::User(owner.to_jid()), growth, priority(name))
+            .map_err(|_| Refusal::no_space(cx))
     } else {
         Ok(())
     }

@@ -2,6 +2,7 @@
 
 use crate::error::StanzaCondition;
 use crate::module::Outcome;
+use crate::router::Effects;
 use crate::stanza::RoutedStanza;
 use crate::xml::element;
 
@@ -22,7 +23,7 @@ impl Refusal {
     pub(super) const NO_INSTANT_NODES: Self =
         Self::new(StanzaCondition::NotAcceptable).with("nodeid-required");
     pub(super) const NO_OPTIONS: Self = Self::unsupported("subscription-options");
-    pub(super) const SERVER_FULL: Self =
+    const SERVER_FULL: Self =
         Self::full("the server has no space at present; tell its administrator");
     pub(super) const USER_FULL: Self =
         Self::full("the account stores as much as it may; delete nodes or items");
@@ -33,6 +34,13 @@ impl Refusal {
             detail: None,
             text: None,
         }
+    }
+
+    /// The refusal after a claim has failed. The kernel names the limit, if it knows it.
+    pub(super) fn no_space(cx: &Effects<'_>) -> Self {
+        cx.shortage().map_or(Self::SERVER_FULL, |_| {
+            Self::new(StanzaCondition::ResourceConstraint)
+        })
     }
 
     pub(super) const fn bad(detail: &'static str) -> Self {
@@ -71,6 +79,12 @@ impl Refusal {
     }
 
     pub(super) fn answer(self, request: &RoutedStanza) -> Outcome {
+        if self.condition == StanzaCondition::ResourceConstraint
+            && self.text.is_none()
+            && self.detail.is_none()
+        {
+            return Outcome::Error(self.condition);
+        }
         let detail = self
             .detail
             .map(|(name, feature)| element(name).ns(ERRORS).attr_if("feature", feature).empty());

@@ -14,7 +14,7 @@ use crate::module::Outcome;
 use crate::modules::muc::{self, RoomEvent};
 use crate::modules::store::{self, Change, Collection, Content};
 use crate::ns;
-use crate::router::{ChecksumHasher, ChecksumInput, Effects, Router, SessionId};
+use crate::router::{ChecksumHasher, ChecksumInput, Effects, Priority, Router, SessionId};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::tag::{Child, checked};
 use crate::xml::{Xml, element};
@@ -112,10 +112,12 @@ pub(super) fn store_card(
 ) -> Result<Xml, Refusal> {
     let hash = Photo::of(card)?.map(|it| it.hash).unwrap_or_default();
     let is_empty = card.children().next().is_none();
-    let has_place =
-        cx.state(THIS).rooms.contains_key(room.as_str()) || cx.budget(THIS).fits(ENTRY_BYTES);
-    if !(is_empty || has_place && store::has_space(cx, Content::Items, text.len())) {
-        return Err(Refusal::SERVER_FULL);
+    let has_place = cx.state(THIS).rooms.contains_key(room.as_str())
+        || cx
+            .claim(THIS, cx.payer(), ENTRY_BYTES, Priority::Normal)
+            .is_ok();
+    if !(is_empty || has_place && store::claim(cx, text.len(), Priority::Normal).is_ok()) {
+        return Err(Refusal::no_space(cx));
     }
     let is_new = erase(cx, room).map(|it| it.hash).unwrap_or_default() != hash;
     let presence = presence(room, &hash);

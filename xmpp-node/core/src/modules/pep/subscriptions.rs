@@ -13,7 +13,7 @@ use super::{OWNER, PUBSUB, Refusal, Request, THIS, change_node, directory, exist
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::modules::{muc, presence};
-use crate::router::{Effects, Router};
+use crate::router::{Effects, Party, Priority, Router};
 use crate::tag::Child;
 use crate::xml::{Element, Xml, element};
 
@@ -42,8 +42,12 @@ pub(super) fn subscribe(
                 .with("too-many-subscriptions"));
         }
         // Anybody can subscribe to the open nodes of all, and must leave space for their keys.
-        if !cx.budget(THIS).fits(size + cx.budget(THIS).limit / 4) {
-            return Err(Refusal::SERVER_FULL);
+        let (party, bytes) = (
+            Party::User(owner.to_jid()),
+            size + cx.budget(THIS).limit / 4,
+        );
+        if cx.claim(THIS, &party, bytes, Priority::Optional).is_err() {
+            return Err(Refusal::no_space(cx));
         }
         change_node(cx, owner, name, |Node { subscribers, .. }| {
             let mut own =

@@ -1,7 +1,7 @@
 //! Roster sets: a client adds, changes or removes a contact (RFC 6121, 2.3 to 2.5).
 
 use super::items::{Contact, Effect, RosterSet};
-use super::{THIS, change_contact, has_space_for, subscriptions, versions};
+use super::{THIS, change_contact, check_space, subscriptions, versions};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::modules::{presence, shared_roster};
@@ -21,9 +21,8 @@ pub(super) fn set(
         return remove(cx, user, jid);
     }
     let text = wanted.name.len() + wanted.groups.iter().map(String::len).sum::<usize>();
-    if !has_space_for(cx, user, jid) || !cx.budget(THIS).fits(text as u64) {
-        return Err(StanzaCondition::ResourceConstraint);
-    }
+    check_space(cx, user, jid)?;
+    cx.claim_for(THIS, user, text as u64)?;
     change_contact(cx, user, jid, |contact| {
         contact.name.clone_from(&wanted.name);
         contact.groups.clone_from(&wanted.groups);

@@ -3,7 +3,7 @@
 //! A subscription request to a bridge without a session cannot be delivered. It stays pending in the roster.
 
 use super::items::{Contact, Effect, STRANGERS, Subscription};
-use super::{THIS, change_contact, has_space_for, versions};
+use super::{THIS, change_contact, check_space, versions};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::modules::{blocking, pep, presence, shared_roster};
@@ -26,9 +26,7 @@ pub(super) fn send(
     if !cx.is_local(to.domain()) && cx.bridge(to.domain()).is_none() {
         return Err(StanzaCondition::RemoteServerNotFound);
     }
-    if !has_space_for(cx, user, jid) {
-        return Err(StanzaCondition::ResourceConstraint);
-    }
+    check_space(cx, user, jid)?;
     let effect = change_contact(cx, user, jid, |contact| contact.apply_outbound(what))?;
     if effect.push {
         versions::push(cx, user, jid);
@@ -58,10 +56,10 @@ pub(super) fn receive(
         }
         return;
     }
-    if !has_space_for(cx, user, from) || !may_ask(cx, user, from) {
+    if check_space(cx, user, from).is_err() || !may_ask(cx, user, from) {
         return;
     }
-    let keeps_text = what == Subscription::Subscribe && !cx.budget(THIS).is_full();
+    let keeps_text = what == Subscription::Subscribe && cx.claim_for(THIS, user, 1).is_ok();
     let changed = change_contact(cx, user, from, |contact| {
         let effect = contact.apply_inbound(what);
         if effect.forward && keeps_text {

@@ -1,7 +1,7 @@
 //! Imports and exports a roster.
 
 use super::items::{CONTACTS, Contact, Effect, GROUPS, LIST_BYTES, TEXT_BYTES};
-use super::{THIS, change_contact, has_space_for, versions};
+use super::{THIS, change_contact, check_space, versions};
 use crate::jid::BareJid;
 use crate::modules::transfer::Tally;
 use crate::router::{ConfigureError, Effects, Router};
@@ -70,7 +70,7 @@ pub(in crate::modules) fn import(
         if old == Some(&new) {
             continue;
         }
-        if !has_space_for(cx, user, &jid) {
+        if check_space(cx, user, &jid).is_err() {
             return Err(ConfigureError::Full);
         }
         let is_listed = new.listed;

@@ -10,7 +10,8 @@ use super::{
 };
 use crate::error::StanzaCondition;
 use crate::module::Outcome;
-use crate::router::{Budget, Effects, Router, SessionId, checksum_numbers};
+use crate::modules::shares;
+use crate::router::{Budget, Effects, Party, Pool, Priority, Router, SessionId, checksum_numbers};
 use crate::stanza::RoutedStanza;
 use crate::xml::Xml;
 
@@ -68,26 +69,44 @@ pub(in crate::modules) fn last_row<'a>(
     rows.find(|(of, _)| *of == collection).map(|(_, row)| row)
 }
 
-/// Whether the journal has space for so many bytes of a row. Files may take a quarter of it, so that they yield to stanzas.
-pub(in crate::modules) fn has_space(router: &Router, content: Content, bytes: usize) -> bool {
+/// Whether the journal has space for so many bytes of a file. Files may take a quarter of it, so that they yield to stanzas.
+pub(in crate::modules) fn has_space_for_file(router: &Router, bytes: usize) -> bool {
     let Budget { used, limit } = budget(router);
-    used + bytes as u64
-        <= if content == Content::Files {
-            limit / 4
-        } else {
-            limit
-        }
+    used + bytes as u64 <= limit / 4
 }
 
-/// Appends a record. Rows need [`has_space`]; erasures are always taken.
+/// Checks that the sender may store so many bytes of a row: by its daily quota, and by its share of the journal.
+pub(in crate::modules) fn claim(
+    cx: &Effects<'_>,
+    bytes: usize,
+    priority: Priority,
+) -> Result<(), StanzaCondition> {
+    let (payer, priority) = match cx.has_row() {
+        true => (&Party::Server, Priority::Essential),
+        false => (cx.payer(), priority),
+    };
+    if priority < Priority::Essential {
+        shares::check_quota(cx, bytes as u64)?;
+    }
+    let held = cx.usage().journal.tally.of(payer);
+    cx.claim_in(cx.pool(THIS), (payer, held), bytes as u64, priority)
+}
+
+/// Appends a record, and charges the sender for a row. Rows need a [`claim`]; erasures are always taken.
 pub(in crate::modules) fn append(cx: &mut Effects<'_>, change: Change) {
-    let now = cx.now();
+    let (now, number) = (cx.now(), journal(cx).last + 1);
+    let record = Record { number, change };
+    if cx.sender().is_some() && matches!(record.change, Change::Put(..)) {
+        cx.note_row();
+        shares::charge_quota(cx, record.size());
+        // A healthy cluster keeps up to half of the budget for stores that are behind.
+        if budget(cx).used > budget(cx).limit / 2 {
+            let payer = cx.payer().clone();
+            cx.change_usage(|it| it.journal.add(number, payer, "", record.size()));
+        }
+    }
     cx.change_state(THIS, |it| {
-        it.last += 1;
-        let record = Record {
-            number: it.last,
-            change,
-        };
+        it.last = number;
         if let Change::Put(_, row) = &record.change {
             // The times of a busy room run ahead, and must not take those of others with them.
             it.time = it.time.max(row.id.time.min(now));
@@ -129,7 +148,34 @@ pub(in crate::modules) fn look_up(
                 always
             }
     {
-        return Outcome::Error(StanzaCondition::ResourceConstraint);
+        return Outcome::Error(
+            cx.exceeds("This session has the maximum number or size of unanswered queries"),
+        );
+    }
+    let budget = Budget {
+        used: journal(cx).lookup_bytes,
+        limit: of_all,
+    };
+    if budget.is_contended() {
+        let pool = Pool {
+            name: "lookups",
+            budget,
+            has_reserve: false,
+        };
+        let (payer, number) = (cx.payer().clone(), journal(cx).counters.1 + 1);
+        let held = cx.usage().lookups.tally.of(&payer);
+        // Anybody can add guests, so only one lookup of each is outside their share.
+        let is_granted = if payer == Party::Guests {
+            count == 0
+        } else {
+            own < always
+        };
+        if !is_granted
+            && let Err(condition) = cx.check_share(pool, (&payer, held), Priority::Normal)
+        {
+            return Outcome::Error(condition);
+        }
+        cx.change_usage(|it| it.lookups.add(number, payer, "", lookup.size()));
     }
     cx.change_state(THIS, |it| {
         it.counters.1 += 1;
@@ -147,7 +193,7 @@ pub(in crate::modules) fn reply(
 ) {
     let request = lookup.request();
     let reply = answer.map_or_else(
-        |condition| request.error_reply(condition, None),
+        |condition| request.error_reply(condition, cx.error_text(condition, None).as_deref()),
         |payload| request.result_reply(&payload),
     );
     if let Some(reply) = reply {

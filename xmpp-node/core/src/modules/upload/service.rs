@@ -9,6 +9,7 @@ use crate::data_form::{DataForm, Field};
 use crate::error::StanzaCondition;
 use crate::module::{Envelope, Outcome};
 use crate::modules::disco::features;
+use crate::modules::shares;
 use crate::ns;
 use crate::router::{Effects, Router};
 use crate::stanza::{Kind, RoutedStanza};
@@ -18,6 +19,9 @@ pub(super) const NS: &str = "urn:xmpp:http:upload:0";
 const LABEL: &str = "upload.";
 /// The longest request. That for a slot in the bucket is kept until it is signed.
 const REQUEST_BYTES: usize = 8 << 10;
+/// The bytes that the rows of a file take besides its name and content. They count as rows, since the quota of files would allow
+/// millions of tiny ones.
+const ROW_BYTES: u64 = 256;
 
 /// The condition, the text and the further element of an error.
 struct Refusal(StanzaCondition, &'static str, Xml);
@@ -54,7 +58,8 @@ pub(super) fn answer(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Ou
         ("request", NS) => {
             let settings = settings.clone();
             request(cx, envelope, &settings).unwrap_or_else(|Refusal(condition, text, more)| {
-                let error = stanza.error_reply_with(condition, Some(text), &more);
+                let text = cx.error_text(condition, Some(text));
+                let error = stanza.error_reply_with(condition, text.as_deref(), &more);
                 error.map_or(Outcome::Discarded, Outcome::Bounce)
             })
         }
@@ -122,9 +127,16 @@ fn request(
         return Err(wait("too many of your uploads are not finished"));
     }
     // A slot in the store waits for space part by part.
-    if cx.budget(THIS).is_full() || head.in_bucket && !takes_part(cx) {
+    if cx.claim_for(THIS, user, 1).is_err() || head.in_bucket && !takes_part(cx) {
         return Err(wait("the server is too busy for further files"));
     }
+    let rows = ROW_BYTES + envelope.stanza.bytes.len() as u64;
+    if let Err(condition) = usage::check_share(cx, user, head.in_bucket, settings)
+        .and_then(|()| shares::check_quota(cx, rows))
+    {
+        return Ok(Outcome::Error(condition));
+    }
+    shares::charge_quota(cx, rows);
     let file = usage::add(cx, user, time, &head).ok_or_else(forbidden)?;
     Ok(slots::grant(cx, envelope, user, file, head))
 }

@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::{DAY_BYTES, FileId, Head, THIS, uploads};
+use super::{DAY_BYTES, FileId, Head, Settings, THIS, uploads};
+use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::module::Stored;
 use crate::modules::store::{self, Change, Collection, Content};
-use crate::router::{Effects, Router, checksum_numbers};
+use crate::router::{Budget, Effects, Held, Pool, Priority, Router, Tally, checksum_numbers};
 
 /// In milliseconds.
 pub(super) const DAY: u64 = 86_400_000;
@@ -93,6 +94,65 @@ pub fn erased_bytes<'a>(
     expired.chain(of_users).sum()
 }
 
+/// The bytes of a user's files.
+pub(crate) fn bytes_of(router: &Router, user: BareJid<'_>) -> Bytes {
+    let usage = router.user_state(THIS, user).into_iter();
+    usage
+        .flat_map(|it| it.days.range(uploads(router).first_day..))
+        .fold([0; 2], |sum, (_, it)| [sum[0] + it[0], sum[1] + it[1]])
+}
+
+/// Checks that the sender, who is this user, may take more of the space for files.
+pub(super) fn check_share(
+    cx: &Effects<'_>,
+    user: BareJid<'_>,
+    in_bucket: bool,
+    settings: &Settings,
+) -> Result<(), StanzaCondition> {
+    let (place, used) = (usize::from(in_bucket), uploads(cx).bytes(in_bucket));
+    let (own, limit) = (bytes_of(cx, user)[place], settings.total_bytes);
+    // The daily quota that an administrator has chosen stays usable on a small volume.
+    let is_granted = own <= settings.daily_bytes.min(limit / 2);
+    let pool = Pool {
+        name: "files",
+        budget: Budget { used, limit },
+        has_reserve: false,
+    };
+    let days = cx.usage().files.values();
+    let held = Held {
+        own: if is_granted { 0 } else { own },
+        domain: days.map(|it| it[place].of(cx.payer()).domain).sum(),
+    };
+    cx.check_share(pool, (cx.payer(), held), Priority::Normal)
+}
+
+fn charge_domain(
+    cx: &mut Effects<'_>,
+    user: BareJid<'_>,
+    (day, place): (u32, usize),
+    sizes: (u64, u64),
+) {
+    if uploads(cx).days.contains_key(&day) {
+        cx.change_usage(|it| {
+            it.files.entry(day).or_default()[place].change_group(user, false, sizes)
+        });
+    }
+}
+
+/// Charges domains for the files from before level 6.
+pub(super) fn count_domains(cx: &mut Effects<'_>) {
+    let mut files: BTreeMap<u32, [Tally; 2]> = BTreeMap::new();
+    for (user, _) in cx.users_after("") {
+        let usage = cx.user_state(THIS, user).into_iter();
+        for (day, bytes) in usage.flat_map(|it| it.days.range(uploads(cx).first_day..)) {
+            for (tally, bytes) in files.entry(*day).or_default().iter_mut().zip(bytes) {
+                tally.change_group(user, false, (0, *bytes));
+            }
+        }
+    }
+    cx.change_usage(|it| it.files = files);
+}
+
 /// Counts a new file, and gives it an id.
 pub(super) fn add(
     cx: &mut Effects<'_>,
@@ -117,6 +177,7 @@ pub(super) fn add(
         day.bytes[place] += head.size;
         day.has_objects |= head.in_bucket;
     });
+    charge_domain(cx, user, (day, place), (0, head.size));
     let secret = store::secret(cx, collection);
     cx.reserve(1);
     Some(FileId {
@@ -138,6 +199,7 @@ pub(super) fn give_back(cx: &mut Effects<'_>, user: &str, file: FileId, head: &H
     });
     if let Some(user) = BareJid::of(user) {
         cx.change_user(THIS, user, |it| it.days.get_mut(&day).map(lessen));
+        charge_domain(cx, user, (day, head.in_bucket.into()), (head.size, 0));
     }
 }
 
@@ -150,6 +212,7 @@ pub(super) fn expire(cx: &mut Effects<'_>) {
         return;
     }
     store::append(cx, Change::Expire(Content::Files, u64::from(first) * DAY));
+    cx.change_usage(|it| it.files = it.files.split_off(&first));
     cx.change_state(THIS, |it| {
         let kept = it.days.split_off(&first);
         let expired = std::mem::replace(&mut it.days, kept);
@@ -167,11 +230,16 @@ pub(super) fn expire(cx: &mut Effects<'_>) {
 }
 
 /// Erases the files and the slots of a user who was removed.
-pub(super) fn erase(cx: &mut Effects<'_>, usage: &Usage) {
+pub(super) fn erase(cx: &mut Effects<'_>, user: BareJid<'_>, usage: &Usage) {
     let Some(collection) = usage.collection else {
         return;
     };
     store::append(cx, Change::EraseAll(collection));
+    for (day, bytes) in &usage.days {
+        for (place, bytes) in bytes.iter().enumerate() {
+            charge_domain(cx, user, (*day, place), (*bytes, 0));
+        }
+    }
     cx.change_state(THIS, |it| {
         let slots = it.slots.range(FileId::all_of(collection.number));
         for file in slots.map(|(file, _)| *file).collect::<Vec<_>>() {

@@ -134,14 +134,14 @@ impl Router {
                 .and_then(|it| self.users.get(it))
                 .is_some_and(|user| user.generation() == generation),
         };
-        let decision = match self.sessions.get_mut(&id) {
+        let decision = match self.sessions.get(&id) {
             _ if !authorized => Err(Refusal::NotAuthorized),
             Some(session) if (temporary || session.name.bare_str() == name) && session.managed => {
-                session.position(h).map(|upto| (session, upto))
+                session.position(h)
             }
             _ => Err(Refusal::ItemNotFound),
         };
-        let (session, upto) = match decision {
+        let upto = match decision {
             Ok(decided) => decided,
             Err(refusal) => {
                 context.events.push(ApplyEvent::Refused {
@@ -152,6 +152,10 @@ impl Router {
                 });
                 return;
             }
+        };
+        self.end_leases(id, upto);
+        let Some(session) = self.sessions.get_mut(&id) else {
+            return;
         };
         let gone = session.queue.confirm(upto);
         session.epoch += 1;

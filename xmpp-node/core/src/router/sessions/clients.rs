@@ -115,7 +115,9 @@ impl Router {
             return;
         };
         self.detached.remove(&id);
-        each_module!(M => self.charge::<M>((M::session(&session.slots).size(), 0)));
+        if let Some(user) = session.name.entity() {
+            each_module!(M => self.charge_user::<M>(user, (M::session(&session.slots).size(), 0)));
+        }
         let (Some(user), Some(resource)) = (session.name.entity(), session.name.resource()) else {
             return;
         };
@@ -158,13 +160,14 @@ impl Router {
             true => stanza.quick_coalescing(is_at_service(modules, from)),
             false => stanza.coalescing(),
         });
+        session.carried = session.carried.min(session.queue.end());
         for item in replaced {
+            self.end_lease(&item);
             // Other clients in a room may still have the text.
             let elsewhere = self.copies.remove(item.shared_text().as_slice());
             self.queued_bytes = self.queued_bytes + elsewhere - item.cost();
             self.ledger.discarded += u64::from(item.original);
         }
-        session.carried = session.carried.min(session.queue.end());
     }
 }
 

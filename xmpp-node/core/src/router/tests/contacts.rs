@@ -754,7 +754,7 @@ fn a_longer_list_of_a_snapshot_is_shown_and_grows_no_more() {
             listed: true,
             ..Contact::default()
         };
-        router.charge::<Rosters>((0, contact.cost(jid)));
+        router.charge_user::<Rosters>(BareJid::of(&bare(0)).expect("bare"), (0, contact.cost(jid)));
         change_user(router, "u", |user| {
             Rosters::user_mut(&mut user.slots).put(jid, contact)
         });

@@ -26,7 +26,10 @@ fn the_level_rises_by_one_step_and_never_sinks() {
     assert_eq!(raised(&mut cluster, 0), Ok(()));
     assert_eq!(cluster.router.level(), Level(2));
     let mut router = Router::new();
-    assert_eq!(router.raise(Level(2)), Err(ConfigureError::LevelSkipped));
+    assert_eq!(
+        router.raise(Level(2), &mut Context::new(0, 0, Vec::new())),
+        Err(ConfigureError::LevelSkipped)
+    );
     assert_eq!(router.level(), Level(0));
 }
 
@@ -34,7 +37,10 @@ fn the_level_rises_by_one_step_and_never_sinks() {
 fn the_digest_shows_the_level_from_1_on() {
     let mut router = Harness::new().router;
     let first = router.digest();
-    assert_eq!(router.raise(Level(1)), Ok(()));
+    assert_eq!(
+        router.raise(Level(1), &mut Context::new(0, 0, Vec::new())),
+        Ok(())
+    );
     assert_ne!(router.digest(), first);
 }
 
@@ -43,7 +49,10 @@ fn a_snapshot_has_the_level_and_level_0_keeps_version_5() {
     let mut router = Harness::new().router;
     assert_eq!(snapshot(&router)[0], 5);
     for (level, version) in [(1, 6), (2, 7), (3, 8)] {
-        assert_eq!(router.raise(Level(level)), Ok(()));
+        assert_eq!(
+            router.raise(Level(level), &mut Context::new(0, 0, Vec::new())),
+            Ok(())
+        );
         let bytes = snapshot(&router);
         assert_eq!(bytes[0], version);
         assert_eq!(restored(&bytes).expect("readable"), router);

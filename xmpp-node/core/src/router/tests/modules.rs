@@ -183,10 +183,10 @@ fn every_module_survives_a_snapshot_counts_its_size_and_forgets_a_removed_user()
         assert_eq!(left.used, without_ann.count::<M>(), "{name}");
         assert!(left.used < entry.used || !is_charged, "{name}");
         let stored = postcard::to_stdvec(&left.state).expect("encodable");
-        assert!(
-            !String::from_utf8_lossy(&stored).contains(ANN),
-            "{name} remembers the user"
-        );
+        // A room that stays keeps its creator, so that administrators can find it.
+        let is_creator = name == "shares" && !without_ann.rooms_created_by(ANN).is_empty();
+        let remembers = String::from_utf8_lossy(&stored).contains(ANN);
+        assert!(!remembers || is_creator, "{name} remembers the user");
     }
     let mut place = used();
     let before = place.harness.router.clone();
@@ -255,15 +255,18 @@ fn a_raised_limit_holds_for_queues_that_are_full() {
         ..Limits::default()
     };
     let mut place = Place::with_limits(limits);
-    let send = |place: &mut Place| {
+    let send = |place: &mut Place, from| {
         place.say(
-            "ann",
+            from,
             "message",
             &format!("to='{}' id='m'><body>b</body>", full("bob")),
         );
         place.harness.waiting(session("bob")).len()
     };
-    assert_eq!([(); 3].map(|()| send(&mut place)), [1, 2, 2]);
+    assert_eq!(
+        ["ann", "ann", "cat"].map(|from| send(&mut place, from)),
+        [1, 2, 2]
+    );
     let change = LimitChange {
         queue_stanzas: Some(3),
         ..LimitChange::default()
@@ -271,7 +274,7 @@ fn a_raised_limit_holds_for_queues_that_are_full() {
     place
         .harness
         .propose(1, &Command::SetLimits(Box::new(change)));
-    assert_eq!([(); 2].map(|()| send(&mut place)), [3, 3]);
+    assert_eq!(["cat", "dan"].map(|from| send(&mut place, from)), [3, 3]);
 }
 
 #[test]

@@ -129,7 +129,12 @@ impl Effects<'_> {
                 && self.has_share(jid, own.bytes + cost, self.offline_budget().limit)
         });
         if !fits {
-            return Outcome::Error(StanzaCondition::ResourceConstraint);
+            return Outcome::Error(self.exceeds(
+                "The offline queue of the recipient, or the share of one sender in it, is full",
+            ));
+        }
+        if let Err(condition) = self.charge_offline(jid, &item) {
+            return Outcome::Error(condition);
         }
         self.router
             .users
@@ -212,7 +217,10 @@ impl Effects<'_> {
     pub(crate) fn expire(&mut self, item: &Item, condition: Option<StanzaCondition>) {
         match condition {
             Some(condition) => self.router.bounce_queued(item, condition, self.context),
-            None => self.router.ledger.discarded += 1,
+            None => {
+                self.router.end_lease(item);
+                self.router.ledger.discarded += 1;
+            }
         }
     }
 

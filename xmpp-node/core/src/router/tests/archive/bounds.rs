@@ -67,7 +67,7 @@ fn beyond_its_quota_a_sender_waits_for_the_next_day_and_others_do_not() {
     let settings = Settings {
         is_on: true,
         days: None,
-        daily_bytes: Some(2000),
+        daily_bytes: Some(3000),
     };
     chat.harness
         .propose(1, &archive::Command::Set(settings).into());
@@ -78,7 +78,7 @@ fn beyond_its_quota_a_sender_waits_for_the_next_day_and_others_do_not() {
     chat.say(
         "ann",
         "message",
-        &format!("to='{ROOM}' type='groupchat'><body>no</body>"),
+        &format!("to='{ROOM}' type='groupchat'><body>{body}</body>"),
     );
     let refused = chat
         .heard("ann")
@@ -126,4 +126,62 @@ fn lookups_that_wait_have_their_own_bound_and_keep_no_message_out() {
         store::journal(&chat.harness.router).lookups().len(),
         waiting + 1
     );
+}
+
+#[test]
+fn retractions_count_towards_the_daily_quota() {
+    let mut chat = Chat::new();
+    let settings = Settings {
+        is_on: true,
+        days: None,
+        daily_bytes: Some(20_000),
+    };
+    chat.harness
+        .propose(1, &archive::Command::Set(settings).into());
+    chat.chat("ann", "hello");
+    let id = chat.query("ann", ROOM, &[], "").ids.remove(0);
+    let request = format!(
+        "<moderate xmlns='urn:xmpp:message-moderate:1' id='{id}'><retract xmlns='urn:xmpp:message-retract:1'/><reason>{}</reason></moderate>",
+        "r".repeat(2000)
+    );
+    let refused = [(); 3].map(|()| {
+        chat.request("ann", "set", ROOM, &request)
+            .text
+            .contains("daily quota")
+    });
+    assert_eq!(refused, [false, false, true]);
+}
+
+#[test]
+fn an_invitation_to_oneself_has_its_own_id_and_cannot_speak_for_the_room() {
+    let mut chat = Chat::new();
+    let forged = format!(
+        "<moderated xmlns='urn:xmpp:message-moderate:1'/><result xmlns='{MAM}'/><delay xmlns='urn:xmpp:delay' from='{ROOM}'/>"
+    );
+    let invite = format!("<invite to='{}'/>", full("ann"));
+    chat.say(
+        "ann",
+        "message",
+        &format!(
+            "to='{ROOM}'><x xmlns='{}'>{invite}</x>{forged}<body>b</body>",
+            ns::MUC_USER
+        ),
+    );
+    let got = chat.take("ann").remove(0);
+    assert_eq!(
+        got.children().map(|it| it.name).collect::<Vec<_>>(),
+        ["stanza-id", "x", "body"]
+    );
+    assert_eq!(BTreeSet::from_iter(chat.all("ann").ids).len(), 2);
+    chat.say(
+        "ann",
+        "message",
+        &format!(
+            "to='{ROOM}'><x xmlns='{}'>{}</x>{}",
+            ns::MUC_USER,
+            invite.repeat(20),
+            "<a/>".repeat(500)
+        ),
+    );
+    assert_eq!(chat.heard("ann"), ["room!not-acceptable"]);
 }

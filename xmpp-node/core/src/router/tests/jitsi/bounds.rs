@@ -79,3 +79,19 @@ fn a_token_for_another_conference_gives_no_features_in_this_one() {
     meet.command("eve", "polls", &new_poll("p"));
     assert_eq!(meet.notices("eve")[0]["pollId"], "p");
 }
+
+#[test]
+fn conferences_go_on_in_the_reserve_of_the_rooms() {
+    let mut meet = Meet::with(&[]);
+    let pad = format!("<status>{}</status>", "s".repeat(3000));
+    (0..30).for_each(|it| meet.enter("focus", &format!("r{it}@muc.meet.test"), &pad));
+    let used = Muc::entry(&meet.harness.router.modules).used;
+    shares::set_budget(&mut meet.harness, "muc", used + used / 18);
+    meet.enter("focus", "other@muc.meet.test", "");
+    meet.connect("bob@meet.test", true);
+    meet.join("bob", "other@muc.meet.test");
+    assert_eq!(
+        meet.nicks("other@muc.meet.test").map(|it| it.len()),
+        Some(2)
+    );
+}

@@ -1,0 +1,229 @@
+//! Who is charged for rooms: each occupant for its presence, and the creator for the room and all else in it.
+//!
+//! The creator stays the same when the owners change, or when its user is removed.
+
+use super::state::Rooms;
+use super::{Affiliation, Occupant, ROOMS, Room, RoomRequest, THIS, find_occupant, find_room};
+use crate::error::StanzaCondition;
+use crate::jid::{BareJid, Jid};
+use crate::modules::jitsi;
+use crate::router::{Budget, Effects, Level, Party, Pool, Priority, Router, Tally};
+
+/// A longer presence has a lower priority, so that it cannot keep ordinary ones out.
+const USUAL_PRESENCE: usize = 4 << 10;
+/// The same for the affiliations and reserved nicks of a conference.
+const USUAL_LISTS: u64 = 16 << 10;
+
+impl Router {
+    /// The rooms of a creator: a bare JID, also of a removed user, the domain of a bridge, or [`GUESTS`](crate::router::GUESTS).
+    /// A room from before level 6 belongs to its first owner. It visits all rooms.
+    #[must_use]
+    pub fn rooms_created_by(&self, name: &str) -> Vec<Jid> {
+        let is_theirs = |room: &BareJid<'_>| match self.level() >= Level::V0_4 {
+            true => creator(self, *room).name() == name,
+            false => first_owner(self, *room).name() == name,
+        };
+        let rooms = self.state(THIS).iter().map(|(jid, _)| jid);
+        rooms
+            .filter(|it| !name.is_empty() && is_theirs(it))
+            .map(BareJid::to_jid)
+            .collect()
+    }
+}
+
+pub(super) fn creator<'a>(router: &'a Router, room: BareJid<'_>) -> &'a Party {
+    router
+        .usage()
+        .creators
+        .get(room.as_str())
+        .unwrap_or(&Party::Server)
+}
+
+/// The party of a JID. A user that the service names as an owner or creator acts for many.
+pub(super) fn party_at(router: &Router, room: BareJid<'_>, jid: &Jid) -> Party {
+    let service = router.state(THIS).service_at(room.domain());
+    let is_named = service.is_some_and(|it| {
+        it.owners
+            .iter()
+            .chain(&it.creators)
+            .any(|it| it == jid.bare_str())
+    });
+    match router.party_of(jid) {
+        Party::User(user) if is_named => Party::Service(user.as_str().to_owned()),
+        party => party,
+    }
+}
+
+fn first_owner(router: &Router, room: BareJid<'_>) -> Party {
+    let rooms = router.state(THIS);
+    let affiliations = rooms
+        .get(rooms.root(room))
+        .into_iter()
+        .flat_map(|it| it.affiliations.iter());
+    affiliations
+        .filter(|(_, it)| **it == Affiliation::Owner)
+        .min_by_key(|(jid, _)| !rooms.owns_all(room, jid))
+        .and_then(|(jid, _)| Jid::from_normalized(jid).ok())
+        .map_or(Party::Server, |jid| party_at(router, room, &jid))
+}
+
+/// Gives creators to the rooms from before level 6.
+pub(super) fn adopt_rooms(cx: &mut Effects<'_>) {
+    let rooms: Vec<Jid> = cx.state(THIS).iter().map(|(jid, _)| jid.to_jid()).collect();
+    for room in rooms.iter().filter_map(Jid::entity) {
+        set_creator(cx, room, first_owner(cx, room));
+    }
+}
+
+pub(super) fn set_creator(cx: &mut Effects<'_>, room: BareJid<'_>, new: Party) {
+    if cx.level() < Level::V0_4 {
+        return;
+    }
+    let (old, bytes) = (
+        creator(cx, room).clone(),
+        find_room(cx, room).map_or(0, kept_bytes),
+    );
+    cx.attribute(THIS, &old, (bytes, 0));
+    cx.attribute(THIS, &new, (0, bytes));
+    cx.change_usage(|it| {
+        it.rooms.change(&old, (1, 0));
+        it.rooms.change(&new, (0, 1));
+        match new {
+            Party::Server => it.creators.to_mut().remove(room.as_str()),
+            new => it.creators.to_mut().insert(room.to_string(), new),
+        };
+    });
+}
+
+fn kept_bytes(room: &Room) -> u64 {
+    room.bytes() - room.occupants.bytes()
+}
+
+fn seat(router: &Router, nick: &str, occupant: &Occupant) -> (Party, u64) {
+    (
+        router.party_of(&occupant.address),
+        super::room::cost(nick, occupant),
+    )
+}
+
+pub(super) fn holders(router: &Router) -> Tally {
+    let mut tally = Tally::default();
+    for (jid, room) in router.state(THIS).iter() {
+        tally.change(creator(router, jid), (0, kept_bytes(room)));
+        for (nick, occupant) in room.occupants.iter() {
+            let (party, bytes) = seat(router, nick, occupant);
+            tally.change(&party, (0, bytes));
+        }
+    }
+    tally
+}
+
+/// Changes what a room keeps besides its occupants.
+pub(super) fn change_kept<T>(
+    cx: &mut Effects<'_>,
+    room: BareJid<'_>,
+    change: impl FnOnce(&mut Rooms) -> T,
+) -> T {
+    let before = cx.budget(THIS).used;
+    let done = cx.change_state(THIS, change);
+    let after = cx.budget(THIS).used;
+    if before != after {
+        let creator = creator(cx, room).clone();
+        cx.attribute(THIS, &creator, (before, after));
+    }
+    done
+}
+
+/// Sets an affiliation without a notification.
+pub(super) fn set_affiliation(
+    cx: &mut Effects<'_>,
+    room: BareJid<'_>,
+    address: &str,
+    new: Affiliation,
+) {
+    let root = cx.state(THIS).root(room).to_jid();
+    change_kept(cx, root.entity().unwrap_or(room), |it| {
+        it.affiliate(room, address, new)
+    });
+}
+
+/// Adds, changes or removes the occupant with a nick, if the room exists.
+pub(super) fn change_seat<T>(
+    cx: &mut Effects<'_>,
+    room: BareJid<'_>,
+    nick: &str,
+    change: impl FnOnce(&mut Room) -> T,
+) -> Option<T> {
+    let find = |router: &Router| find_occupant(router, room, nick).map(|it| seat(router, nick, it));
+    let before = find(cx);
+    let done = cx.change_state(THIS, |it| it.change(room, change));
+    if let Some((party, bytes)) = find(cx) {
+        cx.attribute(THIS, &party, (0, bytes));
+    }
+    if let Some((party, bytes)) = before {
+        cx.attribute(THIS, &party, (bytes, 0));
+    }
+    done
+}
+
+/// The priority of a room, and of what it keeps.
+pub(super) fn priority(router: &Router, room: BareJid<'_>) -> Priority {
+    let lists =
+        find_room(router, room).map_or(0, |it| it.affiliations.bytes() + it.reserved_nicks.bytes());
+    match lists <= USUAL_LISTS && jitsi::has_rooms_at(router, room.domain()) {
+        true => Priority::Conference,
+        false => Priority::Normal,
+    }
+}
+
+/// Checks that a party may create a room.
+pub(super) fn claim_room(
+    cx: &Effects<'_>,
+    party: &Party,
+    priority: Priority,
+) -> Result<(), StanzaCondition> {
+    let budget = Budget {
+        used: cx.state(THIS).len() as u64,
+        limit: ROOMS as u64,
+    };
+    let pool = Pool {
+        name: "rooms",
+        budget,
+        has_reserve: true,
+    };
+    cx.claim_in(pool, (party, cx.usage().rooms.of(party)), 1, priority)?;
+    cx.claim(THIS, party, 1, priority)
+}
+
+/// Checks that a room may keep more.
+pub(super) fn claim_kept(cx: &Effects<'_>, room: BareJid<'_>) -> Result<(), StanzaCondition> {
+    cx.claim(THIS, creator(cx, room), 1, priority(cx, room))
+}
+
+/// Whether the history of a room may grow. Histories do not age, so they must never take the space that occupants need.
+pub(super) fn may_grow_history(cx: &Effects<'_>, room: BareJid<'_>) -> bool {
+    let Budget { used, limit } = cx.budget(THIS);
+    (cx.level() < Level::CONFORMANCE || used < limit / 2)
+        && cx
+            .claim(THIS, creator(cx, room), 1, Priority::Optional)
+            .is_ok()
+}
+
+/// Checks that a room may keep the presence of a request.
+pub(super) fn claim_seat(
+    cx: &Effects<'_>,
+    request: &RoomRequest<'_>,
+) -> Result<(), StanzaCondition> {
+    let is_usual = request.stanza.bytes.len() <= USUAL_PRESENCE;
+    let priority = match (jitsi::has_rooms_at(cx, request.room.domain()), is_usual) {
+        (true, true) => Priority::Conference,
+        (true, false) | (false, true) => Priority::Essential,
+        (false, false) => Priority::Normal,
+    };
+    cx.claim(
+        THIS,
+        &party_at(cx, request.room, &request.from),
+        1,
+        priority,
+    )
+}

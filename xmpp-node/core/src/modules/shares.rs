@@ -1,0 +1,132 @@
+//! Stores who has caused what, where that does not follow from other state, and enforces the daily quota of rows.
+//!
+//! The rules of shares are in the kernel (`router::shares`). Each entry here belongs to a user, room, stanza, record or lookup, whose
+//! limits bound it.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::archive;
+use crate::error::StanzaCondition;
+use crate::jid::BareJid;
+use crate::module::{Module, NoCommand, Stored};
+use crate::router::{Effects, Leases, Level, Party, Position, Router, Shared, Tally};
+
+/// In milliseconds.
+const DAY: u64 = 86_400_000;
+/// The daily quotas of all guests together. Those from one address have one, so they cannot silence the others.
+const GUEST_QUOTAS: u64 = 4;
+/// The addresses of guests share this many counters.
+const ORIGINS: u64 = 4093;
+
+#[derive(Clone, Copy)]
+pub(crate) struct Shares;
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Usage {
+    /// The creator of each room, unless that was an administrator.
+    pub(super) creators: Shared<BTreeMap<String, Party>>,
+    /// The number of rooms.
+    pub(crate) rooms: Tally,
+    pub(crate) queued: Leases<Position>,
+    pub(crate) journal: Leases<u64>,
+    pub(crate) lookups: Leases<u64>,
+    /// The bytes of each domain's files by day: in the store, and in the bucket.
+    pub(super) files: BTreeMap<u32, [Tally; 2]>,
+    rows: DailyRows,
+}
+
+/// The bytes of the rows that were stored on one day of UTC.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct DailyRows {
+    day: u64,
+    pub(crate) bytes: Tally,
+    origins: BTreeMap<u64, u64>,
+}
+
+impl Stored for Usage {
+    fn size(&self) -> u64 {
+        0
+    }
+
+    fn checksum(&self) -> u64 {
+        [
+            &self.rooms,
+            &self.queued.tally,
+            &self.journal.tally,
+            &self.lookups.tally,
+            &self.rows.bytes,
+        ]
+        .into_iter()
+        .chain(self.files.values().flatten())
+        .fold(self.rows.day, |sum, it| sum.rotate_left(7) ^ it.checksum())
+    }
+}
+
+impl Module for Shares {
+    const SINCE: Level = Level::V0_4;
+
+    type State = Usage;
+    type User = ();
+    type Session = ();
+    type Command = NoCommand;
+
+    fn user_removed(cx: &mut Effects<'_>, user: BareJid<'_>, (): ()) {
+        cx.change_usage(|it| it.rows.bytes.change_named(user.as_str(), (u64::MAX, 0)));
+    }
+}
+
+/// The rows of the current day. The clock of a new leader may be behind.
+pub(crate) fn today(router: &Router, now: u64) -> Option<&DailyRows> {
+    Some(&router.usage().rows).filter(|it| it.day >= now / DAY)
+}
+
+/// Checks that the sender may store a row of so many bytes today. Bridges and administrators have no quota.
+pub(super) fn check_quota(cx: &Effects<'_>, bytes: u64) -> Result<(), StanzaCondition> {
+    let quota = archive::settings(cx)
+        .daily_bytes
+        .unwrap_or(archive::DAILY_BYTES);
+    let rows = today(cx, cx.now());
+    let own = bytes + rows.map_or(0, |it| it.bytes.named(cx.payer().name()));
+    let of_origin = || {
+        bytes
+            + rows
+                .and_then(|it| it.origins.get(&origin(cx)?))
+                .unwrap_or(&0)
+    };
+    Err(cx.exceeds(match cx.payer() {
+        Party::User(_) if own > quota => "Your daily quota of stored data is used up. It is reset at 00:00 UTC",
+        Party::Guests if own > quota.saturating_mul(GUEST_QUOTAS) || of_origin() > quota => {
+            "The daily quota of stored data for anonymous users is used up. It is reset at 00:00 UTC"
+        }
+        _ => return Ok(()),
+    }))
+}
+
+/// Counts a row towards the daily quota of the sender.
+pub(super) fn charge_quota(cx: &mut Effects<'_>, bytes: u64) {
+    let (payer, day) = (cx.payer().clone(), cx.now() / DAY);
+    let origin = match payer {
+        Party::Server => return,
+        Party::Guests => origin(cx),
+        Party::User(_) | Party::Service(_) => None,
+    };
+    cx.change_usage(|Usage { rows, .. }| {
+        if rows.day < day {
+            *rows = DailyRows {
+                day,
+                ..DailyRows::default()
+            };
+        }
+        rows.bytes.change_named(payer.name(), (0, bytes));
+        if let Some(origin) = origin {
+            *rows.origins.entry(origin).or_default() += bytes;
+        }
+    });
+}
+
+fn origin(cx: &Effects<'_>) -> Option<u64> {
+    let user = cx.account(cx.session(cx.sender()?)?.name.entity()?)?;
+    Some(user.temporary.as_ref()?.origin % ORIGINS)
+}

@@ -1,0 +1,166 @@
+//! The shares of clients as senders: in the queue of one recipient, and in all queues together.
+//!
+//! A stanza is charged only while its queue, or all queues together, are more than an eighth full. It then stays charged until it has
+//! its outcome, also if it moves to another queue. Bridges have no share as senders: administrators limit them.
+
+use super::{Party, Pool, Priority};
+use crate::error::StanzaCondition;
+use crate::jid::BareJid;
+use crate::router::sessions::queue::Load;
+use crate::router::{Budget, Effects, Item, Position, Router, SessionId};
+
+/// A connected recipient with fewer bytes in its queue keeps up, so calls and conversations with it go on.
+const SHORT_QUEUE: u64 = 64 << 10;
+/// Up to here, its queue is not charged for the load of others, so a cluster with many offline messages stays as fast.
+const IDLE_QUEUE: u64 = 4 << 10;
+
+impl Effects<'_> {
+    /// Queues the accepted stanza for a session, within the share of its sender.
+    pub(in crate::router) fn enqueue_accepted(
+        &mut self,
+        to: SessionId,
+        item: Item,
+    ) -> Result<(), StanzaCondition> {
+        let (position, cost) = ((item.index, item.offset), item.cost());
+        let mut leased = None;
+        if self.context.cause.from_client
+            && let Some(session) = self.session(to)
+        {
+            let (accepted, relayed) = session.queue.accepted_load();
+            let load = if item.relayed {
+                relayed
+            } else {
+                accepted.without(relayed)
+            };
+            let limits = session.queue_limits(&self.limits);
+            let is_idle = session.attached.is_some() && load.bytes + cost < IDLE_QUEUE;
+            if is_contended(load, limits) || !is_idle && self.state_budget().is_contended() {
+                let keeps_up = session.attached.is_some() && load.bytes < SHORT_QUEUE;
+                self.check_flow(session.name.bare_str(), load, limits)?;
+                self.check_sender(keeps_up)?;
+                leased = Some(session.name.clone());
+            }
+        }
+        if self.router.enqueue(to, item, self.context).is_err() {
+            return Err(self.exceeds(match self.has_space_in_state(to, cost, true) {
+                true => "The queue of the recipient is full",
+                false => "The share of the recipient in the budget `queues` is used up",
+            }));
+        }
+        if let Some(recipient) = leased {
+            self.lease(position, recipient.bare_str(), cost);
+        }
+        Ok(())
+    }
+
+    /// Charges the sender for a stanza that fits into the queue of an offline user, or refuses it.
+    pub(in crate::router) fn charge_offline(
+        &mut self,
+        jid: BareJid<'_>,
+        item: &Item,
+    ) -> Result<(), StanzaCondition> {
+        let Some(user) = self
+            .users
+            .get(jid)
+            .filter(|_| self.context.cause.from_client)
+        else {
+            return Ok(());
+        };
+        let (load, limits) = (
+            user.offline.load(),
+            (self.limits.queue_stanzas.into(), self.limits.queue_bytes),
+        );
+        // The queue counts senders by `from`, which changes with each guest, and with each room that invites.
+        if *self.payer() == Party::Guests
+            || is_contended(load, limits)
+            || self.state_budget().is_contended()
+        {
+            self.check_flow(jid.as_str(), load, limits)?;
+            let (_, own) = self.usage().queued.flow(self.payer(), jid.as_str());
+            if !self.has_share(jid, own + item.cost(), self.offline_budget().limit) {
+                return Err(self.flow_exceeded());
+            }
+            self.check_sender(false)?;
+            self.lease((item.index, item.offset), jid.as_str(), item.cost());
+        }
+        Ok(())
+    }
+
+    /// What a sender has in a queue counts twice, so it cannot fill the queue.
+    fn check_flow(
+        &self,
+        recipient: &str,
+        load: Load,
+        (stanzas, bytes): (u64, u64),
+    ) -> Result<(), StanzaCondition> {
+        let own = self.usage().queued.flow(self.payer(), recipient);
+        // The flow includes the other clients of the recipient.
+        let exceeds = |own: u64, used: u64, limit| own > 0 && used + own.min(used) >= limit;
+        match exceeds(own.0, load.stanzas, stanzas) || exceeds(own.1, load.bytes, bytes) {
+            true => Err(self.flow_exceeded()),
+            false => Ok(()),
+        }
+    }
+
+    fn flow_exceeded(&self) -> StanzaCondition {
+        self.exceeds(match self.payer() {
+            Party::Guests => {
+                "The share of all anonymous users in the queue of the recipient is used up"
+            }
+            _ => "The share of one sender in the queue of the recipient is used up",
+        })
+    }
+
+    fn check_sender(&self, recipient_keeps_up: bool) -> Result<(), StanzaCondition> {
+        let Budget { used, limit } = self.state_budget();
+        let (limit, priority) = match recipient_keeps_up {
+            true => (limit, Priority::Conference),
+            false => (limit / 4 * 3, Priority::Normal),
+        };
+        let pool = Pool {
+            name: "queues",
+            budget: Budget { used, limit },
+            has_reserve: false,
+        };
+        let held = self.usage().queued.tally.of(self.payer());
+        self.check_share(pool, (self.payer(), held), priority)
+    }
+
+    fn lease(&mut self, position: Position, recipient: &str, cost: u64) {
+        let payer = self.payer().clone();
+        self.change_usage(|it| it.queued.add(position, payer, recipient, cost));
+    }
+}
+
+fn is_contended(load: Load, (stanzas, bytes): (u64, u64)) -> bool {
+    load.stanzas > stanzas / 8 || load.bytes > bytes / 8
+}
+
+impl Router {
+    pub(in crate::router) fn has_leases(&self) -> bool {
+        self.usage().queued.keys().len() > 0
+    }
+
+    /// Discharges the sender of an item that has got its outcome.
+    pub(in crate::router) fn end_lease(&mut self, item: &Item) {
+        if item.original {
+            self.usage_mut().queued.remove((item.index, item.offset));
+        }
+    }
+
+    /// The same for the items that a session is about to confirm.
+    pub(in crate::router) fn end_leases(&mut self, session: SessionId, upto: u64) {
+        let leases = &self.usage().queued;
+
+        let queue = self.sessions.get(&session).map(|it| &it.queue);
+        let ended: Vec<Position> = queue
+            .into_iter()
+            .flat_map(|queue| queue.items().zip(queue.confirmed()..upto))
+            .filter_map(|(item, _)| item.original.then_some((item.index, item.offset)))
+            .filter(|it| leases.contains(*it))
+            .collect();
+        for position in ended {
+            self.usage_mut().queued.remove(position);
+        }
+    }
+}

@@ -1,0 +1,86 @@
+//! Tells administrators who uses the shared limits.
+
+use std::cmp::Reverse;
+
+use super::GUESTS;
+use crate::jid::BareJid;
+use crate::module::{Listed, Module};
+use crate::modules::{each_module, shares, upload};
+use crate::router::{Router, User};
+
+type Top = Vec<(String, u64)>;
+
+impl Router {
+    /// The `count` largest holders of each shared limit at the time `now`, in milliseconds since 1970. It visits all users.
+    ///
+    /// The limits are the budgets of modules, `rooms`, `queues` (by recipient), `queues_sent` (by sender), `lookups`, `files` and
+    /// `daily_quota`. Amounts are bytes, except for `rooms`. A holder is a bare JID, the domain of a bridge, or [`GUESTS`].
+    #[must_use]
+    pub fn top_users(&self, count: usize, now: u64) -> Vec<(&'static str, Top)> {
+        let users: Vec<_> = self.users.iter().collect();
+        let usage = self.usage();
+        let budgets =
+            each_module!(M => M::HAS_BUDGET.then(|| (M::NAME, self.top_of::<M>(&users, count))));
+        let waiting =
+            |user: &User| user.offline.cost() + self.queues(user).map(|it| it.cost()).sum::<u64>();
+        let (guests, registered): (Vec<_>, Vec<_>) =
+            users.into_iter().partition(|(_, it)| it.is_temporary());
+        let bridges = self.bridges().map(|(domain, bridge)| {
+            let sessions = bridge.sessions().filter_map(|id| self.session(id));
+            (domain, sessions.map(|it| it.queue.cost()).sum())
+        });
+        let queues = registered
+            .iter()
+            .map(|(jid, user)| (jid.as_str(), waiting(user)))
+            .chain([(GUESTS, guests.iter().map(|(_, it)| waiting(it)).sum())])
+            .chain(bridges);
+        let files = registered
+            .iter()
+            .map(|(jid, _)| (jid.as_str(), upload::bytes_of(self, *jid).iter().sum()));
+        let today = shares::today(self, now)
+            .into_iter()
+            .flat_map(|it| it.bytes.parties());
+        let others = [
+            ("rooms", top(usage.rooms.parties(), count)),
+            ("queues", top(queues, count)),
+            ("queues_sent", top(usage.queued.tally.parties(), count)),
+            ("lookups", top(usage.lookups.tally.parties(), count)),
+            ("files", top(files, count)),
+            ("daily_quota", top(today, count)),
+        ];
+        budgets.into_iter().flatten().chain(others).collect()
+    }
+
+    fn top_of<M: Listed>(&self, users: &[(BareJid<'_>, &User)], count: usize) -> Top {
+        if M::NAME == crate::modules::store::Store::NAME {
+            return top(self.usage().journal.tally.parties(), count);
+        }
+        let holders = &M::entry(&self.modules).holders;
+        let registered = users.iter().filter(|(_, it)| !it.is_temporary());
+        let registered = registered.map(|(jid, it)| {
+            (
+                jid.as_str(),
+                self.size_of::<M>(it) + holders.named(jid.as_str()),
+            )
+        });
+        let others = holders
+            .parties()
+            .filter(|(name, _)| BareJid::of(name).and_then(|it| self.account(it)).is_none());
+        top(registered.chain(others), count)
+    }
+}
+
+fn top<'a>(all: impl Iterator<Item = (&'a str, u64)>, count: usize) -> Top {
+    let mut all: Vec<_> = all
+        .filter(|(_, amount)| *amount > 0)
+        .map(|(name, amount)| (Reverse(amount), name))
+        .collect();
+    if count < all.len() {
+        all.select_nth_unstable(count);
+        all.truncate(count);
+    }
+    all.sort_unstable();
+    all.into_iter()
+        .map(|(Reverse(amount), name)| (name.to_owned(), amount))
+        .collect()
+}

@@ -1,0 +1,149 @@
+//! Counts what each party holds of a shared limit, so that no check visits users or rooms.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::{GUESTS, Held, Party};
+use crate::jid::BareJid;
+use crate::router::{Shared, checksum};
+
+/// The amounts of parties and of domains. None of them is 0.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Tally {
+    parties: Shared<BTreeMap<String, u64>>,
+    domains: BTreeMap<String, u64>,
+    checksum: u64,
+}
+
+impl Tally {
+    pub(crate) fn of(&self, party: &Party) -> Held {
+        let domain = match party {
+            Party::User(jid) => self.domains.get(jid.domain()),
+            Party::Guests | Party::Service(_) | Party::Server => None,
+        };
+        Held {
+            own: self.named(party.name()),
+            domain: domain.copied().unwrap_or(0),
+        }
+    }
+
+    pub(crate) fn named(&self, name: &str) -> u64 {
+        self.parties.get(name).copied().unwrap_or(0)
+    }
+
+    pub(crate) fn parties(&self) -> impl Iterator<Item = (&str, u64)> {
+        self.parties
+            .iter()
+            .map(|(name, amount)| (name.as_str(), *amount))
+    }
+
+    pub(crate) fn checksum(&self) -> u64 {
+        self.checksum
+    }
+
+    /// Replaces one amount by another in the sums of a party and its domain.
+    pub(crate) fn change(&mut self, party: &Party, sizes: (u64, u64)) {
+        if let Party::User(jid) = party {
+            change(&mut self.domains, &mut self.checksum, jid.domain(), sizes);
+        }
+        if *party != Party::Server {
+            self.change_named(party.name(), sizes);
+        }
+    }
+
+    /// The same without the domain.
+    pub(crate) fn change_named(&mut self, name: &str, sizes: (u64, u64)) {
+        change(self.parties.to_mut(), &mut self.checksum, name, sizes);
+    }
+
+    /// The same only for the domain of a user, or for all guests. The user's own amount can be read from its state.
+    pub(crate) fn change_group(&mut self, user: BareJid<'_>, is_guest: bool, sizes: (u64, u64)) {
+        match is_guest {
+            true => self.change_named(GUESTS, sizes),
+            false => change(&mut self.domains, &mut self.checksum, user.domain(), sizes),
+        }
+    }
+}
+
+fn change(map: &mut BTreeMap<String, u64>, sum: &mut u64, name: &str, (before, after): (u64, u64)) {
+    if before == after {
+        return;
+    }
+    let entry = map.get_mut(name);
+    let old = entry.as_deref().copied().unwrap_or(0);
+    let new = old.saturating_add(after).saturating_sub(before);
+    match entry {
+        _ if new == 0 => drop(map.remove(name)),
+        Some(amount) => *amount = new,
+        None => drop(map.insert(name.to_owned(), new)),
+    }
+    *sum = sum.wrapping_add(checksum(name).wrapping_mul(new.wrapping_sub(old)));
+}
+
+/// Who has caused the things that wait in a queue, by their keys.
+///
+/// Callers lease only while their queue is long, so normal traffic pays nothing for it.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Leases<K: Ord> {
+    /// The flow and the bytes of each thing.
+    entries: Shared<BTreeMap<K, (u64, u64)>>,
+    flows: Shared<BTreeMap<u64, Flow>>,
+    pub(crate) tally: Tally,
+}
+
+/// What one party has waiting for one recipient.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+struct Flow {
+    party: Party,
+    count: u64,
+    bytes: u64,
+}
+
+impl<K: Ord + Copy> Leases<K> {
+    pub(crate) fn keys(&self) -> impl ExactSizeIterator<Item = K> {
+        self.entries.keys().copied()
+    }
+
+    pub(super) fn contains(&self, key: K) -> bool {
+        self.entries.contains_key(&key)
+    }
+
+    /// The number and the bytes of the things that a party has waiting for a recipient.
+    pub(super) fn flow(&self, party: &Party, recipient: &str) -> (u64, u64) {
+        let flow = self.flows.get(&checksum(&(party.name(), recipient)));
+        flow.map_or((0, 0), |it| (it.count, it.bytes))
+    }
+
+    pub(crate) fn add(&mut self, key: K, party: Party, recipient: &str, bytes: u64) {
+        self.remove(key);
+        let id = checksum(&(party.name(), recipient));
+        let flow = self.flows.to_mut().entry(id).or_insert(Flow {
+            party,
+            count: 0,
+            bytes: 0,
+        });
+        (flow.count, flow.bytes) = (flow.count + 1, flow.bytes + bytes);
+        self.tally.change(&flow.party, (0, bytes));
+        self.entries.to_mut().insert(key, (id, bytes));
+    }
+
+    pub(crate) fn remove(&mut self, key: K) {
+        if self.contains(key)
+            && let Some((id, bytes)) = self.entries.to_mut().remove(&key)
+            && let Some(flow) = self.flows.to_mut().get_mut(&id)
+        {
+            (flow.count, flow.bytes) = (flow.count - 1, flow.bytes - bytes);
+            self.tally.change(&flow.party, (bytes, 0));
+            if flow.count == 0 {
+                self.flows.to_mut().remove(&id);
+            }
+        }
+    }
+
+    pub(crate) fn remove_through(&mut self, last: K) {
+        for key in self.keys().take_while(|it| *it <= last).collect::<Vec<_>>() {
+            self.remove(key);
+        }
+    }
+}
