@@ -205,7 +205,7 @@ impl Router {
             let user = session.name.entity().and_then(|it| self.users.get(it));
             user.is_none_or(|user| {
                 let waits: u64 = self.queues(user).map(|it| it.broadcast_load().bytes).sum();
-                waits + cost <= self.user_share(user, (space, space / 4 * 3), used)
+                waits + cost <= self.user_share(user, (space, space / 8 * 7), used)
             })
         };
         used + cost <= space
