@@ -126,8 +126,7 @@ pub(super) fn put_service(
         None if rooms.further.len() >= MAX_SERVICES => return Err(ConfigureError::Full),
         None => {}
     }
-    // A former default service that is added as a further one stays that.
-    release(cx, &new.domain);
+
     erasure::cancel(cx, &Target::RoomService(new.domain.clone()));
     cx.change_state(THIS, |rooms| match rooms.domain() == Some(&new.domain) {
         true => rooms.service = Some(new),
