@@ -20,7 +20,7 @@ use crate::xml::{Xml, element};
 
 /// The most invitations in one message.
 const INVITATIONS: usize = 20;
-/// The most bytes of further content that one message has copied into its second and later invitations.
+/// The most bytes of its start tag and further content that one message has copied into its second and later invitations.
 const COPIED_BYTES: usize = 32 << 10;
 
 /// Handles a message to the room itself.
@@ -95,7 +95,8 @@ fn invite(
     let kept = request.stanza.children().filter(|it| !is_dropped(it));
     let kept: String = kept.map(|it| it.whole).collect();
     // Modules read each invitation again on its way.
-    if cx.level() >= Level::V0_4 && kept.len() * (invited.len() - 1) > COPIED_BYTES {
+    let copied = kept.len() + request.stanza.tag_len as usize;
+    if cx.level() >= Level::V0_4 && copied * (invited.len() - 1) > COPIED_BYTES {
         return Ok(Outcome::Explained(
             StanzaCondition::NotAcceptable,
             "The message is too large for so many invitations. Send them one by one",
