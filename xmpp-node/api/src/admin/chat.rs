@@ -13,7 +13,7 @@ pub struct Chat {
     pub archive: bool,
     /// The days after which archived messages are erased, 1 to 36500. By default they stay.
     pub archive_days: Option<u32>,
-    /// The bytes of messages that one user may send in a day while they are archived. Default 100 MiB.
+    /// The bytes of messages and other rows that one user may add to the store in a day. Default 100 MiB.
     pub archive_daily_bytes: Option<u64>,
     /// Whether users have PEP (XEP-0163), and with it OMEMO, bookmarks, avatars and vCards.
     pub pep: bool,

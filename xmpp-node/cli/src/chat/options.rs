@@ -19,7 +19,7 @@ pub(crate) struct Options {
     /// Erase archived messages after so many days, or `never` [at first: never].
     #[arg(long, value_name = "DAYS", value_parser = days)]
     archive_days: Option<Setting<u32>>,
-    /// What one user may send in a day while messages are archived, or `default`: 100MiB.
+    /// What one user may add to the store in a day, without the content of files, or `default`: 100MiB.
     #[arg(long, value_name = "SIZE", value_parser = size)]
     archive_daily_bytes: Option<Setting<u64>>,
     /// Do not ask at a terminal before a shorter retention erases messages or files.
