@@ -6,12 +6,13 @@ mod loads;
 
 use std::net::SocketAddr;
 use std::path::Path;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::{Arc, LazyLock};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, ensure};
 use futures::future::try_join_all;
+use tokio::runtime::{Builder, Runtime};
 use tokio::sync::mpsc;
 use tokio::time::{sleep_until, timeout};
 use xmpp_demo::site::DOMAIN;
@@ -35,6 +36,15 @@ const BYSTANDERS: usize = 3;
 const INTERVAL: Duration = Duration::from_millis(20);
 /// Its answer shows that all earlier stanzas are applied.
 const FENCE: &str = "<iq type='get' id='fence'><ping xmlns='urn:xmpp:ping'/></iq>";
+
+/// Greedy clients parse much. On a thread of lower priority, that does not count as latency of the cluster.
+static GREEDY: LazyLock<Runtime> = LazyLock::new(|| {
+    let mut builder = Builder::new_multi_thread();
+    builder
+        .worker_threads(1)
+        .on_thread_start(|| _ = rustix::process::nice(10));
+    builder.build().expect("a thread can be started")
+});
 
 pub(super) async fn run(
     binary: &Path,
@@ -132,6 +142,7 @@ impl Scene {
         for (number, client) in greedy.into_iter().enumerate() {
             let batch = load.repeated.replace('§', &number.to_string()) + FENCE;
             let (two, received) = (batch.repeat(2), Arc::clone(&received));
+            let _apart = GREEDY.enter();
             let flood = client.answer(move |stanza, out| {
                 received.fetch_add(1, Ordering::Relaxed);
                 if stanza.attribute("id").as_deref() == Some("fence") {
