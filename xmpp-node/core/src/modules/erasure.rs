@@ -28,6 +28,8 @@ use crate::router::{ConfigureError, Digest, Effects, Level, ModuleCommand, Route
 
 /// The maximum number of targets that one tick erases.
 const AT_ONCE: usize = 16;
+/// After this much [work](Effects::add_work), the next tick continues.
+const WORK: usize = 16_384;
 /// The maximum number of pending room services.
 const SERVICES: usize = 512;
 /// What a pending room service holds if it was the default one.
@@ -297,6 +299,9 @@ fn tick(cx: &mut Effects<'_>) {
     let due = schedule(cx).iter().take_while(|(_, it)| it.due <= now);
     let due: Vec<Target> = due.take(AT_ONCE).map(|(it, _)| it.clone()).collect();
     for target in due {
+        if cx.add_work(0) >= WORK {
+            break;
+        }
         // A shorter retention may just have taken this one along.
         if let Some(period) = schedule(cx).get(&target)
             && erase(cx, &target).is_err()

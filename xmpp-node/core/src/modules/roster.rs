@@ -105,6 +105,7 @@ pub(super) fn revoke_grants(cx: &mut Effects<'_>, removed: &str) {
     };
     let owners = cx.users_after("").map(|(owner, _)| owner).filter(grants);
     let owners: Vec<Jid> = owners.map(BareJid::to_jid).collect();
+    cx.add_work(cx.user_count());
     for owner in owners.iter().filter_map(Jid::entity) {
         // Only a contact that grows can be refused.
         let _ = change_contact(cx, owner, removed, |contact| {

@@ -13,7 +13,7 @@ use super::{Refusal, change_node, directory, is_on};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::modules::private_xml;
-use crate::router::{Effects, Router};
+use crate::router::{Effects, Level, Router};
 use crate::tag::{Child, Children};
 use crate::xml::{Element, Xml, element};
 
@@ -25,6 +25,8 @@ pub(super) const LEGACY_ID: &str = "current";
 pub(in crate::modules) const KEY: &str = "{storage:bookmarks}storage";
 
 const TOO_MANY: Refusal = Refusal::full("an account may have 2000 bookmarks; remove some");
+/// The XML tags in all bookmarks of a user. Each request for the older form parses them.
+const TAGS: usize = 32_768;
 
 /// What both forms say of a room.
 #[derive(PartialEq, Eq)]
@@ -151,6 +153,7 @@ impl List {
         if list.is_cut {
             return Err(TOO_MANY);
         }
+        check_tags(cx, user, list.items.iter().filter_map(Item::inline))?;
         let size = |items: &[Item]| items.iter().map(Item::size).sum::<u64>();
         check_growth(
             cx,
@@ -327,7 +330,27 @@ pub(super) fn check(
     } else if all.len() >= ITEMS.into() && all.iter().all(|it| it.id != id) {
         Err(TOO_MANY)
     } else {
-        Ok(())
+        let others = all.iter().filter(|it| it.id != id).filter_map(Item::inline);
+        check_tags(router, user, others.chain([payload.whole]))
+    }
+}
+
+/// Checks the payloads that would replace a user's bookmarks. A list that is above the limit may shrink.
+fn check_tags<'a>(
+    router: &Router,
+    user: BareJid<'_>,
+    new: impl Iterator<Item = &'a str>,
+) -> Result<(), Refusal> {
+    let tags = |text: &str| memchr::memchr_iter(b'<', text.as_bytes()).count();
+    let old = items(router, user)
+        .iter()
+        .filter_map(Item::inline)
+        .map(tags);
+    match router.level() >= Level::V0_4 && new.map(tags).sum::<usize>() > TAGS.max(old.sum()) {
+        true => Err(Refusal::full(
+            "the bookmarks of an account may have 32768 XML tags; remove some extensions",
+        )),
+        false => Ok(()),
     }
 }
 

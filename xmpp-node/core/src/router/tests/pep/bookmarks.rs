@@ -157,3 +157,25 @@ fn two_thousand_bookmarks_come_in_one_answer_and_none_is_displaced() {
     );
     assert_eq!(world.ids("ann", NODE).split(' ').count(), 2000);
 }
+
+#[test]
+fn the_tags_of_all_bookmarks_are_limited_in_both_forms() {
+    let mut world = World::new();
+    let many = "<a/>".repeat(4000);
+    let dense = format!("<conference xmlns='{NODE}'><extensions>{many}</extensions></conference>");
+    for number in (0..8).chain([0]) {
+        assert_eq!(world.publish(NODE, &format!("{number}@m"), &dense, &[]), "");
+    }
+    assert_eq!(
+        world.publish(NODE, "8@m", &dense, &[]),
+        "resource-constraint"
+    );
+    let kept = (0..8).map(|it| format!("<conference jid='{it}@m'/>"));
+    let list: String = kept
+        .chain([format!("<conference jid='8@m'>{many}</conference>")])
+        .collect();
+    assert_eq!(
+        world.request("ann", "set", ANN, &private(&list)),
+        "resource-constraint"
+    );
+}
