@@ -13,6 +13,7 @@
 mod account;
 mod bucket;
 mod cost;
+mod distance;
 mod lane;
 #[cfg(test)]
 mod tests;
@@ -29,6 +30,7 @@ use xmpp_core::router::{Router, SessionId};
 use account::Class;
 pub(crate) use account::{Account, Claim, Permits};
 pub(crate) use cost::{Cost, Estimate};
+use distance::Distance;
 use lane::Lane;
 
 /// See the module documentation.
@@ -42,6 +44,7 @@ pub struct Meter {
 #[derive(Debug)]
 struct Shared {
     lane: Lane,
+    distance: Distance,
     /// The window of all guests that are not throttled. Anybody can have hundreds of them.
     guests: Arc<Semaphore>,
 }
@@ -59,6 +62,7 @@ impl Default for Meter {
         Self {
             shared: Arc::new(Shared {
                 lane: Lane::new(),
+                distance: Distance::new(),
                 guests: Arc::new(Semaphore::new(cost::WIDE_WINDOW as usize)),
             }),
             accounts: Mutex::new(Accounts {
@@ -75,8 +79,8 @@ impl Meter {
     /// halve every five minutes.
     #[must_use]
     pub fn top(&self, count: usize) -> Vec<(String, Duration)> {
-        let mut accounts = lock(&self.accounts);
-        accounts.sweep(Instant::now());
+        self.sweep(Instant::now());
+        let accounts = lock(&self.accounts);
         let guests = accounts.origins.values().map(|it| it.used()).sum();
         let named = accounts
             .senders
@@ -107,7 +111,17 @@ impl Meter {
 
     /// Lets the recorded times decay, and forgets idle senders. It does so at most once in [`SWEEP`].
     pub(crate) fn sweep(&self, now: Instant) {
-        lock(&self.accounts).sweep(now);
+        let mut accounts = lock(&self.accounts);
+        let passed = now - accounts.swept;
+        if passed < SWEEP {
+            return;
+        }
+        accounts.swept = now;
+        self.shared.distance.relax();
+        let factor = 0.5_f64.powf(passed.div_duration_f64(HALF_LIFE));
+        let keep = |it: &Arc<Account>| it.decay(factor, now) || Arc::strong_count(it) > 1;
+        accounts.senders.retain(|_, it| keep(it));
+        accounts.origins.retain(|_, it| keep(it));
     }
 
     fn open_as(&self, sender: &str, class: Class) -> Arc<Account> {
@@ -128,20 +142,6 @@ impl Meter {
         let account = new(class, origin);
         accounts.senders.insert(sender.into(), Arc::clone(&account));
         account
-    }
-}
-
-impl Accounts {
-    fn sweep(&mut self, now: Instant) {
-        let passed = now - self.swept;
-        if passed < SWEEP {
-            return;
-        }
-        self.swept = now;
-        let factor = 0.5_f64.powf(passed.div_duration_f64(HALF_LIFE));
-        let keep = |it: &Arc<Account>| it.decay(factor, now) || Arc::strong_count(it) > 1;
-        self.senders.retain(|_, it| keep(it));
-        self.origins.retain(|_, it| keep(it));
     }
 }
 

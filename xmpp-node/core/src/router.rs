@@ -96,7 +96,7 @@ pub use sessions::queue::Queue;
 pub use sessions::{BindRequest, CounterBase, NodeRun, Session, SessionId};
 pub use shares::GUESTS;
 pub(crate) use shares::{Held, Leases, Party, Pool, Priority, Shortage, Tally};
-pub use steps::{Observer, Step};
+pub use steps::{Observer, Step, Traffic};
 pub use users::User;
 use users::Users;
 pub use users::anonymous::{AnonymousUser, TokenClaims};

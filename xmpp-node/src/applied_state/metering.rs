@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use rustix::time::{ClockId, clock_gettime};
 use tokio::time::Instant;
-use xmpp_core::router::{Command, Observer, Router, SessionId, Step};
+use xmpp_core::router::{Command, Observer, Router, SessionId, Step, Traffic};
 
 use crate::meter::{Account, Cost, Meter};
 
@@ -30,8 +30,7 @@ struct Running {
     other_node: Option<u64>,
     began: Instant,
     stanzas: u32,
-    replies: u64,
-    queued: u64,
+    stored_bytes: u64,
 }
 
 impl<'a> Metering<'a> {
@@ -66,13 +65,12 @@ impl Observer for Metering<'_> {
             other_node: (at.node != self.node).then_some(at.node),
             began: Instant::now(),
             stanzas,
-            replies: router.ledger().replies,
-            queued: router.queued_bytes(),
+            stored_bytes: router.persistent_bytes(),
         });
         true
     }
 
-    fn end(&mut self, router: &Router, bytes: usize) {
+    fn end(&mut self, router: &Router, traffic: Traffic) {
         let Some(running) = self.running.take() else {
             return;
         };
@@ -85,11 +83,10 @@ impl Observer for Metering<'_> {
         let cost = Cost {
             time,
             stanzas: running.stanzas,
-            replies: router.ledger().replies.saturating_sub(running.replies),
-            bytes: router
-                .queued_bytes()
-                .saturating_sub(running.queued)
-                .max(bytes as u64),
+            traffic,
+            stored_bytes: router
+                .persistent_bytes()
+                .saturating_sub(running.stored_bytes),
         };
         if let Some(account) = running
             .account

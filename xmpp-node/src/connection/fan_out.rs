@@ -85,11 +85,14 @@ impl Turn {
         {
             return Some(Self::Now(permits));
         }
-        let room =
-            Arc::clone(turns).acquire(crc32fast::hash(room.as_bytes()) as usize % LINES, fan_out);
+        let (turns, line) = (
+            Arc::clone(turns),
+            crc32fast::hash(room.as_bytes()) as usize % LINES,
+        );
+        let room = move || Arc::clone(&turns).acquire(line, fan_out);
         let mut permits = match claim {
             Some(claim) => claim.acquire(room).boxed(),
-            None => room
+            None => room()
                 .map(|it| it.map(Permits::from).unwrap_or_default())
                 .boxed(),
         };

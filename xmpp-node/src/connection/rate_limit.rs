@@ -29,7 +29,7 @@ impl Rates {
     /// For what a client sends besides stanzas, such as white space and requests for acknowledgement.
     pub(super) const OVERHEAD: Self = Self {
         stanzas_per_second: 0,
-        bytes_per_second: 64 << 10,
+        bytes_per_second: 16 << 10,
     };
 }
 

@@ -40,14 +40,15 @@ pub(super) enum Class {
     Guest(u64),
     /// A bridge, one of Jitsi's accounts, or an owner of all rooms. It acts for many people, so it pays only for [`Cost::excess`].
     Program,
-    /// All guests from one address, which may be a whole company's. It pays only for [`Cost::excess`], too.
+    /// All guests from one address, which may be a whole company's.
     Origin,
 }
 
 impl Class {
     const fn rate(self) -> Rate {
         let (one_in, burst) = match self {
-            Self::User | Self::Origin => (100, 50),
+            Self::User => (100, 50),
+            Self::Origin => (8, 25),
             Self::Guest(_) => (1000, 10),
             Self::Program => (10, 200),
         };
@@ -96,7 +97,7 @@ impl Account {
 
     /// Windows grow with the `round_trip` between the members, or the distance would limit the throughput.
     pub(crate) fn claim(self: &Arc<Self>, estimate: Estimate, round_trip: Duration) -> Claim {
-        let distance = 1 + round_trip.div_duration_f32(NEARBY).min(7.0) as u32;
+        let distance = self.shared.distance.observe(round_trip);
         Claim {
             account: Arc::clone(self),
             estimate,
@@ -150,9 +151,9 @@ impl Account {
     /// Returns whether the bucket is in debt afterwards.
     fn pay(&self, cost: Cost, now: Instant) -> bool {
         let (work, shown) = match self.class {
-            Class::User => (cost.total(), cost.time),
+            Class::User | Class::Origin => (cost.total(), cost.time),
             Class::Guest(_) => (cost.total(), Duration::ZERO),
-            Class::Program | Class::Origin => (cost.excess(), cost.time),
+            Class::Program => (cost.excess(), cost.time),
         };
         let (mut usage, rate) = (lock(&self.usage), self.class.rate());
         usage.used += shown;
@@ -206,20 +207,24 @@ impl Claim {
     }
 
     /// Waits for the permits, and for the turn in a `room`. The window of guests comes last, so that nobody holds it while waiting.
-    pub(crate) async fn acquire(
+    pub(crate) async fn acquire<F: Future<Output = Option<OwnedSemaphorePermit>>>(
         self,
-        room: impl Future<Output = Option<OwnedSemaphorePermit>>,
+        room: impl Fn() -> F,
     ) -> Permits {
         let take = |window| Arc::<Semaphore>::clone(window).acquire_many_owned(self.part);
-        let mut permits = Permits::default();
-        permits.extend(take(&self.account.window).await);
-        let lane = self.account.throttle(self.estimate).await;
-        permits.extend(room.await);
-        if lane.is_none() && self.account.origin.is_some() {
-            permits.extend(take(&self.account.shared.guests).await);
+        let own = take(&self.account.window).await.ok();
+        loop {
+            let lane = self.account.throttle(self.estimate).await;
+            let room = room().await;
+            let guests = match lane.is_none() && self.account.origin.is_some() {
+                true => take(&self.account.shared.guests).await.ok(),
+                false => None,
+            };
+            // The bucket may have been emptied during these waits.
+            if lane.is_some() || self.account.wait(self.estimate).is_zero() {
+                return Permits([own, lane, room, guests].into_iter().flatten().collect());
+            }
         }
-        permits.extend(lane);
-        permits
     }
 }
 
@@ -261,7 +266,5 @@ impl Extend<OwnedSemaphorePermit> for Permits {
     }
 }
 
-/// Each such part of the round trip adds one window.
-const NEARBY: Duration = Duration::from_millis(25);
 /// An idle sender with less recent CPU time is forgotten.
 const NOTABLE: Duration = Duration::from_millis(1);

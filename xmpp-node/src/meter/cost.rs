@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use xmpp_core::router::Router;
+use xmpp_core::router::{Router, Traffic};
 use xmpp_core::stanza::{Kind, Stanza};
 
 /// The window of a user, a guest and the slow lane, in microseconds of estimated work: 4 requests, or 200 short messages.
@@ -12,8 +12,14 @@ pub(super) const WIDE_WINDOW: u32 = 16 * REQUEST;
 /// An ordinary stanza takes far fewer microseconds than this.
 const REQUEST: u32 = 1000;
 const RELAY: u32 = 16;
-/// The bytes that a node reads, replicates or writes in a microsecond.
-const BYTES: u64 = 100;
+/// The bytes that a node replicates and syncs in a microsecond.
+const LOGGED: u64 = 40;
+/// The bytes that it writes to the store in a microsecond.
+const STORED: u64 = 20;
+/// The bytes that it writes to streams in a microsecond.
+const WRITTEN: u64 = 125;
+/// Delivering a stanza of up to this size counts as one microsecond.
+const SHORT: u64 = 2500;
 /// The tags that modules parse in a microsecond.
 const TAGS: u64 = 2;
 /// The microseconds for reading a stanza and passing it through the log.
@@ -46,7 +52,12 @@ impl Estimate {
             }),
         };
         let tags = memchr::memchr_iter(b'<', stanza.content()).count() as u64;
-        let size = stanza.sent_len() as u64 / BYTES + tags / TAGS + fan_out as u64;
+        // The fan-out of a request is only an upper bound.
+        let (bytes, fan_out) = (
+            stanza.sent_len() as u64,
+            if is_request { 0 } else { fan_out as u64 },
+        );
+        let size = bytes / LOGGED + tags / TAGS + delivery(fan_out, fan_out * bytes);
         let size = u32::try_from(size).unwrap_or(u32::MAX);
         Self {
             micros: size
@@ -55,6 +66,11 @@ impl Estimate {
             is_request,
         }
     }
+}
+
+/// The microseconds for writing stanzas of this total size.
+const fn delivery(stanzas: u64, bytes: u64) -> u64 {
+    stanzas + bytes.saturating_sub(stanzas * SHORT) / WRITTEN
 }
 
 /// Whether the server answers an IQ itself.
@@ -70,16 +86,18 @@ pub(crate) struct Cost {
     pub(crate) time: Duration,
     /// The stanzas in it.
     pub(crate) stanzas: u32,
-    /// The stanzas that the server has sent because of it.
-    pub(crate) replies: u64,
-    /// Its size, or what it has added to queues if that is more.
-    pub(crate) bytes: u64,
+    pub(crate) traffic: Traffic,
+    /// What it has added to the state of modules, which includes the journal.
+    pub(crate) stored_bytes: u64,
 }
 
 impl Cost {
     /// The time in `apply`, and an estimate for the work before and after that.
     pub(super) fn total(self) -> Duration {
-        let micros = u64::from(self.stanzas) * TRANSPORT + self.replies + self.bytes / BYTES;
+        let micros = u64::from(self.stanzas) * TRANSPORT
+            + self.traffic.read_bytes / LOGGED
+            + self.stored_bytes / STORED
+            + delivery(self.traffic.queued, self.traffic.queued_bytes);
         self.time + Duration::from_micros(micros)
     }
 

@@ -29,7 +29,7 @@ async fn shares(meter: &Meter, streams: &[(String, Class)], elsewhere: &[u64]) -
         .map(async |((name, class), count)| {
             let account = meter.open_as(name, *class);
             loop {
-                let _permits = request(&account).acquire(async { None }).await;
+                let _permits = request(&account).acquire(async || None).await;
                 sleep(MS).await;
                 for node in elsewhere {
                     account.charge(cost(MS), Some(*node), Instant::now());
@@ -80,9 +80,9 @@ async fn only_who_has_caused_the_work_is_throttled_and_only_for_a_while() {
     assert!(!spend("ann@a", Class::User, MS, 40));
     assert!(!spend("busy.a", Class::Program, MS, 9000));
     assert!(spend("costly.a", Class::Program, 50 * MS, 5));
-    assert!(spend("1@a", Class::Guest(7), MS, 1000));
+    assert!(spend("1@a", Class::Guest(7), MS, 20));
     assert!(!spend("2@a", Class::Guest(7), MS, 0), "a busy neighbour");
-    assert!(spend("1@a", Class::Guest(7), 50 * MS, 2));
+    assert!(spend("1@a", Class::Guest(7), 54 * MS, 20));
     assert!(spend("3@a", Class::Guest(7), MS, 0), "a new login");
     assert!(!spend("4@a", Class::Guest(8), MS, 0));
 
@@ -110,12 +110,7 @@ async fn windows_bound_the_requests_in_flight() {
     };
     let user = |_| meter.open_as("ann@a", Class::User);
     let guest = |it| meter.open_as(&format!("{it}@a"), Class::Guest(it));
-    assert_eq!(
-        [
-            in_flight(&user, MS),
-            in_flight(&user, 80 * MS),
-            in_flight(&guest, MS)
-        ],
-        [4, 16, 16]
-    );
+    assert_eq!(in_flight(&user, 80 * MS), 16);
+    assert_eq!([in_flight(&user, MS), in_flight(&guest, MS)], [4, 16]);
+    assert_eq!(in_flight(&user, 80 * MS), 4, "load is no distance");
 }

@@ -10,7 +10,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use tracing::warn;
-use xmpp_core::router::{ApplyEvent, Command, Observer, Router, Step, Unreadable, stamp_of};
+use xmpp_core::router::{
+    ApplyEvent, Command, Observer, Router, Step, Traffic, Unreadable, stamp_of,
+};
 use xmpp_node_api::version::VERSION;
 
 use super::{Fault, StepId, skipped, supervision};
@@ -199,8 +201,8 @@ impl Observer for Steps<'_> {
         self.inner.begin(router, step)
     }
 
-    fn end(&mut self, router: &Router, bytes: usize) {
-        self.inner.end(router, bytes);
+    fn end(&mut self, router: &Router, traffic: Traffic) {
+        self.inner.end(router, traffic);
     }
 }
 

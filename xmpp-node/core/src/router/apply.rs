@@ -11,7 +11,7 @@ use super::sessions::clients::ResourceRequest;
 use super::shares::Cause;
 use super::{
     BindRequest, ChunkHeader, Command, ConfigureError, CounterBase, Item, Malformed, NodeRecord,
-    NodeRun, Observer, Router, Session, SessionId, Step, Unreadable, legacy,
+    NodeRun, Observer, Router, Session, SessionId, Step, Traffic, Unreadable, legacy,
 };
 use crate::error::StanzaCondition;
 use crate::module::{Event, Outcome};
@@ -84,6 +84,7 @@ pub(crate) struct Context {
     pub(super) from_shared: bool,
     /// See [`Effects::add_work`](super::Effects::add_work).
     pub(super) work: usize,
+    pub(super) traffic: Traffic,
     pub(super) cause: Cause,
     pub(super) events: Vec<ApplyEvent>,
 }
@@ -96,6 +97,7 @@ impl Context {
             stamp,
             from_shared: false,
             work: 0,
+            traffic: Traffic::default(),
             cause: Cause::default(),
             events,
         }
@@ -185,6 +187,10 @@ impl Router {
                 if request <= seen || !self.is_current(at) {
                     continue;
                 }
+                context.traffic = Traffic {
+                    read_bytes: (before - commands.len()) as u64,
+                    ..Traffic::default()
+                };
                 if observer.begin(self, Step::Command(&command, at)) {
                     self.command(at, request, &command, (batch, raw), context, observer)?;
                 } else if let Command::Module(skipped) = &command
@@ -193,7 +199,7 @@ impl Router {
                 {
                     self.command(at, request, &fallback, (batch, raw), context, observer)?;
                 }
-                observer.end(self, before - commands.len());
+                observer.end(self, context.traffic);
             }
             if !commands.is_empty() {
                 return Err(Malformed("chunk has a tail").into());

@@ -297,6 +297,8 @@ impl Router {
             && item.stanza.coalescing() != Coalescing::NeedsPrevious;
         let known = self.copies.add(&item);
         session.queue.push(item);
+        context.traffic.queued += 1;
+        context.traffic.queued_bytes += cost;
         self.queued_bytes += cost - known;
         if session.attached.is_some() && context.events.last() != Some(&ApplyEvent::Session(to)) {
             context.events.push(ApplyEvent::Session(to));

@@ -19,8 +19,19 @@ pub trait Observer {
     /// Returns whether the step is applied. All members must give the same answer.
     fn begin(&mut self, router: &Router, step: Step<'_>) -> bool;
 
-    /// The current command is finished. It took this many bytes in the entry.
-    fn end(&mut self, _router: &Router, _bytes: usize) {}
+    /// The current command is finished.
+    fn end(&mut self, _router: &Router, _traffic: Traffic) {}
+}
+
+/// The data that a command has moved.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Traffic {
+    /// Its bytes in the entry.
+    pub read_bytes: u64,
+    /// The stanzas that it has put into the queues of sessions.
+    pub queued: u64,
+    /// Their bytes. A text that several queues share counts for each.
+    pub queued_bytes: u64,
 }
 
 /// Applies all steps.
