@@ -218,7 +218,11 @@ impl Converter {
                     .collect());
             }
         };
-        part.fault().map_or(Ok(()), Err)?;
+        let fault = match service {
+            Service::Users => part.fault(),
+            Service::Rooms(_) => part.fault_in_room(),
+        };
+        fault.map_or(Ok(()), Err)?;
         let command = Command::Add(owner, part);
         if router::Command::from(command.clone()).encode().len() > COMMAND_BYTES {
             return Err("it has more than 1 MiB".to_owned());

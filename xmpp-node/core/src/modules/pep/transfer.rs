@@ -164,6 +164,14 @@ pub(in crate::modules) fn vcard_fault(card: &Child<'_>) -> Option<&'static str> 
     }
 }
 
+/// The vCard of a room is stored in one piece, so the limit for the text beside the photo does not apply.
+pub(in crate::modules) fn room_vcard_fault(card: &Child<'_>) -> Option<&'static str> {
+    match card.is("vCard", VCARD) {
+        true => vcard::Photo::of(card).err()?.text,
+        false => vcard_fault(card),
+    }
+}
+
 /// Stores the vCard of a user, and `replaces` one that exists.
 pub(in crate::modules) fn import_vcard(
     cx: &mut Effects<'_>,

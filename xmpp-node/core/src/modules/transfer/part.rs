@@ -126,6 +126,15 @@ impl Part {
         }
     }
 
+    /// The same for a part that belongs to a room.
+    #[must_use]
+    pub fn fault_in_room(&self) -> Option<&'static str> {
+        match self {
+            Self::Vcard(text) => pep::transfer::room_vcard_fault(&parsed(text)?),
+            _ => self.fault(),
+        }
+    }
+
     /// The name of the budget that it counts for, about the bytes that it adds to that, and those that it adds to the store. Offline
     /// messages count for `state_bytes`, of which they may take half. What an earlier import has brought costs nothing.
     #[must_use]
