@@ -1,0 +1,7 @@
+//! The fuzz target for [`xmpp_generator::parsers::lua`].
+
+#![no_main]
+
+libfuzzer_sys::fuzz_target!(|data: &[u8]| {
+    xmpp_generator::parsers::lua(data);
+});

@@ -1,0 +1,134 @@
+//! The commands of administrators and nodes. The grammar has most of them as JSON; those that depend on the state are made here.
+
+use serde::Deserialize;
+use xmpp_core::jid::Jid;
+use xmpp_core::modules::archive::FoundMessage;
+use xmpp_core::modules::store::{Data, Query};
+use xmpp_core::modules::{self, abuse, transfer, upload};
+use xmpp_core::router::{Command, Level};
+
+use super::World;
+use crate::choices::Choices;
+
+impl World {
+    pub(super) fn command(&mut self, name: &str, argument: &str, choices: &mut Choices<'_>) {
+        self.history.push(format!("!{name} {argument}"));
+        let argument = &argument.replace("%deletions", &abuse::deletions(&self.router).to_string());
+        let command = match name {
+            "snapshot" => return self.check_snapshot(),
+            "session" => return self.of_session(argument),
+            "put_file" => return self.put_file(choices),
+            "delete_message" => return self.delete_message(argument, choices),
+            "wait" => {
+                self.now += 1000 * parse::<u64>(argument);
+                Command::Tick
+            }
+            "raise" => Command::Raise {
+                to: self.router.level().next().min(Level::NEWEST),
+            },
+            "put_user" => {
+                let expected = self.router.user(argument).map_or(0, |it| it.generation());
+                Command::PutUser {
+                    name: argument,
+                    expected,
+                    sealed: b"s",
+                    most: 100,
+                }
+            }
+            "kernel" => parse(argument),
+            "disabled_chat" => parse::<modules::disabled_chat::Selection>(argument).into(),
+            module => of_module(module, argument),
+        };
+        self.propose(command);
+    }
+
+    /// An actor, and a command in which `%session` stands for the fields that name its stream.
+    fn of_session(&mut self, argument: &str) {
+        let (actor, json) = argument.split_once(' ').expect(argument);
+        if let Some(id) = self.session(actor)
+            && let Some(session) = self.router.session(id)
+        {
+            let fields = format!(r#""session":{},"stream":{}"#, id.0, session.stream);
+            self.propose(parse::<Command<'_>>(&json.replace("%session", &fields)));
+        }
+    }
+
+    /// Signs the slots for a bucket, which answers their requests.
+    pub(super) fn sign_slots(&mut self) {
+        let files: Vec<_> = upload::uploads(&self.router)
+            .slots()
+            .keys()
+            .copied()
+            .collect();
+        for file in files {
+            self.propose(upload::Command::Sign(
+                file,
+                "https://bucket.test/?a&b".to_owned(),
+            ));
+        }
+    }
+
+    fn put_file(&mut self, choices: &mut Choices<'_>) {
+        let slots = upload::uploads(&self.router).slots();
+        if let Some((&file, slot)) = slots.iter().nth(choices.below(slots.len())) {
+            let head = slot.head.clone();
+            self.propose(upload::Command::Begin(file, 1));
+            let is_stored =
+                self.propose(upload::Command::Part(file, 1, 0, Data::copied(&[7; 100])));
+            let owner = self
+                .router
+                .users_after("")
+                .find(|it| upload::is_owner(&self.router, it.0, file));
+            let owner = owner.and_then(|it| Jid::parse(it.0.as_str()).ok());
+            if let Some(owner) = owner
+                && is_stored
+                && head.size == 100
+                && choices.one_in(2)
+            {
+                self.delete(
+                    owner,
+                    abuse::Object::File(file, upload::Head { attempt: 1, ..head }),
+                );
+            }
+        }
+        self.sign_slots();
+    }
+
+    fn delete_message(&mut self, owner: &str, choices: &mut Choices<'_>) {
+        self.serve_store(choices);
+        let owner = Jid::parse(owner).expect(owner);
+        let mut find = || {
+            let collection = transfer::archive_of(&self.router, owner.entity()?)?;
+            let rows = self.store.query(&Query::of(collection)).ok()?.rows;
+            FoundMessage::of_row(collection, rows.get(choices.below(rows.len()))?)
+        };
+        if let Some(message) = find() {
+            self.delete(owner, abuse::Object::Message(message.stored));
+        }
+    }
+
+    fn delete(&mut self, owner: Jid, object: abuse::Object) {
+        let expected = abuse::deletions(&self.router);
+        self.propose(abuse::Command::Delete {
+            owner,
+            object,
+            expected,
+        });
+    }
+}
+
+fn of_module(name: &str, json: &str) -> Command<'static> {
+    macro_rules! among {
+        ($($module:ident)*) => {
+            match name {
+                $(stringify!($module) => parse::<modules::$module::Command>(json).into(),)*
+                _ => panic!("add `{name}` to the modules with commands"),
+            }
+        };
+    }
+    among!(abuse accounts archive contact_addresses erasure jitsi muc password pep push shared_roster store transfer upload web_accounts)
+}
+
+fn parse<'a, T: Deserialize<'a>>(json: &'a str) -> T {
+    serde_json::from_str(json).expect(json)
+}
