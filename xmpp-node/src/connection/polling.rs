@@ -228,9 +228,13 @@ impl PolledStream {
         self.connection.observe();
         let now = self.now();
         // A response may let the next request be read.
-        while !self.connection.finished
-            && (self.respond(now) || !self.connection.finished && self.read())
-        {}
+        while !self.connection.finished {
+            let has_responded = self.respond(now);
+            // If the response has ended the session, no further request may confirm its stanzas.
+            if self.connection.finished || !(has_responded || self.read()) {
+                break;
+            }
+        }
         for reply in self.requests.overdue(now) {
             Outcome::Unavailable.send(reply);
         }

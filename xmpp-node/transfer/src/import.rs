@@ -25,7 +25,6 @@ pub(crate) use self::messages::chunks;
 pub const WINDOW: usize = 128 << 10;
 /// The longest command that the log accepts.
 const COMMAND_BYTES: usize = MOST_STANZA_BYTES + (32 << 10);
-
 /// A command, and the index of the record that it comes from.
 pub type Step = (usize, Command);
 
