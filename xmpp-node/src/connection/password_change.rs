@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use futures::future::BoxFuture;
 use secrecy::{ExposeSecret as _, SecretString};
+use tracing::info;
 
 use xmpp_core::error::StanzaCondition;
 use xmpp_core::modules::password::{self, Command};
@@ -79,6 +80,7 @@ impl Bound {
             self.name.bare_str().to_owned(),
             Arc::clone(&context.proposals),
         );
+        let (applied, client) = (Arc::clone(&context.applied), self.name.clone());
         Ok(Box::pin(async move {
             let derive = move || {
                 Credentials::derive(
@@ -89,14 +91,19 @@ impl Bound {
             };
             let credentials = Requester::new(Rank::Client, None).run(derive).await;
             if let Ok(sealed) = key.seal(&user, &credentials.encode()) {
-                proposals.propose(
-                    &Command::Set {
-                        session,
-                        ticket,
-                        sealed,
+                let command = Command::Set {
+                    session,
+                    ticket,
+                    sealed,
+                }
+                .into();
+                let decision = proposals.propose_with(&command, |it| applied.expect_decision(it));
+                // The client may ask again as soon as it has its answer, so this task must not wait.
+                tokio::spawn(async move {
+                    if decision.await == Ok(Ok(())) {
+                        info!(client = client.as_str(), "a user has changed its password");
                     }
-                    .into(),
-                );
+                });
             }
         }))
     }
