@@ -98,6 +98,14 @@ async def test_a_hook_says_yes_no_gone_or_nothing(harness: Harness) -> None:
             hook.answers = {name: {"result": "yes", "name": name.title(), "groups": ["all"]} for name in ("ann", "bob")}
             ann, bob = await online(node, "ann"), await online(node, "bob")
             assert await roster(ann) == {"bob": ("Bob", ["all"])}
+            hook.answers["cat"] = {"result": "yes"}
+            lost = await online(node, "cat")
+            with pytest.raises(ValueError, match="locks nobody out"):
+                node.xmpp("user", "lock-out", "cat", "--password-file", "-", given="new")
+            node.xmpp("user", "lock-out", "cat")
+            await lost.error()
+            assert await attempt(node, "cat") == "account-disabled"
+            node.xmpp("user", "remove", "cat")
             for answer, expected in [
                 ({"result": "no"}, "not-authorized"),
                 ({"result": "yes", "user": "bób"}, "not-authorized"),

@@ -300,6 +300,8 @@ async def test_everybody_can_use_the_pages(harness: Harness, look: str) -> None:
             "room-settings": "/room/settings?name=hall",
             "domains": "/domains",
             "storage": "/storage",
+            "abuse": "/abuse",
+            "abuse-messages": "/abuse/messages?owner=ann",
             "backups": "/backups",
         }
         await tour(await visit(site(node), *LOOKS[look]), look, paths)

@@ -39,6 +39,7 @@ pub(crate) fn about(name: &str) -> About {
             ("/rooms", "Rooms"),
             ("/domains", "Domains"),
             ("/storage", "Storage"),
+            ("/abuse", "Abuse"),
             ("/backups", "Backups"),
             ("/logs", "Logs"),
         ],

@@ -13,7 +13,7 @@ use anyhow::{Context as _, Result};
 
 /// The documents with commands to run, in this order. The page of the admin API shows generations of secrets, which
 /// need a cluster without removed bridges.
-const DOCUMENTS: [&str; 46] = [
+const DOCUMENTS: [&str; 47] = [
     "README.md",
     "docs/demo.md",
     "docs/one-node.md",
@@ -24,6 +24,7 @@ const DOCUMENTS: [&str; 46] = [
     "docs/callbridge.md",
     "docs/clients.md",
     "docs/by-hand.md",
+    "docs/abuse.md",
     "docs/pki.md",
     "docs/doctor.md",
     "docs/logs.md",

@@ -137,6 +137,10 @@ fn answer(generator: &mut SchemaGenerator, kind: &str) -> Option<Schema> {
         "Invitation" => generator.subschema_for::<admin::Invitation>(),
         "Settings" => generator.subschema_for::<admin::Settings>(),
         "WebAccounts" => generator.subschema_for::<Vec<admin::WebAccount>>(),
+        "TopConsumers" => generator.subschema_for::<Vec<admin::TopConsumers>>(),
+        "Messages" => generator.subschema_for::<admin::MessagePage>(),
+        "File" => generator.subschema_for::<admin::UploadedFile>(),
+        "RoomAddresses" => generator.subschema_for::<Vec<String>>(),
         "Reloaded" => generator.subschema_for::<admin::Reloaded>(),
         _ => return None,
     })

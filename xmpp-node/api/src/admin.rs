@@ -7,6 +7,7 @@
 //!
 //! Length: one enum with all requests, and what stands beside each of them.
 
+mod abuse;
 mod chat;
 mod check;
 mod cluster;
@@ -32,6 +33,9 @@ use std::collections::BTreeSet;
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize};
 
+pub use self::abuse::{
+    Consumer, MessagePage, MessageSearch, MessageSummary, TopConsumers, Unit, UploadedFile,
+};
 pub use self::chat::{Chat, Upload, UploadBucket};
 pub use self::check::{MAX_SECRET_BYTES, MAX_USER_BYTES, MAX_VOTERS};
 pub use self::cluster::{Budget, ClusterLimits, Contacts, LimitChange};
@@ -386,6 +390,58 @@ pub enum Request {
     ListErasures {},
     /// Measures how much data an erasure would remove, and changes nothing. Answers [`Response::ErasureSize`].
     MeasureErasure(ErasureScope),
+    /// Locks all devices of a user out in one step: ends their sessions and push registrations, and replaces the password or
+    /// disables the user. Answers [`Response::Done`].
+    LockOutUser {
+        /// Name of the user.
+        name: String,
+        /// The new password. Without one the user is disabled, which is the only choice in a domain with a directory.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        password: Option<Secret>,
+    },
+    /// Shows who uses most of the CPU time and of each budget. Answers [`Response::TopConsumers`].
+    TopConsumers {
+        /// The maximum number for each resource, 1 to 100; by default 5.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        limit: Option<u32>,
+    },
+    /// Searches the messages of a user or a room. Answers [`Response::Messages`].
+    FindMessages(Box<MessageSearch>),
+    /// Deletes one message from the archive of a user, or from the archive and the history of a room. Answers [`Response::Done`].
+    DeleteMessage {
+        /// The address of the user or the room.
+        owner: String,
+        /// The id of the message there.
+        id: String,
+    },
+    /// Shows an uploaded file. Answers [`Response::File`].
+    ShowFile {
+        /// Its URL.
+        url: Secret,
+    },
+    /// Deletes an uploaded file, in the store or in the bucket. Answers [`Response::File`].
+    DeleteFile {
+        /// Its URL.
+        url: Secret,
+    },
+    /// Deletes the messages that wait for a user, and sends errors to their senders. Answers [`Response::Done`].
+    DeleteOfflineMessages {
+        /// Name of the user.
+        name: String,
+        /// Only those from this bare address or domain.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        from: Option<String>,
+    },
+    /// Lists the rooms of one creator. Answers [`Response::RoomAddresses`].
+    ListCreatedRooms {
+        /// The creator, as `top_consumers` names it.
+        creator: String,
+    },
+    /// Destroys all rooms of one creator. Answers [`Response::RoomAddresses`].
+    DestroyCreatedRooms {
+        /// The creator, as `top_consumers` names it.
+        creator: String,
+    },
     /// Takes over users and rooms from another server. Answers [`Response::Imported`].
     Import(Box<Import>),
     /// Reads a page of all that a user or a room has, with the keys of its password. Answers [`Response::Exported`].
@@ -507,6 +563,15 @@ names! {
     EraseNow = "erase_now",
     ListErasures = "list_erasures",
     MeasureErasure = "measure_erasure",
+    LockOutUser = "lock_out_user",
+    TopConsumers = "top_consumers",
+    FindMessages = "find_messages",
+    DeleteMessage = "delete_message",
+    ShowFile = "show_file",
+    DeleteFile = "delete_file",
+    DeleteOfflineMessages = "delete_offline_messages",
+    ListCreatedRooms = "list_created_rooms",
+    DestroyCreatedRooms = "destroy_created_rooms",
     Import = "import",
     Export = "export",
     TryDirectory = "try_directory",
@@ -544,6 +609,8 @@ impl Request {
                 | Self::ListWebAccounts {}
                 | Self::ListErasures {}
                 | Self::MeasureErasure(_)
+                | Self::TopConsumers { .. }
+                | Self::ListCreatedRooms { .. }
         )
     }
 
@@ -584,6 +651,14 @@ impl Request {
             Self::ListErasures {} => Vec::deserialize(answer).map(Response::Erasures),
             Self::ShowUpload {} => Box::deserialize(answer).map(Response::Upload),
             Self::MeasureErasure(_) => ErasureSize::deserialize(answer).map(Response::ErasureSize),
+            Self::TopConsumers { .. } => Vec::deserialize(answer).map(Response::TopConsumers),
+            Self::FindMessages(_) => MessagePage::deserialize(answer).map(Response::Messages),
+            Self::ShowFile { .. } | Self::DeleteFile { .. } => {
+                UploadedFile::deserialize(answer).map(Response::File)
+            }
+            Self::ListCreatedRooms { .. } | Self::DestroyCreatedRooms { .. } => {
+                Vec::deserialize(answer).map(Response::RoomAddresses)
+            }
             Self::Import(_) => Box::deserialize(answer).map(Response::Imported),
             Self::Export { .. } => Box::deserialize(answer).map(Response::Exported),
             Self::TryDirectory(_) => Box::deserialize(answer).map(Response::DirectoryReport),
@@ -628,6 +703,9 @@ impl Request {
             | Self::ScheduleErasure { .. }
             | Self::CancelErasure { .. }
             | Self::EraseNow { .. }
+            | Self::LockOutUser { .. }
+            | Self::DeleteMessage { .. }
+            | Self::DeleteOfflineMessages { .. }
             | Self::PutWebAccount { .. }
             | Self::RemoveWebAccount { .. }
             | Self::DestroyRoom { .. } => {
@@ -691,6 +769,14 @@ pub enum Response {
     Erasures(Vec<PendingErasure>),
     /// What an erasure would remove.
     ErasureSize(ErasureSize),
+    /// The top consumers of each resource.
+    TopConsumers(Vec<TopConsumers>),
+    /// The messages that a search has found.
+    Messages(MessagePage),
+    /// An uploaded file.
+    File(UploadedFile),
+    /// The addresses of rooms.
+    RoomAddresses(Vec<String>),
     /// The settings of uploads.
     Upload(Box<UploadState>),
     /// What has become of an import.

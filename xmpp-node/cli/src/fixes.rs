@@ -14,6 +14,7 @@ pub(super) const fn for_code(code: ErrorCode) -> &'static str {
         ErrorCode::UnknownUser => "`xmpp user list` shows the users",
         ErrorCode::UnknownDomain => "`xmpp domain list` and `xmpp room list` show the domains",
         ErrorCode::UnknownRoom => "`xmpp room list` shows the rooms",
+        ErrorCode::NotFound => "check the arguments; it may have been deleted already",
         ErrorCode::UnknownMember => "`xmpp cluster status -o wide` shows the members by name",
         ErrorCode::BridgeExists => {
             "`xmpp callbridge rotate` gives it another secret, `xmpp callbridge remove` takes it away"

@@ -19,6 +19,7 @@ pub mod pki;
 
 mod prompt;
 
+mod abuse;
 mod backup;
 mod callbridge;
 mod chat;
@@ -66,6 +67,7 @@ use serde::Serialize;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response};
 use xmpp_node_api::dns_name;
 
+use self::abuse::AbuseCommand;
 use self::backup::BackupCommand;
 use self::backup::restore::RestoreCommand;
 use self::callbridge::CallbridgeCommand;
@@ -161,6 +163,9 @@ enum Command {
     /// List, cancel or complete erasures that wait for the end of a grace period.
     #[command(subcommand)]
     Erasure(ErasureCommand),
+    /// Show who uses the shared resources, and delete single messages, files or rooms.
+    #[command(subcommand)]
+    Abuse(AbuseCommand),
     /// Import users and rooms from Prosody or ejabberd with all that they have, or export them.
     #[command(subcommand)]
     Data(DataCommand),
@@ -312,6 +317,10 @@ impl Cli {
             Command::Room(command) => command.execute(&self.target.client()?, output).await,
             Command::Chat(command) => command.execute(target, output).await,
             Command::Erasure(command) => command.execute(&target.client()?, output).await,
+            Command::Abuse(command) => command
+                .execute(&target.client()?, output)
+                .await
+                .map_err(abuse::needs_upgrade),
             Command::Store(command) => command.execute(&target.client()?, output).await,
             Command::Data(command) => command.execute(&target.client()?, output).await,
             Command::Jitsi(command) => command.execute(target, output).await,

@@ -16,10 +16,13 @@ use xmpp_node_client::admin::AdminClient;
 
 mod import;
 mod list;
+mod lock_out;
 
 use self::import::import;
 use self::list::List;
-pub(crate) use self::list::{is_unknown, newer};
+pub(crate) use self::list::{details, is_unknown, newer};
+use self::lock_out::LockOut;
+use super::abuse::needs_upgrade;
 use super::confirm::{Erasure, InScripts};
 use super::prompt::{first_reading, unseen};
 use super::{Answer, Failure, Output, done};
@@ -97,6 +100,8 @@ pub(super) enum UserCommand {
         /// The resource of the device, as `xmpp user show` has it.
         resource: String,
     },
+    /// Lock a lost device out: set a new password, and end all sessions and push registrations of the user.
+    LockOut(LockOut),
     /// Remove a user, and erase the user's contacts, archive and files.
     Remove {
         /// Name or address of the user.
@@ -133,9 +138,10 @@ impl UserCommand {
                 done(client, output, &request, &text).await
             }
             Self::Import { file, replace } => import(client, output, &file, replace).await,
+            Self::LockOut(command) => command.execute(client, output).await.map_err(needs_upgrade),
             Self::List(list) => list.execute(client, output).await,
             Self::Show { name } => {
-                let user = list::details(client, &name).await.map_err(newer)?;
+                let user = details(client, &name).await.map_err(newer)?;
                 Answer::of(output, &user, || list::render(&user))
             }
             Self::Set {
@@ -172,7 +178,7 @@ impl UserCommand {
                     .map_err(newer)
             }
             Self::EndSession { name, resource } => {
-                let user = list::details(client, &name).await.map_err(newer)?;
+                let user = details(client, &name).await.map_err(newer)?;
                 if user.devices.iter().all(|it| it.resource != resource) {
                     let fix = instead(
                         &resource,
@@ -229,16 +235,20 @@ fn normal(text: &str) -> Option<String> {
 }
 
 fn put(name: String, file: Option<&Path>, replace: bool) -> Result<Request, Failure> {
-    let password = match file {
-        Some(file) => first_reading(file)?,
-        None if std::io::stdin().is_terminal() => asked_for()?,
-        None => first_reading(Path::new("-"))?,
-    };
+    let password = new_password(file)?;
     Ok(Request::PutUser {
         name,
         password,
         replace,
     })
+}
+
+fn new_password(file: Option<&Path>) -> Result<Secret, Failure> {
+    match file {
+        Some(file) => first_reading(file),
+        None if std::io::stdin().is_terminal() => asked_for(),
+        None => first_reading(Path::new("-")),
+    }
 }
 
 /// Asks for a new password twice, without an echo.

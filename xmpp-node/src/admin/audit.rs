@@ -39,6 +39,11 @@ pub(super) fn object(request: &Request) -> Option<String> {
         | Request::CreateRoom { name, .. }
         | Request::SetRoom { name, .. }
         | Request::DestroyRoom { name }
+        | Request::LockOutUser { name, .. }
+        | Request::DeleteMessage { owner: name, .. }
+        | Request::DeleteOfflineMessages { name, .. }
+        | Request::ListCreatedRooms { creator: name }
+        | Request::DestroyCreatedRooms { creator: name }
         | Request::RemoveDomain { name, .. }
         | Request::RemoveRoomService { domain: name }
         | Request::Initialize { cluster_id: name }
@@ -57,6 +62,7 @@ pub(super) fn object(request: &Request) -> Option<String> {
             let (first, last) = import.records.first().zip(import.records.last())?;
             format!("{} to {}", first.owner, last.owner)
         }
+        Request::FindMessages(search) => search.owner.clone(),
         Request::TryDirectory(wanted) => wanted.domain.clone(),
         Request::ScheduleErasure { targets, .. }
         | Request::CancelErasure { targets }
@@ -93,6 +99,9 @@ pub(super) fn object(request: &Request) -> Option<String> {
         | Request::AcceptStoreGap { .. }
         | Request::ListErasures {}
         | Request::MeasureErasure(_)
+        | Request::TopConsumers { .. }
+        | Request::ShowFile { .. }
+        | Request::DeleteFile { .. }
         | Request::Invite(_)
         | Request::ListWebAccounts {}
         | Request::ReportBackupVolume { .. }
@@ -196,6 +205,15 @@ pub(super) fn change(request: &Request) -> Option<String> {
         | Request::EraseNow { .. }
         | Request::ListErasures { .. }
         | Request::MeasureErasure { .. }
+        | Request::LockOutUser { .. }
+        | Request::TopConsumers { .. }
+        | Request::FindMessages { .. }
+        | Request::DeleteMessage { .. }
+        | Request::ShowFile { .. }
+        | Request::DeleteFile { .. }
+        | Request::DeleteOfflineMessages { .. }
+        | Request::ListCreatedRooms { .. }
+        | Request::DestroyCreatedRooms { .. }
         | Request::Export { .. }
         | Request::TryDirectory { .. }
         | Request::Invite { .. }

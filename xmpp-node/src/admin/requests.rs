@@ -8,7 +8,9 @@
 mod bridges;
 mod chat;
 mod cluster;
+mod consumers;
 mod database;
+mod deletion;
 mod directory;
 mod domains;
 mod erasure;
@@ -103,6 +105,15 @@ const fn reads_state(request: &Request) -> bool {
             | Request::EraseNow { .. }
             | Request::ListErasures {}
             | Request::MeasureErasure(_)
+            | Request::LockOutUser { .. }
+            | Request::TopConsumers { .. }
+            | Request::FindMessages { .. }
+            | Request::DeleteMessage { .. }
+            | Request::ShowFile { .. }
+            | Request::DeleteFile { .. }
+            | Request::DeleteOfflineMessages { .. }
+            | Request::ListCreatedRooms { .. }
+            | Request::DestroyCreatedRooms { .. }
             | Request::ShowUpload {}
             | Request::Import(_)
             | Request::Export { .. }
@@ -225,6 +236,28 @@ impl Node {
             Request::ListErasures {} => return Ok(Response::Erasures(self.list_erasures())),
             Request::MeasureErasure(scope) => {
                 return Ok(Response::ErasureSize(self.measure_erasure(&scope).await?));
+            }
+            Request::LockOutUser { name, password } => self.lock_out_user(&name, password).await?,
+            Request::TopConsumers { limit } => {
+                return Ok(Response::TopConsumers(self.top_consumers(limit)));
+            }
+            Request::FindMessages(search) => {
+                return self.find_messages(&search).await.map(Response::Messages);
+            }
+            Request::DeleteMessage { owner, id } => self.delete_message(&owner, &id).await?,
+            Request::ShowFile { url } => return self.show_file(&url).await.map(Response::File),
+            Request::DeleteFile { url } => return self.delete_file(&url).await.map(Response::File),
+            Request::DeleteOfflineMessages { name, from } => {
+                self.delete_offline_messages(&name, from.as_deref()).await?
+            }
+            Request::ListCreatedRooms { creator } => {
+                return self.created_rooms(&creator).map(Response::RoomAddresses);
+            }
+            Request::DestroyCreatedRooms { creator } => {
+                return self
+                    .destroy_created_rooms(&creator)
+                    .await
+                    .map(Response::RoomAddresses);
             }
             Request::ShowUpload {} => return Ok(Response::Upload(Box::new(self.upload_state()))),
             Request::ShowChat {} => return Ok(Response::Chat(Box::new(self.chat()))),

@@ -4,6 +4,7 @@
 //! a page of its own: GET shows its form, and POST makes the change or shows the form again with the fault. Addresses travel in
 //! the query, since a name such as `..` cannot be a part of a path.
 
+mod abuse;
 mod backups;
 mod domains;
 mod form;
@@ -38,6 +39,7 @@ pub(super) fn router(control: Arc<dyn Control>) -> Router {
         rooms::routes(),
         domains::routes(),
         storage::routes(),
+        abuse::routes(),
         backups::routes(),
     ];
     let all = parts.into_iter().fold(Routes::new(), Routes::merge);

@@ -1,5 +1,6 @@
 //! Checks of requests that need no knowledge of the cluster: bounds on what a request adds to the replicated state.
 
+mod abuse;
 mod chat;
 mod domains;
 mod store;
@@ -84,6 +85,7 @@ impl Request {
             Self::RemoveUser { name }
             | Self::ShowUser { name }
             | Self::SetUser { name, .. }
+            | Self::DeleteOfflineMessages { name, .. }
             | Self::DisableUser { name }
             | Self::EnableUser { name } => fault("name", address_fault(name)),
             Self::EndSession { name, resource } => {
@@ -161,6 +163,17 @@ impl Request {
                     rule.or_else(|| scope.rooms.iter().find_map(|it| address_fault(it))),
                 )
             }),
+            Self::LockOutUser { name, password } => fault("name", address_fault(name))
+                .or_else(|| fault("password", secret_fault(password.as_ref()?))),
+            Self::TopConsumers { limit } => abuse::limit(*limit),
+            Self::FindMessages(search) => abuse::search(search),
+            Self::DeleteMessage { owner, id } => {
+                fault("owner", address_fault(owner)).or_else(|| abuse::text("id", id))
+            }
+            Self::ShowFile { url } | Self::DeleteFile { url } => abuse::text("url", url.expose()),
+            Self::ListCreatedRooms { creator } | Self::DestroyCreatedRooms { creator } => {
+                abuse::text("creator", creator)
+            }
             Self::Status {}
             | Self::ShowUpload {}
             | Self::ListErasures {}

@@ -103,6 +103,8 @@ pub enum ErrorCode {
     Timeout,
     /// The node failed.
     Internal,
+    /// There is no such message, file or other object.
+    NotFound,
 }
 
 impl ErrorCode {
@@ -117,7 +119,8 @@ impl ErrorCode {
             | Self::UnknownRoom
             | Self::UnknownDomain
             | Self::UnknownMember
-            | Self::UnknownRequest => 404,
+            | Self::UnknownRequest
+            | Self::NotFound => 404,
             Self::NotInitialized
             | Self::AlreadyInitialized
             | Self::BridgeExists

@@ -159,6 +159,28 @@ fn the_tag_of_every_request_is_its_name() {
         },
         Request::ListErasures {},
         Request::MeasureErasure(ErasureScope::room("hall")),
+        Request::LockOutUser {
+            name: name(),
+            password: None,
+        },
+        Request::TopConsumers { limit: None },
+        Request::FindMessages(Box::default()),
+        Request::DeleteMessage {
+            owner: name(),
+            id: name(),
+        },
+        Request::ShowFile {
+            url: Secret::new(name()),
+        },
+        Request::DeleteFile {
+            url: Secret::new(name()),
+        },
+        Request::DeleteOfflineMessages {
+            name: name(),
+            from: None,
+        },
+        Request::ListCreatedRooms { creator: name() },
+        Request::DestroyCreatedRooms { creator: name() },
         Request::Import(Box::default()),
         Request::Export {
             owner: name(),

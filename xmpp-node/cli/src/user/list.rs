@@ -122,7 +122,7 @@ pub(crate) fn newer(failure: Failure) -> Failure {
     }
 }
 
-pub(super) async fn details(client: &AdminClient, name: &str) -> Result<UserDetails, Failure> {
+pub(crate) async fn details(client: &AdminClient, name: &str) -> Result<UserDetails, Failure> {
     match client
         .call(&Request::ShowUser {
             name: name.to_owned(),

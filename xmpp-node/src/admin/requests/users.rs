@@ -5,6 +5,7 @@
 
 mod changes;
 mod lists;
+mod lock_out;
 
 use secrecy::{ExposeSecret as _, SecretString};
 use tokio::task::spawn_blocking;
@@ -30,9 +31,6 @@ impl Node {
         replace: bool,
     ) -> Result<(), AdminError> {
         let name = self.user_name(name)?;
-        let Some(key) = self.streams.sealing.load_full() else {
-            return Err(not_initialized());
-        };
         let domain = name
             .split_once('@')
             .map_or(&*self.settings.domain, |(_, domain)| domain);
@@ -45,7 +43,9 @@ impl Node {
             let text = format!("name: nobody can log in with a password at {domain}");
             return Err(AdminError::new(ErrorCode::Conflict, text).with_fix("`xmpp domain list` shows how one logs in at each domain, and `xmpp domain set` changes it"));
         }
-        let prepared = SecretString::from(prepared(&password)?);
+        let sealed = self
+            .sealed_credentials(&address(&name, domain), &password)
+            .await?;
         let expected = {
             let router = self.streams.applied.router();
             router.user(&name).map_or(0, router::User::generation)
@@ -64,6 +64,25 @@ impl Node {
                 None => exists(&name),
             });
         }
+        let command = Command::PutUser {
+            name: &name,
+            expected,
+            sealed: &sealed,
+            most: self.settings.clients.users,
+        };
+        self.configure_user(&name, &command).await
+    }
+
+    /// The salts and keys of SCRAM for a password, sealed for the user with this address.
+    async fn sealed_credentials(
+        &self,
+        address: &str,
+        password: &Secret,
+    ) -> Result<Vec<u8>, AdminError> {
+        let Some(key) = self.streams.sealing.load_full() else {
+            return Err(not_initialized());
+        };
+        let prepared = SecretString::from(prepared(password)?);
         let salts = [
             sealing::random().map_err(internal)?,
             sealing::random().map_err(internal)?,
@@ -74,17 +93,7 @@ impl Node {
         let credentials = hashing
             .await
             .map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))?;
-        let address = address(&name, &self.settings.domain);
-        let sealed = key
-            .seal(&address, &credentials.encode())
-            .map_err(internal)?;
-        let command = Command::PutUser {
-            name: &name,
-            expected,
-            sealed: &sealed,
-            most: self.settings.clients.users,
-        };
-        self.configure_user(&name, &command).await
+        key.seal(address, &credentials.encode()).map_err(internal)
     }
 
     /// Whether a user exists and has this password.

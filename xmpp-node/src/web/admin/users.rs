@@ -86,6 +86,8 @@ async fn show(admin: Admin, form: Form) -> Page {
         (link("/user/password", "Set a password"))
         (link("/user/groups", "Change name and groups"))
         @if user.disabled.is_some() { (link("/user/enable", "Enable")) } @else { (link("/user/disable", "Disable")) }
+        (link("/user/lock-out", "Lock a device out"))
+        @if user.waiting > 0 { (link("/user/offline", "Delete waiting messages")) }
         a.button.danger href=(about("/user/remove", &user.jid)) { "Remove" }
     };
     let main = html! {

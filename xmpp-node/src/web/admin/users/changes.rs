@@ -6,16 +6,18 @@ use xmpp_node_api::admin::{AdminError, DisabledBy, ErasureTarget, Request, UserD
 
 use super::{SECTION, user};
 use crate::web::admin::form::{Form, Kind};
-use crate::web::admin::parts::{about, done, text};
+use crate::web::admin::parts::{about, count, done, text};
 use crate::web::admin::{Admin, Dialog, Page, Routes};
 
-pub(super) const REPORTS: [(&str, &str); 6] = [
+pub(super) const REPORTS: [(&str, &str); 8] = [
     ("added", "The user is added."),
     ("password", "The user has the new password."),
     ("groups", "Name and groups are saved."),
     ("disabled", "The user is disabled."),
     ("enabled", "The user may log in again."),
     ("ended", "The session has ended."),
+    ("locked", "All devices of the user are locked out."),
+    ("offline", "The messages are deleted."),
 ];
 
 pub(super) fn routes() -> Routes {
@@ -26,6 +28,8 @@ pub(super) fn routes() -> Routes {
         .route("/user/disable", get(disable).post(disable))
         .route("/user/enable", get(enable).post(enable))
         .route("/user/end", get(end).post(end))
+        .route("/user/lock-out", get(lock_out).post(lock_out))
+        .route("/user/offline", get(offline).post(offline))
         .route("/user/remove", get(remove).post(remove))
 }
 
@@ -66,8 +70,8 @@ async fn password(admin: Admin, mut form: Form) -> Page {
         return done("/user", &user.jid, "password");
     }
     let fields = html! {
-        @if user.directory { p.note { "This ends the tie to the directory until it next confirms the user. Only so long does the password work, and only if the domain allows passwords. To lock a device out, change the password in the directory, or disable the user." } }
-        (form.secret_twice("password", "New password", "Devices that are connected stay connected. To cut them off, disable the user and enable it again."))
+        @if user.directory { p.note { "This ends the tie to the directory until it next confirms the user. Only so long does the password work, and only if the domain allows passwords. For a lost device, use \"Lock a device out\"." } }
+        (form.secret_twice("password", "New password", "Devices that are connected stay connected. For a lost device, use \"Lock a device out\"."))
     };
     dialog(
         &admin,
@@ -178,6 +182,64 @@ async fn end(admin: Admin, mut form: Form) -> Page {
         &form,
         &user,
         ("End this session?", "End the session", true),
+        fields,
+    )
+}
+
+async fn lock_out(admin: Admin, mut form: Form) -> Page {
+    let user = user(&admin, &form).await?;
+    let request = |form: &Form| {
+        let disables = user.directory || form.is_checked("disable");
+        let password = (!disables)
+            .then(|| form.typed_twice("password"))
+            .transpose()?;
+        Ok(Request::LockOutUser {
+            name: user.jid.clone(),
+            password,
+        })
+    };
+    if admin.submit(&mut form, request).await {
+        return done("/user", &user.jid, "locked");
+    }
+    let fields = html! {
+        p { "All devices of the user lose their sessions and push registrations. The user keeps its contacts and messages." }
+        @if user.directory {
+            p.note { "This user belongs to the directory, so this disables it. Replace its credentials in the directory before you enable it." }
+        } @else {
+            (form.secret_twice("password", "New password", ""))
+            (form.checkbox("disable", "Disable the user instead", false))
+        }
+    };
+    dialog(
+        &admin,
+        &form,
+        &user,
+        ("Lock all devices out?", "Lock the devices out", true),
+        fields,
+    )
+}
+
+async fn offline(admin: Admin, mut form: Form) -> Page {
+    let user = user(&admin, &form).await?;
+    let request = |form: &Form| {
+        let from = Some(form.trimmed("from")).filter(|it| !it.is_empty());
+        Ok(Request::DeleteOfflineMessages {
+            name: user.jid.clone(),
+            from,
+        })
+    };
+    if admin.submit(&mut form, request).await {
+        return done("/user", &user.jid, "offline");
+    }
+    let fields = html! {
+        p { "The user has " strong { (count(user.waiting, "waiting message")) } ". Their senders get errors. This cannot be undone." }
+        (form.field(Kind::Name, "from", "Only those from", "", "An address or a domain. Leave it empty to delete all."))
+    };
+    dialog(
+        &admin,
+        &form,
+        &user,
+        ("Delete the waiting messages?", "Delete the messages", true),
         fields,
     )
 }

@@ -1,0 +1,111 @@
+//! What administrators need to find and stop abuse: single messages and files, and the top consumers of shared resources.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::Secret;
+use crate::time::Timestamp;
+
+/// A search in the archive of a user or a room, and in the history of that room. All given conditions must hold.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct MessageSearch {
+    /// The address of the user or the room. A name without `@` is a user of the first domain.
+    pub owner: String,
+    /// The id of the message, which clients know as its `stanza-id`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub id: Option<String>,
+    /// For a user, the address of the other party. For a room, the nick of the sender.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub with: Option<String>,
+    /// Words that the body contains, in upper or lower case. They are not logged.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub text: Option<Secret>,
+    /// The latest time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub until: Option<Timestamp>,
+    /// The maximum number of messages, 1 to 100; by default 20.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub limit: Option<u32>,
+}
+
+/// The newest messages that a search has found.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct MessagePage {
+    /// The messages, oldest first.
+    pub messages: Vec<MessageSummary>,
+    /// Whether there may be older ones.
+    pub more: bool,
+}
+
+/// One message.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct MessageSummary {
+    /// Its id. The archives of sender and recipient have different ids for one message.
+    pub id: String,
+    /// When it was accepted.
+    pub time: Timestamp,
+    /// Its sender; in a room, the address of the room with the nick.
+    pub from: String,
+    /// Its recipient, unless it was sent to a whole room.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub to: Option<String>,
+    /// The first 500 characters of its body, or else of its subject.
+    pub text: String,
+}
+
+/// An uploaded file.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct UploadedFile {
+    /// The address of the user who has uploaded it.
+    pub owner: String,
+    /// Its name.
+    pub name: String,
+    /// Its size.
+    pub bytes: u64,
+    /// Whether its content is in the bucket, and not in the store.
+    pub in_bucket: bool,
+}
+
+/// Who uses most of one shared resource.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct TopConsumers {
+    /// The resource, such as `cpu` or the module of a budget.
+    pub resource: String,
+    /// The unit of the amounts.
+    pub unit: Unit,
+    /// The consumers, largest first.
+    pub consumers: Vec<Consumer>,
+}
+
+/// The unit of an amount.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum Unit {
+    /// Bytes.
+    Bytes,
+    /// A number of objects.
+    Count,
+    /// Microseconds of CPU time.
+    Microseconds,
+}
+
+/// One consumer of a resource.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Consumer {
+    /// The address of a user, the domain of a bridge, or `guests` for all anonymous users.
+    pub name: String,
+    /// The amount.
+    pub used: u64,
+}
+
+impl Unit {
+    /// An amount for people. `bytes` writes a size.
+    pub fn shown(self, amount: u64, bytes: impl Fn(u64) -> String) -> String {
+        match self {
+            Self::Bytes => bytes(amount),
+            Self::Count => amount.to_string(),
+            Self::Microseconds => format!("{}.{} ms", amount / 1000, amount % 1000 / 100),
+        }
+    }
+}

@@ -1,0 +1,254 @@
+//! `xmpp abuse`: shows who uses the shared resources, and deletes what a complaint is about.
+
+mod shown;
+
+use clap::{Args, Subcommand};
+use xmpp_node_api::admin::{MessagePage, MessageSearch, Request, Response, Secret, UploadedFile};
+use xmpp_node_api::time::Timestamp;
+use xmpp_node_client::admin::AdminClient;
+
+use super::confirm::{Erasure, InScripts, is_interactive};
+use super::user::{details, is_unknown};
+use super::{Answer, Failure, Output, done, odd, prompt};
+
+#[derive(Debug, Subcommand)]
+pub(super) enum AbuseCommand {
+    /// Show the top users of CPU time and of each budget.
+    Top {
+        /// How many to show for each resource, at most 100 [default: 5].
+        #[arg(long, value_name = "NUMBER")]
+        limit: Option<u32>,
+    },
+    /// Search the messages of a user or a room, and show the newest with their ids. The node logs each search.
+    FindMessages {
+        /// Name or address of the user, or the whole address of the room.
+        owner: String,
+        /// For a user, the other party. For a room, the nick of the sender.
+        #[arg(long, value_name = "ADDRESS|NICK")]
+        with: Option<String>,
+        /// Words that the message contains.
+        #[arg(long, value_name = "WORDS")]
+        text: Option<String>,
+        /// The latest time, such as 2026-03-01T12:00:00Z.
+        #[arg(long, value_name = "TIME")]
+        until: Option<Timestamp>,
+        /// How many to show, at most 100 [default: 20].
+        #[arg(long, value_name = "NUMBER")]
+        limit: Option<u32>,
+    },
+    /// Delete one message from the archive of a user, or from the archive and the history of a room.
+    DeleteMessage {
+        /// Name or address of the user, or the whole address of the room.
+        owner: String,
+        /// The id, as `xmpp abuse find-messages` shows it.
+        id: String,
+        #[command(flatten)]
+        consent: Consent,
+    },
+    /// Show who has uploaded a file.
+    ShowFile {
+        /// The URL of the file.
+        url: String,
+    },
+    /// Delete one uploaded file.
+    DeleteFile {
+        /// The URL of the file.
+        url: String,
+        #[command(flatten)]
+        consent: Consent,
+    },
+    /// Delete the messages that wait for an offline user. Their senders get errors.
+    DeleteOffline {
+        /// Name or address of the recipient.
+        name: String,
+        /// Delete only the messages from this address or domain.
+        #[arg(long, value_name = "ADDRESS")]
+        from: Option<String>,
+        #[command(flatten)]
+        consent: Consent,
+    },
+    /// List the rooms of one creator.
+    ListRooms {
+        /// The creator, as `xmpp abuse top` names it.
+        creator: String,
+    },
+    /// Destroy all rooms of one creator, and erase their archives.
+    DestroyRooms {
+        /// The creator, as `xmpp abuse top` names it.
+        creator: String,
+        #[command(flatten)]
+        consent: Consent,
+    },
+}
+
+#[derive(Debug, Args)]
+pub(super) struct Consent {
+    /// Do not ask for confirmation at a terminal.
+    #[arg(long)]
+    yes: bool,
+}
+
+impl Consent {
+    pub(super) fn is_needed(&self) -> bool {
+        !self.yes && is_interactive()
+    }
+}
+
+impl AbuseCommand {
+    pub(super) async fn execute(
+        self,
+        client: &AdminClient,
+        output: Output,
+    ) -> Result<Answer, Failure> {
+        match self {
+            Self::Top { limit } => match client.call(&Request::TopConsumers { limit }).await? {
+                Response::TopConsumers(all) => Answer::of(output, &all, || shown::consumers(&all)),
+                other => Err(odd(&other)),
+            },
+            Self::FindMessages {
+                owner,
+                with,
+                text,
+                until,
+                limit,
+            } => {
+                let text = text.map(Secret::new);
+                let page = messages(
+                    client,
+                    MessageSearch {
+                        owner,
+                        id: None,
+                        with,
+                        text,
+                        until,
+                        limit,
+                    },
+                )
+                .await?;
+                Answer::of(output, &page, || shown::messages(&page))
+            }
+            Self::DeleteMessage { owner, id, consent } => {
+                if consent.is_needed() {
+                    let search = MessageSearch {
+                        owner: owner.clone(),
+                        id: Some(id.clone()),
+                        ..MessageSearch::default()
+                    };
+                    let message = shown::messages(&messages(client, search).await?);
+                    confirm(&format!("{message}This permanently erases that message"))?;
+                }
+                let text = format!("deleted the message {id} of {owner}");
+                done(client, output, &Request::DeleteMessage { owner, id }, &text).await
+            }
+            Self::ShowFile { url } => {
+                let found = file(
+                    client,
+                    &Request::ShowFile {
+                        url: Secret::new(url),
+                    },
+                )
+                .await?;
+                Answer::of(output, &found, || shown::file(&found) + "\n")
+            }
+            Self::DeleteFile { url, consent } => {
+                let url = Secret::new(url);
+                if consent.is_needed() {
+                    let found = file(client, &Request::ShowFile { url: url.clone() }).await?;
+                    confirm(&format!("This permanently erases {}", shown::file(&found)))?;
+                }
+                let deleted = file(client, &Request::DeleteFile { url }).await?;
+                Answer::of(output, &deleted, || {
+                    format!("Success: deleted {}\n", shown::file(&deleted))
+                })
+            }
+            Self::DeleteOffline {
+                name,
+                from,
+                consent,
+            } => {
+                let user = details(client, &name).await?;
+                let sender = from
+                    .as_ref()
+                    .map(|it| format!(" from {it}"))
+                    .unwrap_or_default();
+                let what = format!("the offline messages{sender} for {}", user.jid);
+                if consent.is_needed() && user.waiting > 0 {
+                    confirm(&format!(
+                        "This permanently erases {what}, who has {} in all",
+                        user.waiting
+                    ))?;
+                }
+                done(
+                    client,
+                    output,
+                    &Request::DeleteOfflineMessages { name, from },
+                    &format!("deleted {what}"),
+                )
+                .await
+            }
+            Self::ListRooms { creator } => {
+                let found = rooms(client, &Request::ListCreatedRooms { creator }).await?;
+                Answer::of(output, &found, || found.join("\n") + "\n")
+            }
+            Self::DestroyRooms { creator, consent } => {
+                let erasure = Erasure {
+                    warning: format!("All rooms that {creator} has created are destroyed"),
+                    targets: &[],
+                    rooms: &rooms(
+                        client,
+                        &Request::ListCreatedRooms {
+                            creator: creator.clone(),
+                        },
+                    )
+                    .await?,
+                    word: "destroy",
+                    in_scripts: InScripts::Proceeds,
+                };
+                erasure.confirm(client, consent.yes).await?;
+                let ended = rooms(client, &Request::DestroyCreatedRooms { creator }).await?;
+                Answer::of(output, &ended, || {
+                    ended
+                        .iter()
+                        .map(|it| format!("Success: destroyed {it}\n"))
+                        .collect()
+                })
+            }
+        }
+    }
+}
+
+/// Explains the failure of a node that does not know these requests.
+pub(super) fn needs_upgrade(failure: Failure) -> Failure {
+    match is_unknown(&failure) {
+        true => Failure::refused(
+            "the node is of a release that cannot do this",
+            "upgrade the cluster to release 0.4.0 or later",
+        ),
+        false => failure,
+    }
+}
+
+fn confirm(warning: &str) -> Result<(), Failure> {
+    prompt::confirmed(warning, "delete", "--yes")
+}
+
+async fn messages(client: &AdminClient, search: MessageSearch) -> Result<MessagePage, Failure> {
+    match client.call(&Request::FindMessages(search.into())).await? {
+        Response::Messages(page) => Ok(page),
+        other => Err(odd(&other)),
+    }
+}
+
+async fn file(client: &AdminClient, request: &Request) -> Result<UploadedFile, Failure> {
+    match client.call(request).await? {
+        Response::File(file) => Ok(file),
+        other => Err(odd(&other)),
+    }
+}
+
+async fn rooms(client: &AdminClient, request: &Request) -> Result<Vec<String>, Failure> {
+    match client.call(request).await? {
+        Response::RoomAddresses(rooms) => Ok(rooms),
+        other => Err(odd(&other)),
+    }
+}

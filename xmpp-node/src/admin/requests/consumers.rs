@@ -1,0 +1,106 @@
+//! Requests that show who uses the shared resources, and list or destroy the rooms of one creator. Any member fulfils them.
+
+use std::collections::BTreeSet;
+
+use futures::future::join_all;
+use xmpp_core::router::{Command, ConfigureError, GUESTS, Level};
+use xmpp_node_api::admin::{AdminError, Consumer, TopConsumers, Unit};
+use xmpp_node_api::time::Timestamp;
+
+use super::deletion::not_found;
+use super::rooms::normalised;
+use crate::consensus::ConsensusError;
+use crate::node::Node;
+
+const DEFAULT_LIMIT: u32 = 5;
+/// The name of all anonymous users in the API. Unlike [`GUESTS`], it needs no quotes in a shell.
+const SHOWN_GUESTS: &str = "guests";
+/// The rooms that are destroyed concurrently. Each has a command of its own, so that no command takes long.
+const ROOMS_AT_ONCE: usize = 16;
+
+impl Node {
+    pub(super) fn top_consumers(&self, limit: Option<u32>) -> Vec<TopConsumers> {
+        let (applied, limit) = (
+            &self.streams.applied,
+            limit.unwrap_or(DEFAULT_LIMIT) as usize,
+        );
+        let cpu = applied.meter().top(limit).into_iter();
+        let cpu =
+            cpu.map(|(name, time)| (name, u64::try_from(time.as_micros()).unwrap_or(u64::MAX)));
+        let budgets = applied
+            .router()
+            .top_users(limit, Timestamp::now().unix_ms());
+        let consumer = |(name, used): (String, u64)| Consumer {
+            name: if name == GUESTS {
+                SHOWN_GUESTS.to_owned()
+            } else {
+                name
+            },
+            used,
+        };
+        let shown = |(resource, users): (&str, Vec<_>)| TopConsumers {
+            resource: resource.to_owned(),
+            unit: match resource {
+                "cpu" => Unit::Microseconds,
+                "rooms" => Unit::Count,
+                _ => Unit::Bytes,
+            },
+            consumers: users.into_iter().map(consumer).collect(),
+        };
+        [("cpu", cpu.collect())]
+            .into_iter()
+            .chain(budgets)
+            .map(shown)
+            .collect()
+    }
+
+    /// The addresses of the rooms of a creator, who may have been removed. It is an error if there are none.
+    pub(super) fn created_rooms(&self, creator: &str) -> Result<Vec<String>, AdminError> {
+        let name = match creator {
+            SHOWN_GUESTS => GUESTS.to_owned(),
+            address => normalised("creator", address)?.to_string(),
+        };
+        let rooms = self.streams.applied.router().rooms_created_by(&name);
+        non_empty(creator, rooms.iter().map(ToString::to_string).collect())
+    }
+
+    pub(super) async fn destroy_created_rooms(
+        &self,
+        creator: &str,
+    ) -> Result<Vec<String>, AdminError> {
+        let mut destroyed = Vec::new();
+        for batch in self.created_rooms(creator)?.chunks(ROOMS_AT_ONCE) {
+            // A room may have ended since, and somebody else may have taken its name.
+            let present = BTreeSet::from_iter(self.created_rooms(creator).unwrap_or_default());
+            let rooms: Vec<&String> = batch.iter().filter(|it| present.contains(*it)).collect();
+            let commands: Vec<_> = rooms
+                .iter()
+                .map(|room| Command::DestroyRoom { room })
+                .collect();
+            let results = join_all(
+                commands
+                    .iter()
+                    .map(|it| self.configure_at_level(it, Level::V0_4)),
+            )
+            .await;
+            for (room, result) in rooms.into_iter().zip(results) {
+                match result {
+                    Ok(()) => destroyed.push(room.clone()),
+                    Err(ConsensusError::Refused(ConfigureError::Unknown)) => {}
+                    Err(error) => return Err(self.level_failure(error, Level::V0_4)),
+                }
+            }
+        }
+        non_empty(creator, destroyed)
+    }
+}
+
+fn non_empty(creator: &str, rooms: Vec<String>) -> Result<Vec<String>, AdminError> {
+    match rooms.is_empty() {
+        false => Ok(rooms),
+        true => Err(not_found(
+            format!("creator: no room was created by {creator}"),
+            "give the whole address; `xmpp abuse top` shows the creators of most rooms",
+        )),
+    }
+}

@@ -1,0 +1,134 @@
+//! The top users of the shared resources, and the search for a message.
+
+mod changes;
+
+use axum::routing::get;
+use bytesize::ByteSize;
+use maud::{Markup, html};
+use xmpp_node_api::admin::{
+    AdminError, MessagePage, MessageSearch, Request, Response, Secret, TopConsumers,
+};
+use xmpp_web::page::{card, when};
+
+use super::form::{Form, Kind, invalid};
+use super::parts::{ACTION, report, table, text, url};
+use super::{Admin, Page, Routes, Trouble};
+
+const SECTION: &str = "/abuse";
+const MESSAGES: &str = "/abuse/messages";
+
+pub(super) fn routes() -> Routes {
+    changes::routes()
+        .route(SECTION, get(show))
+        .route(MESSAGES, get(messages))
+}
+
+async fn show(admin: Admin, form: Form) -> Page {
+    let Response::TopConsumers(all) = admin.ask(Request::TopConsumers { limit: None }).await?
+    else {
+        return Err(Trouble::odd());
+    };
+    let actions = html! {
+        a.button href=(MESSAGES) { "Find a message" }
+        a.button href="/abuse/file" { "Delete a file" }
+        a.button href="/abuse/rooms" { "Destroy the rooms of a creator" }
+    };
+    let top = html! {
+        p.sub { "CPU time decays with a half-life of five minutes." }
+        (table(["Resource", "User", "Used"], all.iter().flat_map(consumers), "Nobody uses anything yet."))
+    };
+    let main = html! {
+        h1 { "Abuse" }
+        (report(&form, &changes::REPORTS))
+        (admin.actions(actions))
+        (card("top", "Top users", top))
+    };
+    Ok(admin.page(SECTION, "Abuse", main))
+}
+
+fn consumers(top: &TopConsumers) -> impl Iterator<Item = [Markup; 3]> {
+    top.consumers.iter().map(|it| {
+        let used = top.unit.shown(it.used, |bytes| ByteSize(bytes).to_string());
+        [html! { (top.resource) }, text(&it.name), html! { (used) }]
+    })
+}
+
+async fn messages(admin: Admin, mut form: Form) -> Page {
+    if !admin.may_change() {
+        return Err(admin.read_only().into());
+    }
+    let found = match form.get("owner") {
+        "" => None,
+        _ => Some(find(&admin, &form).await),
+    };
+    let page = found.and_then(|it| it.map_err(|error| form.fail(error)).ok());
+    let field = |name, label, hint| form.field(Kind::Name, name, label, form.get(name), hint);
+    let fields = html! {
+        (field("owner", "User or room", "A room needs its whole address."))
+        (field("with", "Other party or nick", ""))
+        (field("text", "Words in the message", "The server cannot search encrypted messages by their words."))
+        (field("until", "Not later than", "A time such as 2026-03-01T12:00:00Z."))
+    };
+    let main = html! {
+        section.card.form aria-labelledby="heading" {
+            h1 id="heading" { "Find a message" }
+            p.sub { "The node logs each search with your name." }
+            (form.other_fault())
+            form method="get" action=(MESSAGES) role="search" { (fields) div.actions { button type="submit" { "Search" } } }
+        }
+        @if let Some(page) = &page { (card("found", "Messages", results(&form, page))) }
+    };
+    let mut response = admin.page(SECTION, "Find a message", main);
+    *response.status_mut() = form.status();
+    Ok(response)
+}
+
+/// The messages that the fields of a form select.
+async fn find(admin: &Admin, form: &Form) -> Result<MessagePage, AdminError> {
+    let given = |name| Some(form.trimmed(name)).filter(|it| !it.is_empty());
+    let until = given("until").map(|it| it.parse()).transpose();
+    let search = MessageSearch {
+        owner: form.trimmed("owner"),
+        id: given("id"),
+        with: given("with"),
+        text: given("text").map(Secret::new),
+        until: until
+            .map_err(|_| invalid("until", "must be a time such as 2026-03-01T12:00:00Z"))?,
+        limit: None,
+    };
+    match admin.ask(Request::FindMessages(search.into())).await? {
+        Response::Messages(page) => Ok(page),
+        _ => Err(*Trouble::odd().0),
+    }
+}
+
+fn results(form: &Form, page: &MessagePage) -> Markup {
+    let kept = |name| (name, form.get(name));
+    let rows = page.messages.iter().map(|it| {
+        let delete = url("/abuse/message", &[kept("owner"), ("id", &it.id)]);
+        let action =
+            html! { a href=(delete) { "Delete" span.unseen { " the message " (text(&it.id)) } } };
+        [
+            when(it.time),
+            text(&it.from),
+            it.to.as_deref().map(text).unwrap_or_default(),
+            text(&it.text),
+            action,
+        ]
+    });
+    let oldest = page
+        .messages
+        .first()
+        .filter(|_| page.more)
+        .map(|it| it.time.to_string());
+    let older = oldest.map(|time| {
+        url(
+            MESSAGES,
+            &[kept("owner"), kept("with"), kept("text"), ("until", &time)],
+        )
+    });
+    html! {
+        (table(["Time (UTC)", "From", "To", "Text", ACTION], rows, "No message matches."))
+        @if let Some(older) = older { div.actions.pager { a.button href=(older) { "Older messages" } } }
+    }
+}
