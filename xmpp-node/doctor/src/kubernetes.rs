@@ -6,6 +6,7 @@ use crate::Finding;
 #[must_use]
 pub fn on_kubernetes(finding: Finding, name: &str) -> Finding {
     let subject = finding.object.rsplit(' ').next().unwrap_or_default();
+    let top = format!("`kubectl exec {name}-0 -- xmpp abuse top` shows who uses it");
     let fix = match finding.code.as_str() {
         "wrong_secret" => format!(
             "give the bridge the secret that `kubectl xmpp bridge secret {name} {subject} --reveal` shows"
@@ -49,10 +50,10 @@ pub fn on_kubernetes(finding: Finding, name: &str) -> Finding {
         "disk_nearly_full" => {
             format!("enlarge the volumes by spec.storage.size of XmppCluster {name}, if the storage class allows that")
         }
-        "budget_nearly_full" => format!("if the members have the memory, raise spec.limits.budgets.{subject} of XmppCluster {name}"),
-        "state_nearly_full" | "offline_nearly_full" => format!("if the members have the memory, raise spec.config.limits.state_bytes of XmppCluster {name}"),
+        "budget_nearly_full" => format!("{top}; if the members have the memory, raise spec.limits.budgets.{subject} of XmppCluster {name}"),
+        "state_nearly_full" | "offline_nearly_full" => format!("{top}; if the members have the memory, raise spec.config.limits.state_bytes of XmppCluster {name}"),
         "users_nearly_full" => format!("raise spec.config.clients.users of XmppCluster {name}"),
-        "files_nearly_full" => format!("if the volumes or the bucket have the space, raise spec.chat.upload.totalSize of XmppCluster {name}"),
+        "files_nearly_full" => format!("{top}; if the volumes or the bucket have the space, raise spec.chat.upload.totalSize of XmppCluster {name}"),
         "backup_volume_nearly_full" => format!(
             "raise spec.backup.volume.size of XmppCluster {name}, or lower spec.backup.keep, which deletes the oldest backups; the next \
              backup updates this finding"

@@ -89,7 +89,7 @@ fn nearly_full(limit: &LimitUsage) -> Option<Finding> {
     if used.saturating_mul(5) < most.saturating_mul(4) {
         return None;
     }
-    let destroy = "end rooms that nobody needs: xmpp room list, then xmpp room destroy NAME";
+    let destroy = "`xmpp abuse top` shows who has created them; end rooms that nobody needs: xmpp room list, then xmpp room destroy NAME";
     let (what, fix) = match name.as_str() {
         "anonymous_users" => (
             "users without a password",
@@ -101,7 +101,7 @@ fn nearly_full(limit: &LimitUsage) -> Option<Finding> {
         ),
         "kept_bytes" => (
             "bytes of the budget of rooms",
-            "raise it by xmpp cluster limits --budget muc=SIZE, or end rooms that nobody needs by xmpp room destroy NAME",
+            "`xmpp abuse top` shows who uses it; raise it by xmpp cluster limits --budget muc=SIZE, or end rooms that nobody needs by xmpp room destroy NAME",
         ),
         other => (other, destroy),
     };

@@ -33,7 +33,7 @@ fn finding(node: &str, capacity: &Capacity) -> Option<Finding> {
             format!("module {module}"),
             format!("the budget of {module}"),
             "beyond it, clients get resource-constraint",
-            format!("{IF_MEMORY} --budget {module}=SIZE"),
+            format!("{TOP_USERS}; {IF_MEMORY} --budget {module}=SIZE"),
         ),
         Resource::State => (
             Code::StateNearlyFull,
@@ -47,7 +47,7 @@ fn finding(node: &str, capacity: &Capacity) -> Option<Finding> {
             "limit state_bytes".to_owned(),
             "offline storage, which is half of state_bytes,".to_owned(),
             "beyond it, messages for offline users bounce",
-            format!("{IF_MEMORY} --state-bytes SIZE"),
+            format!("{TOP_USERS}; {IF_MEMORY} --state-bytes SIZE"),
         ),
         Resource::Users => (
             Code::UsersNearlyFull,
@@ -61,7 +61,7 @@ fn finding(node: &str, capacity: &Capacity) -> Option<Finding> {
             "module upload".to_owned(),
             "the quota of all files".to_owned(),
             "beyond it, nobody can upload a file",
-            "if the disks or the bucket have the space: xmpp chat enable --total-bytes SIZE".to_owned(),
+            format!("{TOP_USERS}; if the disks or the bucket have the space: xmpp chat enable --total-bytes SIZE"),
         ),
         Resource::Backups => (
             Code::BackupVolumeNearlyFull,
@@ -83,6 +83,7 @@ fn finding(node: &str, capacity: &Capacity) -> Option<Finding> {
     Some(finding.seen(capacity_text(capacity)).mended_by(fix))
 }
 
+const TOP_USERS: &str = "`xmpp abuse top` shows who uses it";
 const IF_MEMORY: &str = "if the nodes have the memory: xmpp cluster limits";
 const SMALLER_STORE: &str =
     "for a store, \"All disks are full\" in docs/capacity.md has further options";
@@ -99,6 +100,7 @@ mod tests {
             (Resource::Disk, "disk_nearly_full", "node.dir"),
             (Resource::StoreDisk, "store_disk_nearly_full", "store.dir"),
             (Resource::Budget, "budget_nearly_full", "--budget pep="),
+            (Resource::Budget, "budget_nearly_full", "xmpp abuse top"),
             (Resource::State, "state_nearly_full", "--state-bytes"),
             (Resource::Offline, "offline_nearly_full", "--state-bytes"),
             (Resource::Users, "users_nearly_full", "clients.users"),
