@@ -10,6 +10,15 @@ def private(kind: str, content: str = "") -> str:
     return f"<iq type='{kind}' id='q'><query xmlns='jabber:iq:private'><x xmlns='urn:example'>{content}</x></query></iq>"
 
 
+async def test_a_client_that_sends_and_closes_at_once_loses_nothing_behind_its_requests(harness: Harness) -> None:
+    async with harness.node() as node:
+        ann, bob = [await client_stream(node, node.user(name, PASSWORD), PASSWORD) for name in ("ann", "bob")]
+        ann.send(private("get") * 40 + f"<message id='last' to='{bob.jid}'/></stream:stream>")
+        await ann.drain()
+        ann.abort()
+        assert (await bob.next()).get("id") == "last"
+
+
 async def test_another_user_passes_the_requests_of_a_greedy_one_which_are_all_answered(harness: Harness) -> None:
     async with harness.node() as node:
         eve, bob = [await client_stream(node, node.user(name, PASSWORD), PASSWORD) for name in ("eve", "bob")]

@@ -167,7 +167,7 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
         if connection.authenticated {
             unauthenticated = None;
         }
-        if connection.finished {
+        if connection.finished || connection.drain_by.is_some_and(|it| it <= Instant::now()) {
             break;
         }
         let writing = if connection.out.is_empty() {
@@ -190,6 +190,7 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
             start,
             pending,
             room,
+            drain_by,
             ..
         } = &mut *connection;
         // The node may have woken all streams on its own thread just before this one had a session.
@@ -204,10 +205,15 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
                     true
                 }
             },
-            done = out.put(&mut writer), if writing => {
-                let Ok(all) = done else { break };
-                flushed = all;
-                session.taken_by_socket(out.position(), *start);
+            done = out.put(&mut writer), if writing && drain_by.is_none() => {
+                match done {
+                    Ok(all) => {
+                        flushed = all;
+                        session.taken_by_socket(out.position(), *start);
+                    }
+                    Err(_) if session.is_paced() => *drain_by = Some(Instant::now() + ACCEPTANCE),
+                    Err(_) => break,
+                }
                 false
             }
             () = session.changed() => false,
@@ -296,6 +302,9 @@ struct Connection {
     /// The present step of the negotiation must be complete by then.
     negotiate_by: Instant,
     heard_at: Instant,
+    /// Set when writing has failed. A peer may send its stanzas and close its socket at once, so those that wait for their turn are
+    /// still read until then.
+    drain_by: Option<Instant>,
     finished: bool,
     closed_by_peer: bool,
     /// The bridge that has this stream, once the log says so.
@@ -330,6 +339,7 @@ impl Connection {
             start: now,
             negotiate_by: authenticate_by,
             heard_at: now,
+            drain_by: None,
             finished: false,
             closed_by_peer: false,
             registered: None,
@@ -369,7 +379,9 @@ impl Connection {
         }
         self.tick();
         self.session.submit(&self.context.proposals);
-        self.session.fill(&self.context, self.start, &mut self.out);
+        if self.drain_by.is_none() {
+            self.session.fill(&self.context, self.start, &mut self.out);
+        }
         let reading = self.reads();
         if reading {
             self.framer.buffer().reserve(self.room);
@@ -579,7 +591,7 @@ impl Connection {
             .session
             .deadline(&self.context, self.start, self.heard_at);
         let far = Instant::now() + Duration::from_secs(60);
-        [negotiation, session, self.expires]
+        [negotiation, session, self.expires, self.drain_by]
             .into_iter()
             .flatten()
             .fold(far, Instant::min)
