@@ -30,6 +30,8 @@ use crate::trace::{self, Step};
 
 /// A stanza is longer in the log than on the stream. Growth beyond this counts for the rate limit.
 const FREE_BYTES: usize = 512;
+/// No valid request for a new password is longer.
+const PASSWORD_BYTES: usize = 16 << 10;
 /// An acknowledgement of fewer stanzas frees no space that a sender needs soon.
 const FEW_STANZAS: u64 = 16;
 
@@ -180,7 +182,7 @@ impl Bound {
         let estimate = self
             .account
             .estimate(&router, &stanza, fan_out)
-            .filter(|_| derivation.is_none());
+            .filter(|_| derivation.is_none() || stanza.sent_len() > PASSWORD_BYTES);
         let claim = estimate.map(|it| self.account.claim(it, context.contact.round_trip()));
         let reason = match claim.as_ref().is_some_and(Claim::is_throttled) {
             true => Some(Paced::Work),

@@ -7,6 +7,7 @@
 //! proposes at most [`BYTES_PER_SECOND`]. [`SESSIONS`] bounds the pages that wait for that.
 
 use std::collections::BTreeSet;
+use std::pin::pin;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -15,7 +16,7 @@ use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{Instant, sleep_until, timeout};
 use xmpp_core::modules::store::{Command, Failure, Query, journal};
 use xmpp_core::router::{self, Router, SessionId};
 
@@ -29,6 +30,8 @@ const BYTES_PER_SECOND: f64 = 8e6;
 const BURST: Duration = Duration::from_millis(100);
 /// The sessions that have a query under way, or a page that is not proposed yet.
 const SESSIONS: usize = 32;
+/// A throttled sender keeps the slow lane for this long at most while it waits for a store.
+const TURN: Duration = Duration::from_millis(20);
 /// How often a node looks whether it has got a session whose lookups wait.
 const LOOK: Duration = Duration::from_millis(250);
 
@@ -113,12 +116,22 @@ async fn round(store: &Store, share: &Share, session: SessionId) -> SessionId {
             (end, known) = begun();
         }
         let asked = Instant::now();
-        let turn = account.throttle(Estimate::REQUEST).await;
+        let mut turn = account.throttle(Estimate::REQUEST).await;
         end += asked.elapsed();
-        let place = share.places[usize::from(!query.words.is_empty() || query.limit == 0)]
-            .acquire()
-            .await;
-        let answer = store.query_until(cursor, &query, end).await;
+        let until = end;
+        let mut asking = pin!(async {
+            let place = share.places[usize::from(!query.words.is_empty() || query.limit == 0)]
+                .acquire()
+                .await;
+            (place, store.query_until(cursor, &query, until).await)
+        });
+        let (place, answer) = match timeout(TURN, &mut asking).await {
+            Ok(done) => done,
+            Err(_) => {
+                turn = None;
+                asking.await
+            }
+        };
         let is_answered = answer != Err(Failure::Unavailable);
         let command = router::Command::from(Command::Answer(session, number, answer)).encode();
         let permit = share.take(command.len()).await;

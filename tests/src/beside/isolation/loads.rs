@@ -102,7 +102,7 @@ pub(super) fn all() -> Vec<Load> {
     };
     let bookmark = format!(
         "<conference xmlns='urn:xmpp:bookmarks:1'><extensions>{}</extensions></conference>",
-        "<a b='' c='' d='' e='' f=''/>".repeat(540)
+        format!("<{}/>", "a".repeat(26)).repeat(540)
     );
     let bookmarks = times(
         60,

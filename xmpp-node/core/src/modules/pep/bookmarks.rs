@@ -13,7 +13,7 @@ use super::{Refusal, change_node, directory, is_on};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::modules::private_xml;
-use crate::router::{Effects, Level, Router};
+use crate::router::{Effects, Router};
 use crate::tag::{Child, Children};
 use crate::xml::{Element, Xml, element};
 
@@ -25,7 +25,7 @@ pub(super) const LEGACY_ID: &str = "current";
 pub(in crate::modules) const KEY: &str = "{storage:bookmarks}storage";
 
 const TOO_MANY: Refusal = Refusal::full("an account may have 2000 bookmarks; remove some");
-/// The XML tags in all bookmarks of a user. Each request for the older form parses them.
+/// The XML tags and attributes in all bookmarks of a user. Each request for the older form parses them.
 const TAGS: usize = 32_768;
 
 /// What both forms say of a room.
@@ -316,13 +316,13 @@ pub(super) fn publish_legacy(
 
 /// Checks an item for a node. A bookmark never displaces another one.
 pub(super) fn check(
-    router: &Router,
+    cx: &Effects<'_>,
     user: BareJid<'_>,
     name: &str,
     id: &str,
     payload: &Child<'_>,
 ) -> Result<(), Refusal> {
-    let all = items(router, user);
+    let all = items(cx, user);
     if name != NODE {
         Ok(())
     } else if payload.name != "conference" {
@@ -331,24 +331,21 @@ pub(super) fn check(
         Err(TOO_MANY)
     } else {
         let others = all.iter().filter(|it| it.id != id).filter_map(Item::inline);
-        check_tags(router, user, others.chain([payload.whole]))
+        check_tags(cx, user, others.chain([payload.whole]))
     }
 }
 
-/// Checks the payloads that would replace a user's bookmarks. A list that is above the limit may shrink.
+/// Checks the payloads that would replace a user's bookmarks. A list that is above the limit may shrink, and can be imported.
 fn check_tags<'a>(
-    router: &Router,
+    cx: &Effects<'_>,
     user: BareJid<'_>,
     new: impl Iterator<Item = &'a str>,
 ) -> Result<(), Refusal> {
-    let tags = |text: &str| memchr::memchr_iter(b'<', text.as_bytes()).count();
-    let old = items(router, user)
-        .iter()
-        .filter_map(Item::inline)
-        .map(tags);
-    match router.level() >= Level::V0_4 && new.map(tags).sum::<usize>() > TAGS.max(old.sum()) {
+    let tags = |text: &str| memchr::memchr2_iter(b'<', b'=', text.as_bytes()).count();
+    let old = items(cx, user).iter().filter_map(Item::inline).map(tags);
+    match cx.sender().is_some() && new.map(tags).sum::<usize>() > TAGS.max(old.sum()) {
         true => Err(Refusal::full(
-            "the bookmarks of an account may have 32768 XML tags; remove some extensions",
+            "the bookmarks of an account may have 32768 XML tags and attributes; remove some extensions",
         )),
         false => Ok(()),
     }
