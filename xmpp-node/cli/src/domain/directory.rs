@@ -168,8 +168,11 @@ impl DirectoryOptions {
     fn change_ldap(&self, ldap: &mut Ldap) -> Result<(), Failure> {
         let (given, preset) = (&self.ldap, Ldap::active_directory());
         // Repeating the option must not widen a filter that was narrowed since.
-        if given.active_directory && ldap.id_attribute != preset.id_attribute {
-            (ldap.filter, ldap.id_attribute) = (preset.filter, preset.id_attribute);
+        if given.active_directory {
+            if ldap.filter == Ldap::default().filter {
+                ldap.filter = preset.filter;
+            }
+            ldap.id_attribute = ldap.id_attribute.take().or(preset.id_attribute);
         }
         set_list(&mut ldap.urls, &given.ldap_url);
         set(&mut ldap.base, given.ldap_base.clone());
