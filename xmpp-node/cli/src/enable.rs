@@ -66,6 +66,17 @@ pub(super) async fn stop(home: &Home) -> Result<bool, Failure> {
 
 /// Starts the node if it does not run, and waits until it answers.
 pub(super) async fn start(home: &Home, client: &AdminClient) -> Result<(), Failure> {
+    // A halted node restarts by itself if it learns that the step is skipped. Otherwise its answer has the fix.
+    let started = launch(home, client).await;
+    if started.is_err()
+        && let Err(refusal @ ClientError::Refused(_)) = client.status().await
+    {
+        return Err(refusal.into());
+    }
+    started
+}
+
+async fn launch(home: &Home, client: &AdminClient) -> Result<(), Failure> {
     let answers = async || client.status().await.is_ok();
     let wait = "the node is starting: waiting for its socket";
     if let Some(unit) = Unit::of(home) {

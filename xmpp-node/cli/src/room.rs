@@ -179,7 +179,17 @@ impl RoomCommand {
                     Some(text) => find(client, text).await.map_err(newer)?,
                     None => list(client).await?,
                 };
-                Answer::of(output, &rooms, || render_all(&rooms))
+                let pending = match rooms.domain.is_none() && rooms.services.is_empty() {
+                    true => service::pending_erasures(client).await?,
+                    false => String::new(),
+                };
+                Answer::of(output, &rooms, || {
+                    if pending.is_empty() {
+                        render_all(&rooms)
+                    } else {
+                        pending
+                    }
+                })
             }
             Self::Show { name } => match client.call(&Request::ShowRoom { name }).await? {
                 Response::Room(details) => Answer::of(output, &details, || render(&details)),

@@ -282,7 +282,7 @@ impl Accounts {
             replicated: self.cluster.is_some(),
         };
         let warning = self.obstacle.map(|it| {
-            format!("Warning: no other member has this change, because {it}. Repeat the command there, or later for the whole cluster.\n")
+            format!("Warning: no other member has this change, because {it}. Repeat the command there, or later for the whole cluster (a removal then needs --force).\n")
         });
         Answer::of(output, &done, || {
             format!(

@@ -15,7 +15,7 @@ use crate::{Answer, Failure, Output};
 /// A halted node has asked all members within this time.
 const EXCHANGE: Duration = Duration::from_secs(5);
 /// Enough for another member to run into its timeout, and for all to apply their logs again.
-const RESTART: Duration = Duration::from_secs(120);
+const RESTART: Duration = Duration::from_secs(45);
 const POLL: Duration = Duration::from_millis(100);
 
 /// Arguments of `xmpp cluster skip`.
@@ -73,7 +73,10 @@ impl SkipArguments {
                 }
                 if began.elapsed() > RESTART {
                     let text = format!("step {} is skipped, but the node is not ready", fault.id);
-                    return Err(Failure::refused(text, "run xmpp status on each member"));
+                    return Err(Failure::refused(
+                        text,
+                        "run xmpp status on each member: it may still be starting, or be halted at a further step",
+                    ));
                 }
                 sleep(POLL).await;
             }

@@ -89,15 +89,7 @@ impl ServiceCommand {
         let service = match self {
             Self::List => {
                 let mut text: String = all.iter().map(|it| render(it, &rooms)).collect();
-                for pending in erasure::list(client).await? {
-                    if let ErasureTarget::RoomService { domain } = &pending.target {
-                        text += &format!(
-                            "{domain} is out of service, and will be erased at {}: `xmpp erasure cancel {}` restores it\n",
-                            pending.due.shown(),
-                            pending.target
-                        );
-                    }
-                }
+                text += &pending_erasures(client).await?;
                 if text.is_empty() {
                     text += "There is no room service: `xmpp room serve` adds the first\n";
                 }
@@ -166,6 +158,21 @@ impl ServiceCommand {
         )
         .await
     }
+}
+
+/// One line for each service whose erasure is pending.
+pub(super) async fn pending_erasures(client: &AdminClient) -> Result<String, Failure> {
+    let mut text = String::new();
+    for pending in erasure::list(client).await? {
+        if let ErasureTarget::RoomService { domain } = &pending.target {
+            text += &format!(
+                "{domain} is out of service, and will be erased at {}: `xmpp erasure cancel {}` restores it\n",
+                pending.due.shown(),
+                pending.target
+            );
+        }
+    }
+    Ok(text)
 }
 
 /// The rules of the service at a domain, by default `conference.DOMAIN`, also if its erasure is pending.

@@ -65,6 +65,7 @@ fn unreachable(facts: &Facts) -> Vec<Finding> {
                 let finding = Finding::new(Code::NodeUnreachable, Severity::Fault, object, what);
                 let fix = match reason.contains("Permission denied") {
                     true => "only the user of the node and root may ask it there: sudo xmpp doctor",
+                    false if reason.contains("the node is halted") => "run `xmpp cluster skip` with that step on one halted member",
                     false => {
                         "start it (`xmpp enable`, or `xmpp-node --config FILE`), or name it rightly by --socket, --node or \
                          --admin; its log says why it ended"
