@@ -353,7 +353,7 @@ spec:
                     nullable: true
                     type: boolean
                   archiveDailySize:
-                    description: What one user may send in a day while messages are archived. Default `100Mi`.
+                    description: What one user may save in a day while messages are archived. Default `100Mi`.
                     maxLength: 32
                     minLength: 1
                     nullable: true

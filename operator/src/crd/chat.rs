@@ -21,7 +21,7 @@ pub struct ChatSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 36_500))]
     pub archive_days: Option<i32>,
-    /// What one user may send in a day while messages are archived. Default `100Mi`.
+    /// What one user may save in a day while messages are archived. Default `100Mi`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 32), regex(pattern = SIZE))]
     pub archive_daily_size: Option<String>,
