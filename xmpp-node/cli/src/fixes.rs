@@ -36,7 +36,7 @@ pub(super) const fn for_code(code: ErrorCode) -> &'static str {
             "do it on the node's own host, or with a certificate of the role admin"
         }
         ErrorCode::Timeout => {
-            "`xmpp status` shows whether it was done all the same; if not, try again"
+            "it may still take effect: when `xmpp status` is ready, check the result, and try again if needed"
         }
         ErrorCode::Invalid | ErrorCode::UnknownRequest => {
             "correct that and try again; --help after the command says what it takes"

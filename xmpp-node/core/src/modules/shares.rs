@@ -82,11 +82,16 @@ pub(crate) fn today(router: &Router, now: u64) -> Option<&DailyRows> {
     Some(&router.usage().rows).filter(|it| it.day >= now / DAY)
 }
 
-/// Checks that the sender may store a row of so many bytes today. Bridges and administrators have no quota.
-pub(super) fn check_quota(cx: &Effects<'_>, bytes: u64) -> Result<(), StanzaCondition> {
+/// Checks that the sender may store a row of so many bytes today, with `reserve` beyond its quota. Bridges and administrators have no quota.
+pub(super) fn check_quota(
+    cx: &Effects<'_>,
+    bytes: u64,
+    reserve: u64,
+) -> Result<(), StanzaCondition> {
     let quota = archive::settings(cx)
         .daily_bytes
-        .unwrap_or(archive::DAILY_BYTES);
+        .unwrap_or(archive::DAILY_BYTES)
+        .saturating_add(reserve);
     let rows = today(cx, cx.now());
     let own = bytes + rows.map_or(0, |it| it.bytes.named(cx.payer().name()));
     let of_origin = || {

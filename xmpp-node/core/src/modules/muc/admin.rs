@@ -235,7 +235,10 @@ pub(super) fn check_space_for_affiliation(
             if known.len() >= AFFILIATIONS || known.bytes() >= AFFILIATION_BYTES {
                 return Err(cx.exceeds("The room has the maximum number or size of affiliations"));
             }
-            shares::claim_kept(cx, root)
+            match new {
+                Affiliation::Outcast => shares::claim_ban(cx, root),
+                _ => shares::claim_kept(cx, root),
+            }
         }
         _ => Ok(()),
     }

@@ -6,6 +6,7 @@ use super::departures::remove_full;
 use super::guards::{guard_queue, guard_request, has_guards, is_banned};
 use super::messages::is_forged;
 use super::presence::is_ours;
+use super::shares::claim_member;
 use super::{Affiliation, Role, RoomRequest, THIS, bare_address, find_room};
 use crate::data_form::{DataForm, Field};
 use crate::error::StanzaCondition;
@@ -111,6 +112,7 @@ fn invite(
         let member = Affiliation::Member;
         for to in &new {
             check_space_for_affiliation(cx, request.room, to.as_str(), member)?;
+            claim_member(cx, request)?;
         }
         for to in new {
             change_affiliation(cx, request.room, to.as_str(), member, ("", ""));

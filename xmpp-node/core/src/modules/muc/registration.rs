@@ -8,6 +8,7 @@ use super::admin::{change_affiliation, check_space_for_affiliation};
 use super::discovery::known_room;
 use super::guards::has_guards;
 use super::refusals::is_blank;
+use super::shares::claim_member;
 use super::{Affiliation, Room, RoomRequest, change_room, may_replace};
 use crate::data_form::{DataForm, Field};
 use crate::error::StanzaCondition;
@@ -73,6 +74,9 @@ pub(super) fn register(
     let own = request.affiliation(cx);
     let new = own.max(Affiliation::Member);
     check_space_for_affiliation(cx, request.room, request.bare(), new)?;
+    if own != new {
+        claim_member(cx, request)?;
+    }
     may_replace(
         cx,
         request.room,

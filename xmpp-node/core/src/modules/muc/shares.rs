@@ -3,7 +3,10 @@
 //! The creator stays the same when the owners change, or when its user is removed.
 
 use super::state::Rooms;
-use super::{Affiliation, Occupant, ROOMS, Room, RoomRequest, THIS, find_occupant, find_room};
+use super::{
+    AFFILIATION_BYTES, AFFILIATIONS, Affiliation, Occupant, ROOMS, Room, RoomRequest, THIS,
+    find_occupant, find_room,
+};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::modules::jitsi;
@@ -16,12 +19,12 @@ const USUAL_LISTS: u64 = 16 << 10;
 
 impl Router {
     /// The rooms of a creator: a bare JID, also of a removed user, the domain of a bridge, or [`GUESTS`](crate::router::GUESTS).
-    /// A room from before level 6 belongs to its first owner. It visits all rooms.
+    /// A room from before level 6 belongs to its owner, if it has only one. It visits all rooms.
     #[must_use]
     pub fn rooms_created_by(&self, name: &str) -> Vec<Jid> {
         let is_theirs = |room: &BareJid<'_>| match self.level() >= Level::V0_4 {
             true => creator(self, *room).name() == name,
-            false => first_owner(self, *room).name() == name,
+            false => sole_owner(self, *room).name() == name,
         };
         let rooms = self.state(THIS).iter().map(|(jid, _)| jid);
         rooms
@@ -54,15 +57,19 @@ pub(super) fn party_at(router: &Router, room: BareJid<'_>, jid: &Jid) -> Party {
     }
 }
 
-fn first_owner(router: &Router, room: BareJid<'_>) -> Party {
+fn sole_owner(router: &Router, room: BareJid<'_>) -> Party {
     let rooms = router.state(THIS);
     let affiliations = rooms
         .get(rooms.root(room))
         .into_iter()
         .flat_map(|it| it.affiliations.iter());
-    affiliations
+    let owners: Vec<_> = affiliations
         .filter(|(_, it)| **it == Affiliation::Owner)
-        .min_by_key(|(jid, _)| !rooms.owns_all(room, jid))
+        .collect();
+    // Nothing shows which of several ordinary owners has created the room.
+    owners
+        .iter()
+        .find(|(jid, _)| owners.len() == 1 || rooms.owns_all(room, jid))
         .and_then(|(jid, _)| Jid::from_normalized(jid).ok())
         .map_or(Party::Server, |jid| party_at(router, room, &jid))
 }
@@ -71,7 +78,7 @@ fn first_owner(router: &Router, room: BareJid<'_>) -> Party {
 pub(super) fn adopt_rooms(cx: &mut Effects<'_>) {
     let rooms: Vec<Jid> = cx.state(THIS).iter().map(|(jid, _)| jid.to_jid()).collect();
     for room in rooms.iter().filter_map(Jid::entity) {
-        set_creator(cx, room, first_owner(cx, room));
+        set_creator(cx, room, sole_owner(cx, room));
     }
 }
 
@@ -198,6 +205,36 @@ pub(super) fn claim_room(
 /// Checks that a room may keep more.
 pub(super) fn claim_kept(cx: &Effects<'_>, room: BareJid<'_>) -> Result<(), StanzaCondition> {
     cx.claim(THIS, creator(cx, room), 1, priority(cx, room))
+}
+
+/// Checks that a room may keep a further ban, which matters most when its creator's share is used up.
+pub(super) fn claim_ban(cx: &Effects<'_>, room: BareJid<'_>) -> Result<(), StanzaCondition> {
+    cx.claim(
+        THIS,
+        creator(cx, room),
+        1,
+        priority(cx, room).max(Priority::Essential),
+    )
+}
+
+/// Checks that the sender of a request may add a member. One who is no admin must leave space for the owner's own changes.
+pub(super) fn claim_member(
+    cx: &Effects<'_>,
+    request: &RoomRequest<'_>,
+) -> Result<(), StanzaCondition> {
+    if cx.level() < Level::V0_4 || request.affiliation(cx) >= Affiliation::Admin {
+        return Ok(());
+    }
+    let root = cx.state(THIS).root(request.room);
+    let known = find_room(cx, root).map(|it| &it.affiliations);
+    if known.is_some_and(|it| {
+        it.len() >= AFFILIATIONS / 4 * 3 || it.bytes() >= AFFILIATION_BYTES / 4 * 3
+    }) {
+        return Err(
+            cx.exceeds("The room has so many affiliations that only its admins can add more")
+        );
+    }
+    cx.claim(THIS, creator(cx, root), 1, Priority::Optional)
 }
 
 /// Whether the history of a room may grow. Histories do not age, so they must never take the space that occupants need.

@@ -7,7 +7,7 @@ use super::{THIS, change_contact, check_space, versions};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::modules::{blocking, pep, presence, shared_roster};
-use crate::router::{Effects, Router};
+use crate::router::{Effects, Priority, Router};
 use crate::stanza::{Kind, RoutedStanza};
 
 /// Handles a subscription stanza that a client sends.
@@ -59,7 +59,10 @@ pub(super) fn receive(
     if check_space(cx, user, from).is_err() || !may_ask(cx, user, from) {
         return;
     }
-    let keeps_text = what == Subscription::Subscribe && cx.claim_for(THIS, user, 1).is_ok();
+    let keeps_text = what == Subscription::Subscribe
+        && cx
+            .claim(THIS, &cx.party_of(&user.to_jid()), 1, Priority::Optional)
+            .is_ok();
     let changed = change_contact(cx, user, from, |contact| {
         let effect = contact.apply_inbound(what);
         if effect.forward && keeps_text {

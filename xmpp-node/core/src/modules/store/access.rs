@@ -17,6 +17,8 @@ use crate::xml::Xml;
 
 /// The longest request that is kept with a lookup.
 const REQUEST_BYTES: usize = 8 << 10;
+/// What essential rows, such as OMEMO keys, may take beyond the daily quota.
+const QUOTA_RESERVE: u64 = 1 << 20;
 
 /// Whether the cluster has a store. Without one, no other function here may be called.
 pub(in crate::modules) fn is_on(router: &Router) -> bool {
@@ -85,8 +87,13 @@ pub(in crate::modules) fn claim(
         true => (&Party::Server, Priority::Essential),
         false => (cx.payer(), priority),
     };
-    if priority < Priority::Essential {
-        shares::check_quota(cx, bytes as u64)?;
+    if !cx.has_row() {
+        let reserve = if priority < Priority::Essential {
+            0
+        } else {
+            QUOTA_RESERVE
+        };
+        shares::check_quota(cx, bytes as u64, reserve)?;
     }
     let held = cx.usage().journal.tally.of(payer);
     cx.claim_in(cx.pool(THIS), (payer, held), bytes as u64, priority)

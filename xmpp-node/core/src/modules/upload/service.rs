@@ -132,7 +132,7 @@ fn request(
     }
     let rows = ROW_BYTES + envelope.stanza.bytes.len() as u64;
     if let Err(condition) = usage::check_share(cx, user, head.in_bucket, settings)
-        .and_then(|()| shares::check_quota(cx, rows))
+        .and_then(|()| shares::check_quota(cx, rows, 0))
     {
         return Ok(Outcome::Error(condition));
     }
