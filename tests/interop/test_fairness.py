@@ -1,6 +1,9 @@
 """A sender that causes much work is slowed down, and others pass it (docs/limits.md, "CPU time")."""
 
-from harness import Harness, client_stream
+import re
+from pathlib import Path
+
+from harness import CEILING, Harness, client_stream, eventually
 
 PASSWORD = "correct horse battery"
 THROTTLED = 'xmpp_paced_total{kind="work"}'
@@ -8,6 +11,21 @@ THROTTLED = 'xmpp_paced_total{kind="work"}'
 
 def private(kind: str, content: str = "") -> str:
     return f"<iq type='{kind}' id='q'><query xmlns='jabber:iq:private'><x xmlns='urn:example'>{content}</x></query></iq>"
+
+
+async def test_a_flood_that_is_read_slowly_stays_in_the_socket(harness: Harness) -> None:
+    async with harness.node() as node:
+        eve = await client_stream(node, node.user("eve", PASSWORD), PASSWORD)
+        await eve.enable()
+        status = Path(f"/proc/{(node.directory / 'data/lock').read_text().strip()}/status")
+
+        def kibibytes() -> int:
+            return int(re.search(r"RssAnon:\s*(\d+)", status.read_text())[1])
+
+        before = kibibytes()
+        eve.send("<r xmlns='urn:xmpp:sm:3'/>" * 800_000)
+        await eventually(lambda: node.samples()['xmpp_paced_total{kind="client"}'] > 1000, "many pauses", 3 * CEILING)
+        assert kibibytes() - before < 8 << 10
 
 
 async def test_a_client_that_sends_and_closes_at_once_loses_nothing_behind_its_requests(harness: Harness) -> None:

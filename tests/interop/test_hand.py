@@ -6,6 +6,7 @@ import time
 from cluster import eventually
 from hand import SASL, SM, Hand, final
 from lone import lone
+from stream import Stream, header
 
 PASSWORD = "correct horse"
 #: An address that no other test uses; a node remembers it.
@@ -31,9 +32,14 @@ async def test_no_more_passwords_are_tried_at_once_than_one_after_another(cluste
 
 
 async def test_whoever_asks_and_does_not_listen_is_not_listened_to(cluster):
-    node, jid = cluster.nodes[0], cluster.user("romeo", PASSWORD)
-    deaf = await Hand.user(cluster, node, jid, PASSWORD)
-    await deaf.enable()
+    """It is a bridge, since a client's requests would be read too slowly to fill any buffer."""
+    node, bridge = cluster.nodes[0], cluster.bridge()
+    deaf = await Stream.connect(cluster, node)
+    deaf.send(header(bridge.jid).replace(" to=", " xmlns:xc='urn:xmppcluster:management:0' xc:management='1' to="))
+    await deaf.header
+    await deaf.handshake(bridge.secret)
+    deaf.send(f"<enable xmlns='{SM}' resume='true'/>")
+    assert (await deaf.next()).tag == f"{{{SM}}}enabled"
     await deaf.deafen()
     before = cluster.resident(node)
     deaf.send(f"<r xmlns='{SM}'/>" * 800_000)
@@ -50,7 +56,7 @@ async def test_whoever_asks_and_does_not_listen_is_not_listened_to(cluster):
     grown = cluster.resident(node) - before
     assert grown < (8 << 20), f"{grown >> 20} MiB for answers that nobody reads"
     # Once it listens, it is listened to.
-    deaf.send(f"<iq type='get' id='last' to='{cluster.domain}'><ping xmlns='urn:xmpp:ping'/></iq>")
+    deaf.send(f"<iq type='get' id='last' from='{bridge.jid}' to='{cluster.domain}'><ping xmlns='urn:xmpp:ping'/></iq>")
     heard = b""
     # To parse all those answers would take longer than the rest of the test.
     while b"id='last'" not in heard:

@@ -359,13 +359,29 @@ impl Connection {
 
     /// Does everything that needs no waiting, and returns whether more may be read.
     fn advance(&mut self) -> bool {
+        // A pause may end at any moment. The socket is read only when no frame is left, or the buffer would grow.
+        loop {
+            let is_exhausted = self.step();
+            if !self.reads() {
+                return false;
+            }
+            if is_exhausted {
+                self.framer.buffer().reserve(self.room);
+                return true;
+            }
+        }
+    }
+
+    /// Handles frames, timers and the session's queue. Returns whether the framer needs more bytes.
+    fn step(&mut self) -> bool {
         self.observe();
-        while self.reads() {
+        let mut is_exhausted = false;
+        while !is_exhausted && self.reads() {
             let before = self.framer.buffer().len();
             let next = self.framer.next_frame();
             self.session.read(before - self.framer.buffer().len());
             match next {
-                Ok(None) => break,
+                Ok(None) => is_exhausted = true,
                 Ok(Some(frame)) => self.input(Input::Frame(frame)),
                 Err(error) => self.close(error.into()),
             }
@@ -382,11 +398,7 @@ impl Connection {
         if self.drain_by.is_none() {
             self.session.fill(&self.context, self.start, &mut self.out);
         }
-        let reading = self.reads();
-        if reading {
-            self.framer.buffer().reserve(self.room);
-        }
-        reading
+        is_exhausted
     }
 
     fn reads(&mut self) -> bool {
