@@ -203,11 +203,11 @@ class Cluster:
         return len(os.listdir(f"/proc/{node.pid}/fd"))
 
     def metric(self, node, name):
-        """Sum of a metric over its labels."""
+        """Sum of a metric over its labels, unless the name has them."""
         url = "http://%s:%d/metrics" % node.metrics
         with urllib.request.urlopen(url, timeout=CEILING) as answer:
             lines = answer.read().decode().splitlines()
-        found = [line for line in lines if line.split("{")[0].split(" ")[0] == name]
+        found = [line for line in lines if name in (line.split("{")[0], line.split(" ")[0])]
         assert found, f"no metric {name}"
         return sum(float(line.rsplit(" ", 1)[1]) for line in found)
 

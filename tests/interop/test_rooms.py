@@ -240,7 +240,7 @@ async def test_rooms_end_only_when_an_administrator_agrees(cluster: Cluster, roo
 
 async def test_a_flooder_is_slowed_down_and_a_reader_that_has_stalled_stays(cluster: Cluster, rooms: str) -> None:
     def waits() -> float:
-        return cluster.metric(node, "xmpp_paced_total")
+        return cluster.metric(node, 'xmpp_paced_total{kind="flood"}')
 
     room, node = f"hall@{rooms}", cluster.nodes[0]
     (ann,) = await occupants(cluster, room, ["ann"])
@@ -250,8 +250,11 @@ async def test_a_flooder_is_slowed_down_and_a_reader_that_has_stalled_stays(clus
     reader.send(f"<presence to='{room}/bob'><x xmlns='http://jabber.org/protocol/muc'/></presence>")
     await eventually(lambda: "bob" in ann.muc.get_roster(room), "the reader enters")
     before = waits()
-    for _ in range(600):
+    for number in range(600):
         ann.say(room, "x" * 50_000)
+        if number == 150:
+            # Her acknowledgements wait behind what she sends, and her own queue holds only 480 of these.
+            await eventually(lambda: len(ann.said) > 150, "the first ones arrive", within=3 * CEILING)
     await eventually(lambda: waits() >= before + 5, "it is slowed", within=3 * CEILING)
     assert ann.left == [] and len(ann.said) < 400
     reader.send(f"<presence to='{room}/bob' type='unavailable'/>")

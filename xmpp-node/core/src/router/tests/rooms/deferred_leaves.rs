@@ -7,8 +7,9 @@ const HALF: usize = 80;
 
 /// A room with `ann`, and with the nicks `member0`, `guest0`, `member1` and so on of the bridge.
 fn crowded(level: u16) -> Place {
-    let mut place = Place::with_room(&["ann"]);
-    place.harness.router.level = Level(level);
+    let mut place = Place::with_room(&["ann"]).at_level(Level(level));
+    // No cluster at this level has the state of later ones, such as the room's creator.
+    place.harness.router = restored(&snapshot(&place.harness.router)).expect("whole");
     for bare in [format!("member@a.{DOMAIN}"), format!("bob@{DOMAIN}")] {
         place.administrate("ann", &format!("<item affiliation='member' jid='{bare}'/>"));
     }
