@@ -4,12 +4,14 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::process::ExitCode;
+use std::sync::Arc;
 
 use anyhow::{Context as _, Result, ensure};
 use serde_json::{Value, json};
 use tokio::time::timeout;
 use xmpp_node_api::admin::{Member, Request, Response, Secret};
 use xmpp_node_api::status::{DIFFERS, NodeStatus};
+use xmpp_tests::client::Clients;
 use xmpp_tests::lab::{Lab, PATIENCE, progress, until};
 
 use super::disasters::{add_bob, leave_for_bob, waits_for_bob};
@@ -183,10 +185,22 @@ async fn stanzas_that_left_after_the_last_good_comparison_are_rescued() -> Resul
     add_bob(&lab, node).await?;
     leave_for_bob(&lab, 3).await?;
     let intact = lab.agree(|_| true).await?[node].applied;
-    let name = "bob".to_owned();
-    lab.cluster
-        .call(node, &Request::RemoveUser { name })
+    let clients = Arc::new(Clients::new(
+        &lab.cluster.pki().public_ca(),
+        "correct horse 1",
+    )?);
+    let mut bob = clients
+        .connect(lab.cluster.sites()[node].addresses.client_direct)
         .await?;
+    bob.log_in("bob").await?;
+    bob.bind("phone").await?;
+    bob.send("<presence/>").await?;
+    let reading = bob.serve(|_| ());
+    until("bob has confirmed them", async || {
+        rescued_for_bob(&lab, node).await.is_ok_and(|it| it == 0)
+    })
+    .await?;
+    drop(reading);
     lab.cluster.terminate(node, PATIENCE).await;
     ensure!(rescued_for_bob(&lab, node).await? == 0);
     let since = "2026-12-21T10:00:00Z";
