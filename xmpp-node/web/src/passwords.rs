@@ -290,8 +290,10 @@ pub fn write_private(path: &Path, content: &[u8]) -> std::io::Result<()> {
         file.write_all(content)?;
         file.sync_all()?;
         // The owner of the directory runs the program that reads the file, so root gives it the file. The open file is
-        // used, since that program could replace the path.
-        if let Some(owner) = path.parent().and_then(|dir| std::fs::metadata(dir).ok()) {
+        // used, since that program could replace the path. Others must not try: systemd kills a node that makes this system call.
+        if file.metadata()?.uid() == 0
+            && let Some(owner) = path.parent().and_then(|dir| std::fs::metadata(dir).ok())
+        {
             let _ = std::os::unix::fs::fchown(&file, Some(owner.uid()), Some(owner.gid()));
         }
         std::fs::rename(&beside, path)
