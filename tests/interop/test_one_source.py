@@ -128,8 +128,8 @@ def told_by_metrics(_cluster, node):
 @functools.cache
 def session(cluster, node):
     """The cookie of somebody who may see the node's page."""
-    of_node(cluster, node)
-    return {"cookie": log_in(node.web)}
+    of_node(cluster, node, name=node.name)
+    return {"cookie": log_in(node.web, node.name)}
 
 
 def told_by_page(cluster, node):
