@@ -7,7 +7,7 @@ TARGET := $(or $(CARGO_TARGET_DIR),target)
 # Benchmarks measure the node of packages and images, unless XMPP_NODE_BIN names another.
 SHIPPED := XMPP_NODE_BIN=$${XMPP_NODE_BIN:-$$(XMPP_PROGRAMS=xmpp-node scripts/static)/xmpp-node} && export XMPP_NODE_BIN
 
-.PHONY: help demo test test-quick verify fix bench bench-failover profile pgo interop interop-slow conformance fuzz e2e e2e-all memory monitoring images packages man
+.PHONY: help demo cluster cluster-down test test-quick verify fix bench bench-failover profile pgo interop interop-slow conformance fuzz e2e e2e-all memory monitoring images packages man
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "make %-15s %s\n", $$1, $$2 }' Makefile
 
@@ -16,6 +16,12 @@ demo: ## run three nodes and three bridges on loopback for a minute; ARGS='--fau
 	@[ -e "$$CARGO_BUILD_BUILD_DIR/demo/deps" ] || echo 'Compiling about 270 crates: 3 minutes on two cores, this once' >&2
 	cargo build --locked --profile demo --no-default-features --package xmpp-demo --package xmpp-node --bin xmpp-demo --bin xmpp-node
 	$(TARGET)/demo/xmpp-demo $(if $(filter --chat,$(ARGS)),,--for 60s) $(ARGS)
+
+cluster: ## build the images and run an XMPP cluster on a local Kubernetes; needs Docker and kind, or root on Linux
+	@scripts/cluster up
+
+cluster-down: ## remove that Kubernetes with all its data
+	@scripts/cluster down
 
 test: ## run all but the slow tests, also those on a real Kubernetes, and print a table of what ran
 	@scripts/require test && scripts/claim && scripts/test
@@ -52,7 +58,7 @@ monitoring: ## test alerts, each query of the dashboard, and Argo CD's health sc
 	XMPP_BIN=$(TARGET)/debug PYTHONDONTWRITEBYTECODE=1 $$(scripts/venv tests/k8s/requirements.txt)/bin/python \
 		-m pytest -p no:cacheprovider -q -ra tests/monitoring
 
-images: ## write the container images as OCI archives to target/images, without Docker
+images: ## write the container images as OCI archives to target/images, without Docker; XMPP_PROFILE=dist optimises them as for a release
 	@scripts/require && scripts/images $(TARGET)/images
 
 packages: ## write everything that a release consists of to target/packages; XMPP_REGISTRY and XMPP_ARCHITECTURES change it
