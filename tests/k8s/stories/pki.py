@@ -1,5 +1,7 @@
 """Certificates for stories that bring their own, made with openssl."""
 
+from datetime import UTC, datetime, timedelta
+
 from bed import run
 
 CURVE = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes"]
@@ -22,6 +24,12 @@ class Authority:
         key, request, certificate, extensions = (folder / f"{name}.{end}" for end in ("key", "csr", "crt", "ext"))
         extensions.write_text(f"subjectAltName={subject_alt_name}\nextendedKeyUsage=serverAuth,clientAuth\n")
         run("openssl", "req", "-new", *CURVE, "-subj", f"/CN={name}", "-keyout", key, "-out", request)
-        run("openssl", "x509", "-req", "-in", request, "-days", str(days), "-CA", self.certificate, "-CAkey", self.key,
-            "-CAcreateserial", "-extfile", extensions, "-out", certificate)  # fmt: skip
+        # Only `openssl ca` takes dates in the past in all versions of OpenSSL 3.
+        start, end = (f"{datetime.now(UTC) + timedelta(days=offset):%y%m%d%H%M%SZ}" for offset in (min(0, days - 1), days))
+        index, config = folder / f"{name}.index", folder / f"{name}.cnf"
+        index.write_text("")
+        config.write_text(f"[own]\ndatabase={index}\nserial={index}.serial\npolicy=names\n[names]\ncommonName=supplied\n")
+        run("openssl", "ca", "-batch", "-notext", "-config", config, "-name", "own", "-md", "sha256", "-rand_serial", "-outdir", folder,
+            "-cert", self.certificate, "-keyfile", self.key, "-startdate", start, "-enddate", end,
+            "-in", request, "-extfile", extensions, "-out", certificate)  # fmt: skip
         return certificate.read_text(), key.read_text()
