@@ -10,6 +10,10 @@ ROOT=$(cd "$HERE/../.." && pwd)
 CACHE=${XMPP_CACHE:-$HOME/.cache/xmpp-cluster}/k8s
 STATE=${XMPP_K8S_STATE:-$CACHE/cluster} # all that a running cluster has on disk
 NODES=${XMPP_K8S_NODES:-3}     # worker nodes, 1 to 9
+LOCAL=$STATE/local             # exists while our own cluster belongs to `make cluster`
+KIND=0.32.0                    # the minimum version of kind, and the one of the GitHub workflow
+STORIES=xmpp-k8s               # name of the kind cluster of the stories
+PROGRAMS=(callbridge pki xmpp xmpp-node xmpp-operator) # those in the images
 
 BRIDGE=xmpp-k8s                # joins the nodes and this machine; no way leads further
 NET=10.199.0                   # /24 of the bridge: this machine is .1, node N is .1N
@@ -26,15 +30,16 @@ say() { printf '%s %s\n' "$(date +%T)" "$*" >&2; }
 die() { say "error: $*"; exit 1; }
 need_root() { [ "$(id -u)" = 0 ] || die "must run as root: it makes namespaces, mounts and control groups"; }
 
-missing_packages() { # prints the Debian packages whose programs are missing
-	local pair
-	for pair in containerd:containerd runc:runc nft:nftables ip:iproute2 sysctl:procps \
-		busybox:busybox-static haproxy:haproxy openssl:openssl unshare:util-linux findmnt:mount python3:python3; do
-		command -v "${pair%%:*}" >/dev/null || echo "${pair#*:}"
-	done
-	[ -x /usr/lib/cni/ptp ] || echo containernetworking-plugins
-	# Images consist of it alone: it must not ask for libraries.
-	if ldd "$(command -v busybox)" 2>/dev/null | grep -q '=>'; then echo busybox-static; fi
+need_packages() { # GROUP... of tests/packages.txt
+	local missing
+	missing=$("$ROOT/scripts/setup" --missing "$@")
+	[ -z "$missing" ] || die "missing Debian packages: ${missing//$'\n'/ }; scripts/setup $* installs them"
+}
+
+lock() { # until this script ends
+	mkdir -p "$CACHE"
+	exec 9>"$CACHE/lock"
+	flock --nonblock 9 || die "another run uses the cluster"
 }
 
 usable_go() { # whether `go` is new enough for Kubernetes; extends PATH by where it usually is

@@ -1,4 +1,4 @@
-"""The Kubernetes under the stories: kubectl, waiting, and what only a bed of our own can do to a node.
+"""The Kubernetes under the stories: kubectl, waiting, and access to its Nodes.
 
 Knows Kubernetes; knows nothing of XMPP.
 """
@@ -19,6 +19,8 @@ LOOK = 0.2
 COMMAND = 60
 SCRIPTS = Path(__file__).resolve().parents[1]
 ROOT = SCRIPTS.parents[1]
+#: Whether tests/k8s/up has made the cluster, not kind.
+OWN = os.environ.get("XMPP_K8S_BED") == "own"
 #: The text of all pages about the operator.
 MANUAL = "\n".join(page.read_text() for page in sorted(ROOT.glob("docs/operator*.md")))
 #: Paths of the kinds that stories wait for. A process of kubectl for each look would keep a processor busy.
@@ -72,10 +74,7 @@ def example(words: str) -> str:
 
 
 class Bed:
-    """The cluster of $KUBECONFIG. `own`: it was made by tests/k8s/up, not by kind."""
-
-    def __init__(self):
-        self.own = os.environ["XMPP_K8S_BED"] == "own"
+    """The cluster of $KUBECONFIG."""
 
     def kubectl(self, *arguments, **more):
         return run("kubectl", *arguments, **more)
@@ -125,32 +124,37 @@ class Bed:
         return "\n".join(subprocess.run(look, capture_output=True, text=True, timeout=COMMAND).stdout for look in seen)
 
     def requests(self, account, since=0):
-        """What a service account asked of the API server, from the audit log; own bed only.
+        """What a service account asked of the API server, from the audit log.
 
         `since` is where in the log to begin; the second value is where it ends now.
         """
-        assert self.own, "only our own bed has an audit log"
-        path = Path(os.environ["KUBECONFIG"]).parent / "log/audit.jsonl"
-        with path.open("rb") as log:
-            log.seek(since)
-            lines = [line for line in log if line.endswith(b"\n")]
+        if OWN:
+            where, path = [], Path(os.environ["KUBECONFIG"]).parent / "log/audit.jsonl"
+        else:
+            where, path = self.on("xmpp-k8s-control-plane"), "/var/log/audit/audit.jsonl"
+        log = run(*where, "tail", "-c", f"+{since + 1}", path).encode()
+        lines = [line for line in log.splitlines(keepends=True) if line.endswith(b"\n")]
         entries = (json.loads(line) for line in lines)
         mine = [entry for entry in entries if entry["user"]["username"] == f"system:serviceaccount:{account}"]
         return mine, since + sum(map(len, lines))
 
-    def node(self, what, number):
-        """`kill`, `start`, `cut` or `heal` a node: see tests/k8s/node. Own bed only."""
-        assert self.own, "only the nodes of our own bed can be harmed"
-        run(SCRIPTS / "node", what, str(number))
+    def on(self, node):
+        """The prefix that runs a command on the Node of this name."""
+        return [SCRIPTS / "node", "run", node.removeprefix("node")] if OWN else ["docker", "exec", "--interactive", node]
+
+    def node(self, what, node):
+        """`kill` is a power failure of a Node, and `start` ends it. `cut` disconnects the Node until its next start."""
+        if OWN:
+            run(SCRIPTS / "node", what, node.removeprefix("node"))
+        elif what == "cut":
+            run(*self.on(node), "ip", "link", "set", "eth0", "down")
+        else:
+            run("docker", what, node)
 
     def kill_containers(self, containers, signal="SIGKILL"):
-        """Kills the programs of containers, given as node and id, at once and without notice, or signals them. Own bed only."""
-        assert self.own, "only the nodes of our own bed can be entered"
-        kill = f"ctr -n k8s.io tasks kill --signal {signal}"
-        ways = [
-            subprocess.Popen([SCRIPTS / "node", "run", node.removeprefix("node"), *kill.split(), container])
-            for node, container in containers
-        ]
+        """Kills the programs of containers, given as node and id, at once and without notice, or signals them."""
+        kill = f"ctr -n k8s.io tasks kill --signal {signal}".split()
+        ways = [subprocess.Popen([*self.on(node), *kill, container], stdin=subprocess.DEVNULL) for node, container in containers]
         assert [way.wait(COMMAND) for way in ways] == [0] * len(ways)
 
 

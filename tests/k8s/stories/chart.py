@@ -20,28 +20,25 @@ class Operator:
         self.bed, self.name, self.namespace, self.where = bed, name, name, ["--namespace", name]
         #: Its service account, as the audit log names it.
         self.account = f"{name}:{name}"
-        self.values = values | {
-            "image": {"repository": "localhost/xmpp-operator", "tag": "dev", "pullPolicy": "Never"},
-            "nodeImage": "localhost/xmpp-node:dev",
-            "plugin": {"role": True},
-        }
+        self.values = values | {"plugin": {"role": True}}
 
     @classmethod
     @contextmanager
-    def further(cls, bed: Bed, suffix: str, served: str) -> Iterator["Operator"]:
+    def further(cls, bed: Bed, suffix: str, served: str, tag: str = "dev") -> Iterator["Operator"]:
         """One more release, which serves one namespace for as long as the block takes."""
         release = cls(bed, f"xmpp-operator-{suffix}", watchNamespaces=[served, cls.MISSING], crds={"create": False})
-        release.install()
+        release.install(tag)
         try:
             yield release
         finally:
             release.uninstall()
 
-    def install(self):
-        """Installs it, or what is missing of it, and waits until it is ready."""
+    def install(self, tag="dev"):
+        """Installs or upgrades it with the images of this tag, and waits until it is ready."""
         self.bed.make_namespace(self.namespace)
         release = ["upgrade", "--install", self.name, CHART, *self.where, *WAIT, "--values", "-"]
-        self.bed.helm(*release, given=json.dumps(self.values), within=90)
+        images = {"image": {"tag": tag, "pullPolicy": "Never"}, "nodeImage": f"localhost/xmpp-node:{tag}"}
+        self.bed.helm(*release, given=json.dumps(images | self.values), within=90)
 
     def uninstall(self):
         self.bed.helm("uninstall", self.name, *self.where, *WAIT, within=90)

@@ -12,14 +12,15 @@ import os
 import re
 import sys
 from collections.abc import Iterator
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from pathlib import Path
+from subprocess import SubprocessError
 
 import pytest
 
 sys.path[:0] = [str(Path(__file__).parent), str(Path(__file__).parents[2])]
 
-from bed import ROOT, Bed, eventually  # noqa: E402
+from bed import OWN, ROOT, Bed, eventually  # noqa: E402
 from chart import Operator  # noqa: E402
 from component import Component  # noqa: E402
 from deadlines import Deadlines  # noqa: E402
@@ -44,6 +45,9 @@ def pytest_sessionstart(session: pytest.Session) -> None:
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    for item in items:
+        if not OWN and (mark := item.get_closest_marker("own")):
+            item.add_marker(pytest.mark.skip(reason=f"not on kind: {mark.args[0]}"))
     items.sort(key=lambda item: (bool(item.get_closest_marker("alone")), [*LONGEST, item.path.stem].index(item.path.stem)))
 
 
@@ -125,9 +129,11 @@ def pytest_runtest_makereport(item, call):
     report = (yield).get_result()
     if report.failed and "namespace" in item.funcargs:
         bed = item.funcargs["bed"]
-        report.sections.append(("namespace", bed.portrait(item.funcargs["namespace"])))
-        if "operator" in item.funcargs:
-            report.sections.append(("operator", bed.portrait(item.funcargs["operator"].namespace)))
+        # An exception in this hook would end the run, and lose the reports of all failures.
+        with suppress(ValueError, SubprocessError):
+            report.sections.append(("namespace", bed.portrait(item.funcargs["namespace"])))
+            if "operator" in item.funcargs:
+                report.sections.append(("operator", bed.portrait(item.funcargs["operator"].namespace)))
 
 
 def pytest_terminal_summary(terminalreporter):

@@ -16,12 +16,12 @@ import dns.name
 import dns.rcode
 import dns.zone
 
-from bed import SCRIPTS, eventually
+from bed import OWN, SCRIPTS, eventually
 
 #: Where the programs of the images are, on this machine.
 PROGRAMS = Path(os.environ.get("XMPP_BIN", ""))
-#: This machine, as nodes and what is on their bridge see it; own bed only.
-MACHINE = "10.199.0.1"
+#: This machine, as OUTSIDER sees it, and the Nodes of our own bed.
+MACHINE = "10.199.0.1" if OWN else "127.0.0.1"
 
 
 class Zone:
@@ -121,5 +121,5 @@ def sidecar(folder, binding, server):
         yield bridge
 
 
-#: Runs a command on a machine of its own, on the bridge of the nodes, without a way to pods; own bed only.
-OUTSIDER = [SCRIPTS / "outsider"]
+#: Runs a command on a machine that reaches the Nodes, but no pods. With kind, that is this machine.
+OUTSIDER = [SCRIPTS / "outsider"] if OWN else []

@@ -1,7 +1,7 @@
 """What needs all of Kubernetes for itself: an operator of all namespaces, a rest without writes, and the loss of a machine."""
 
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import pytest
@@ -92,37 +92,35 @@ def test_members_that_had_to_share_a_machine_are_named_and_can_be_moved(
 
 
 def test_a_cluster_at_rest_causes_no_writes_but_the_lease(
-    bed: Bed, operator: Operator, cluster: Cluster, ends: list[Component]
+    bed: Bed, operator: Operator, cluster: Cluster, ends: list[Component], record_property: Callable[[str, str], None]
 ) -> None:
     for _ in range(TRIES):
         eventually(lambda: cluster.whole(3) and cluster.status()["registered"] == "2/2", "all is as it should be", CHANGE)
         with traffic(*ends, BUSY) as flow:
             counted, actor = writes_counted(bed, operator), operator.acts()
-            _, start = bed.requests(operator.account) if bed.own else ([], 0)
+            _, start = bed.requests(operator.account)
             goal = flow.sent + BUSY * QUIET
             eventually(lambda goal=goal: flow.sent >= goal, f"{BUSY * QUIET} messages are sent", within=2 * QUIET)
             same = (writes_counted(bed, operator), operator.acts()) == (counted, actor)
-            entries, _ = bed.requests(operator.account, since=start) if bed.own else ([], 0)
+            entries, _ = bed.requests(operator.account, since=start)
         writes = {entry["objectRef"]["resource"] for entry in entries if entry["verb"] not in ("get", "list", "watch")}
         if same and writes <= {"leases"}:
             return
         # A machine that stood still made members and bridges change, which the status tells of.
         assert flow.longest_gap() > STALL, f"written without a cause: {writes}"
+        record_property("second_try", "the machine stalled")
     pytest.fail(f"this machine stood still in each of {TRIES} tries")
 
 
 def test_a_lost_node_is_named_and_the_others_go_on_until_it_is_back(
     bed: Bed, operator: Operator, cluster: Cluster, ends: list[Component]
 ) -> None:
-    if not bed.own:
-        pytest.skip("only the nodes of our own bed can be harmed")
     before = cluster.identities()
     # The worst machine to lose has both the acting operator and the leader.
     node = bed.read("pod", operator.acts(), namespace=operator.namespace)["spec"]["nodeName"]
     [lost] = (pod["metadata"]["name"] for pod in cluster.pods() if pod["spec"]["nodeName"] == node)
     if cluster.status()["leader"] != lost:
         run(PROGRAMS / "kubectl-xmpp", "--namespace", cluster.namespace, "transfer-leader", cluster.name, "--to", lost)
-    number = int(node.removeprefix("node"))
 
     def told() -> bool:
         found = cluster.condition("Degraded")
@@ -130,9 +128,9 @@ def test_a_lost_node_is_named_and_the_others_go_on_until_it_is_back(
 
     with traffic(*ends, RATE) as flow:
         try:
-            bed.node("cut", number)
+            bed.node("cut", node)
             flow.flows()
-            bed.node("kill", number)
+            bed.node("kill", node)
             flow.flows()
             eventually(lambda: "deletionTimestamp" in cluster.pod(lost)["metadata"], "the pod is evicted", within=CHANGE)
             # Its volume is on that machine, so no other can run it.
@@ -140,7 +138,7 @@ def test_a_lost_node_is_named_and_the_others_go_on_until_it_is_back(
             assert cluster.condition("Available")["status"] == "True"
             assert cluster.status()["leader"] != lost
         finally:
-            bed.node("start", number)
+            bed.node("start", node)
         eventually(lambda: cluster.whole(3), "the member is back", within=2 * CHANGE)
         flow.flows()
         eventually(cluster.tells_what_members_say, "the status says what the members say", within=CHANGE)

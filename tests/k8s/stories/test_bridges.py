@@ -55,14 +55,13 @@ def ended_with(component):
 
 
 def test_a_machine_outside_registers_by_the_lines_for_its_zone(bed, cluster, tmp_path):
-    binding, elsewhere = cluster.binding("cb1"), {}
-    zone = Zone(lambda: cluster.status()["dns"]["zone"], MACHINE if bed.own else "127.0.0.1")
-    if bed.own:
-        elsewhere["within"] = OUTSIDER
+    binding = cluster.binding("cb1")
+    zone = Zone(lambda: cluster.status()["dns"]["zone"], MACHINE)
+    if OUTSIDER:
         pod = cluster.pod(cluster.status()["leader"])["status"]["podIP"]
         with pytest.raises(ValueError, match="unreachable"):
             run(*OUTSIDER, "ip", "route", "get", pod)
-    with callbridge(tmp_path / "cb1", binding, zone.address, **elsewhere) as bridge:
+    with callbridge(tmp_path / "cb1", binding, zone.address, within=OUTSIDER) as bridge:
         eventually(bridge.registered, "it is registered", within=CHANGE)
         eventually(lambda: cluster.bridge("cb1")["state"] == "Registered", "the status says so", within=CHANGE)
         first = cluster.bridge("cb1")["registeredOn"]
@@ -74,7 +73,7 @@ def test_a_machine_outside_registers_by_the_lines_for_its_zone(bed, cluster, tmp
             within=CHANGE,
         )
         assert bridge.status["resumed"]
-    with callbridge(tmp_path / "probe", binding, zone.address, "--probe", **elsewhere) as bridge:
+    with callbridge(tmp_path / "probe", binding, zone.address, "--probe", within=OUTSIDER) as bridge:
         assert bridge.process.wait(CHANGE) == 0, bridge.log.read_text()
     cluster.becomes_whole(3)
     zone.close()
@@ -84,7 +83,7 @@ def test_the_commands_of_the_manual_lead_to_a_bridge_outside(bed: Bed, cluster: 
     (tmp_path / "deploy").symlink_to(ROOT / "deploy")
     shell = ["env", "-C", tmp_path, f"PATH={PROGRAMS}:{os.environ['PATH']}", "sh", "-ec"]
     run(*shell, example("examples/exposed.yaml").replace("-n xmpp-operator", f"-n {cluster.namespace}"))
-    run(*(OUTSIDER if bed.own else []), *shell, example("--probe"))
+    run(*OUTSIDER, *shell, example("--probe"))
 
 
 def test_a_machine_that_finds_no_srv_record_says_which(cluster, tmp_path):
@@ -150,8 +149,6 @@ def test_clients_are_served_where_the_resource_asks_for_it(bed, cluster, tmp_pat
 
 
 def test_restless_bridges_cost_one_write_of_the_status_in_ten_seconds(bed, cluster, operator):
-    if not bed.own:
-        pytest.skip("kind's API server keeps no audit log")
     restless = ("r1", "r2")
     cluster.change(bridges=[*BRIDGES, *({"name": name} for name in restless)])
     for name in restless:

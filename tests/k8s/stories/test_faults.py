@@ -45,8 +45,6 @@ def test_all_pods_deleted_at_once_lose_no_message_and_no_member(cluster, ends):
 
 
 def test_all_programs_killed_at_once_lose_no_message_and_no_member(bed, cluster, ends):
-    if not bed.own:
-        pytest.skip("only the nodes of our own bed can be entered")
     before = cluster.identities()
 
     def containers():

@@ -1,4 +1,4 @@
-"""The chart with Helm 4, which applies on the server and waits by other rules. The other stories use Helm 3."""
+"""The chart with Helm 4, which applies on the server and waits by other rules. The other stories use Helm 3, or on kind that of PATH."""
 
 import os
 import shutil
@@ -16,7 +16,6 @@ class Helm4(Bed):
     """The same cluster, with another Helm."""
 
     def __init__(self, program: Path) -> None:
-        super().__init__()
         self.program = program
 
     def helm(self, *arguments: object, **more: object) -> str:

@@ -109,8 +109,6 @@ def test_no_password_is_in_status_events_or_logs(bed: Bed, operator: Operator, c
 
 
 def test_the_proxy_closes_the_connections_to_a_silent_member_and_no_others(bed: Bed, cluster: Cluster, port: int) -> None:
-    if not bed.own:
-        pytest.skip("only the nodes of our own bed can be entered")
     pod = cluster.pod(cluster.status()["leader"])
     container = [(pod["spec"]["nodeName"], pod["status"]["containerStatuses"][0]["containerID"].partition("//")[2])]
     with ExitStack() as stack:

@@ -105,14 +105,14 @@ def test_a_hibernated_cluster_gets_no_image_that_lacks_its_level(cluster: Cluste
 
 
 def test_a_deleted_statefulset_is_no_consent_to_an_update(bed: Bed, operator: Operator, cluster: Cluster) -> None:
-    usual, before = operator.values["nodeImage"], cluster.uids()
+    before = cluster.uids()
     operator.values["nodeImage"] = "localhost/xmpp-node:released"
     operator.install()
     try:
         eventually(lambda: cluster.condition("UpdateAvailable")["status"] == "True", "an update waits", within=EFFECT)
         bed.kubectl("delete", "statefulset", cluster.name, "--namespace", cluster.namespace)
         eventually(lambda: len(cluster.uids().items() - before.items()) == 3, "the pods are back", within=CHANGE)
-        assert {pod["spec"]["containers"][0]["image"] for pod in cluster.pods()} == {usual}
+        assert {pod["spec"]["containers"][0]["image"] for pod in cluster.pods()} == {"localhost/xmpp-node:dev"}
     finally:
-        operator.values["nodeImage"] = usual
+        del operator.values["nodeImage"]
         operator.install()

@@ -23,7 +23,7 @@ from websockets.sync.client import connect
 from bed import MANUAL, SCRIPTS, Bed, eventually, example, run
 
 # Another file of stories has other versions of the same CRDs.
-pytestmark = [pytest.mark.slow, pytest.mark.alone]
+pytestmark = [pytest.mark.slow, pytest.mark.alone, pytest.mark.own("the programs run on this machine, and need a route to pods")]
 
 #: Ceiling of what a change brings about, seconds.
 EFFECT = 120
@@ -49,8 +49,6 @@ SPEC = {
 @pytest.fixture(scope="module")
 def programs(bed: Bed) -> Iterator[Path]:
     """The folder of the programs. The API server knows their kinds."""
-    if not bed.own:
-        pytest.skip("kind's pods are not reached from this machine")
     folder = Path(run(SCRIPTS / "neighbours/build").strip())
     bed.kubectl("apply", "--server-side", "-f", folder / "kinds")
     bed.kubectl("wait", "--for=condition=Established", "-f", folder / "kinds")

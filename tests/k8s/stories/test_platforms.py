@@ -3,7 +3,6 @@
 import base64
 import errno
 import json
-import os
 import socket
 import time
 from contextlib import closing
@@ -15,7 +14,7 @@ from clusters import CHANGE, Cluster
 from outside import MACHINE, OUTSIDER, Zone, callbridge
 from pki import Authority
 
-from bed import Bed, eventually, ready
+from bed import Bed, eventually, ready, run
 
 pytestmark = [pytest.mark.slow, pytest.mark.alone]
 
@@ -27,13 +26,11 @@ DRAIN = 8
 @pytest.fixture(scope="module")
 def cluster(bed: Bed, served: str) -> Cluster:
     """Three members, to which the kernel answers as if it had no IPv6."""
-    if not bed.own:
-        pytest.skip("the disks of kind's nodes are not reached from this machine")
     family = {"index": 0, "value": socket.AF_INET6, "op": "SCMP_CMP_EQ"}
     refused = {"names": ["socket"], "args": [family], "action": "SCMP_ACT_ERRNO", "errnoRet": errno.EAFNOSUPPORT}
-    for kubelet in Path(os.environ["KUBECONFIG"]).parent.glob("nodes/*/lib/kubelet"):
-        (kubelet / "seccomp").mkdir(exist_ok=True)
-        (kubelet / "seccomp/ipv4").write_text(json.dumps({"defaultAction": "SCMP_ACT_ALLOW", "syscalls": [refused]}))
+    profile = json.dumps({"defaultAction": "SCMP_ACT_ALLOW", "syscalls": [refused]})
+    for node in bed.read("nodes"):
+        run(*bed.on(node["metadata"]["name"]), "sh", "-ec", "cd /var/lib/kubelet; mkdir -p seccomp; cat >seccomp/ipv4", given=profile)
     security = {"seccompProfile": {"type": "Localhost", "localhostProfile": "ipv4"}}
     cluster = Cluster(bed, served).create(
         domain=DOMAIN,

@@ -12,6 +12,8 @@ from outside import PROGRAMS
 
 from bed import eventually
 
+pytestmark = pytest.mark.own("the operator runs on this machine, and needs a route to pods")
+
 #: Pause between two looks at whether all is done, seconds.
 LOOK = 0.3
 #: More starts than any change can need.
@@ -64,8 +66,6 @@ class Mortal:
 @pytest.fixture(scope="module")
 def mortal(bed, namespace, tmp_path_factory):
     """The operator of the chart, which may be there too, does not serve this namespace."""
-    if not bed.own:
-        pytest.skip("kind's pods are not reached from this machine")
     mortal = Mortal(namespace, tmp_path_factory.mktemp("mortal"))
     yield mortal
     mortal.gateway.shutdown()

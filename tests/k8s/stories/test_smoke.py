@@ -141,9 +141,8 @@ def test_srv_names_each_pod_inside_a_pod(bed, namespace, pods):
         assert f" 5223 {pod}.x.{namespace}.svc.cluster.local" in said
 
 
+@pytest.mark.own("this machine has no route to the cluster DNS")
 def test_srv_names_each_pod_on_the_machine(bed, namespace, pods):
-    if not bed.own:
-        pytest.skip("kind's cluster DNS cannot be reached from the machine")
     query = dns.message.make_query(f"_xmpp-component._tcp.x.{namespace}.svc.cluster.local", "SRV")
 
     def targets():

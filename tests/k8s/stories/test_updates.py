@@ -1,54 +1,39 @@
-"""From the last release to this one, by way of a new operator: no cluster restarts until its owner lets it, and none loses anything."""
+"""From release 0.1.0 to this one, by way of a new operator: no cluster restarts until its owner lets it, and none loses anything."""
 
-import os
 import re
 import shlex
-import subprocess
 from collections.abc import Iterator
-from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
+from chart import Operator
 from clusters import Cluster
 from component import Component
-from outside import PROGRAMS
 from traffic import traffic
 
 from bed import Bed, eventually
 
-#: Programs of the last release.
-RELEASED = Path(os.environ.get("XMPP_RELEASES", "")) / "751e93e"
 #: All members replaced, one after the other, seconds.
 ROLL = 180
 #: Messages a second.
 RATE = 200
 
 
-@contextmanager
-def operator(programs: Path, image: str, namespace: str, log: Path) -> Iterator[None]:
-    """The operator as a process of this machine, which serves its namespace, with the default image of its release."""
-    command = [programs / "xmpp-operator", "--namespaces", namespace, "--namespace", namespace, "--name", image]
-    command += ["--lease", "updates", "--metrics", "127.0.0.1:0", "--node-image", f"localhost/xmpp-node:{image}"]
-    with log.open("ab") as output, subprocess.Popen(command, stderr=output) as process:
-        try:
-            yield
-        finally:
-            process.terminate()
+@pytest.fixture(scope="module")
+def operator(bed: Bed, namespace: str) -> Iterator[Operator]:
+    """The operator of the earlier release, until `install` upgrades it."""
+    with Operator.further(bed, "updates", namespace, "released") as release:
+        yield release
 
 
 @pytest.fixture(scope="module")
-def cluster(bed: Bed, namespace: str, examples: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    """A cluster that the last release's operator has made, of the last release's members."""
-    if not bed.own:
-        pytest.skip("kind's pods are not reached from this machine")
-    cluster = Cluster(bed, namespace)
-    cluster.log = tmp_path_factory.mktemp("operators") / "log"
-    with operator(RELEASED, "released", namespace, cluster.log):
-        bed.kubectl("apply", "--namespace", namespace, "-f", examples / "exposed.yaml")
-        cluster.becomes_whole(3)
+def cluster(bed: Bed, served: str, examples: Path) -> Cluster:
+    """A cluster that this operator has made, of members of its release."""
+    cluster = Cluster(bed, served)
+    bed.kubectl("apply", "--namespace", served, "-f", examples / "exposed.yaml")
+    cluster.becomes_whole(3)
     assert versions(cluster) == {"0.1.0"}
-    yield cluster
-    bed.kubectl("delete", "xmc", "--all", "--namespace", namespace, "--wait", within=120)
+    return cluster
 
 
 def versions(cluster: Cluster) -> set[str]:
@@ -57,10 +42,11 @@ def versions(cluster: Cluster) -> set[str]:
 
 
 def test_a_new_operator_waits_for_the_owner_and_then_replaces_members_under_traffic(
-    bed: Bed, namespace: str, cluster: Cluster, ends: list[Component]
+    bed: Bed, operator: Operator, cluster: Cluster, ends: list[Component]
 ) -> None:
     before, identities = cluster.uids(), cluster.identities()
-    with operator(PROGRAMS, "dev", namespace, cluster.log), traffic(*ends, RATE):
+    with traffic(*ends, RATE):
+        operator.install()
 
         def waits() -> bool:
             return cluster.condition("UpdateAvailable")["status"] == "True" and cluster.whole(3)
@@ -82,9 +68,10 @@ def test_a_new_operator_waits_for_the_owner_and_then_replaces_members_under_traf
 
 
 @pytest.mark.slow
-def test_members_go_forward_back_and_forward_under_1000_messages_a_second(cluster: Cluster, ends: list[Component]) -> None:
+def test_members_go_forward_back_and_forward_under_1000_messages_a_second(operator: Operator, cluster: Cluster, ends: list[Component]) -> None:
     identities = cluster.identities()
-    with operator(PROGRAMS, "dev", cluster.namespace, cluster.log), traffic(*ends, 1000) as flow:
+    operator.install()
+    with traffic(*ends, 1000) as flow:
         for tag, version in (("dev", "0.4.0"), ("released", "0.1.0"), ("dev", "0.4.0")):
             cluster.change(image=f"localhost/xmpp-node:{tag}", drainSeconds=2)
             eventually(lambda version=version: versions(cluster) == {version} and cluster.whole(3), version, within=ROLL)

@@ -166,10 +166,7 @@ def writes_after_a_restart(bed: Bed, operator: Operator, cluster: Cluster) -> li
     return asked(["create", "patch", "update", "delete"])
 
 
-def test_an_operator_that_begins_anew_finds_all_as_it_should_be_and_writes_nothing(bed, operator, cluster):
-    if not bed.own:
-        pytest.skip("kind's API server keeps no audit log")
-
+def test_an_operator_that_begins_anew_finds_all_as_it_should_be_and_writes_nothing(bed, operator, cluster, record_property):
     def members() -> tuple[str | None, dict]:
         return cluster.status().get("leader"), cluster.condition("Ready")
 
@@ -182,6 +179,7 @@ def test_an_operator_that_begins_anew_finds_all_as_it_should_be_and_writes_nothi
         if not writes or members() == before:
             break
         assert all("/status" in uri or "/events" in uri for uri in writes), writes
+        record_property("second_try", "the leader or the readiness changed meanwhile")
     assert writes == []
 
 

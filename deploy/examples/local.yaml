@@ -1,0 +1,33 @@
+# The cluster of `make cluster`: chat, two bridges, and two users with dummy passwords. You reach it by `kubectl port-forward`.
+apiVersion: v1
+kind: Secret
+metadata:
+  name: users
+stringData:
+  juliet: dummy-password-of-juliet
+  romeo: dummy-password-of-romeo
+---
+apiVersion: xmppcluster.dev/v1alpha1
+kind: XmppCluster
+metadata:
+  name: xmpp
+spec:
+  domain: example.test
+  replicas: 3
+  image: localhost/xmpp-node:0.4.0
+  bridges:
+    - name: cb1
+    - name: cb2
+  chat:
+    upload:
+      url: https://example.test:5443
+  clients:
+    enabled: true
+    # For chat/chat.py. Other clients use SCRAM.
+    plain: true
+    usersFrom:
+      secretRef:
+        name: users
+  config:
+    web:
+      listen: 127.0.0.1:8445
