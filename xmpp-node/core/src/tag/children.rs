@@ -5,11 +5,17 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::rc::Rc;
 
+use memchr::memmem::find;
+
 use super::{
-    Attribute, Name, Piece, Pieces, TagReader, declares_prefix, implied_namespace, is_empty_tag,
-    namespace_in, text_at,
+    Attribute, CDATA, Name, Piece, Pieces, TagReader, declares_prefix, implied_namespace,
+    is_empty_tag, namespace_in, text_at,
 };
+use crate::check::start_tag_name;
 use crate::ns;
+
+/// From here on, it is faster to search for the end tag of a child than to read all its pieces.
+const MANY_PIECES: u32 = 32;
 
 /// A child element of a checked element.
 #[derive(Debug, Clone)]
@@ -140,7 +146,15 @@ impl<'a> Iterator for Children<'a> {
             }
         };
         let mut depth = usize::from(!is_empty_tag(tag.as_bytes()));
+        let mut count = 0_u32;
         while depth > 0 {
+            count += 1;
+            if count == MANY_PIECES
+                && let Some(rest) = after_end(tag, &self.content[start + tag.len()..])
+            {
+                self.pieces = Pieces::new(rest);
+                break;
+            }
             match self.pieces.next()? {
                 Piece::Start(tag) => depth += usize::from(!is_empty_tag(tag.as_bytes())),
                 Piece::End => depth -= 1,
@@ -166,6 +180,15 @@ impl<'a> Iterator for Children<'a> {
             at,
         })
     }
+}
+
+/// What follows the element that has this start tag before `content`; `None` if a search could find the wrong end tag.
+fn after_end<'a>(tag: &str, content: &'a str) -> Option<&'a str> {
+    let name = start_tag_name(tag.as_bytes());
+    let end = find(content.as_bytes(), &[b"</", name].concat())?;
+    let has = |text: &[u8]| find(&content.as_bytes()[..end], text).is_some();
+    let (_, rest) = content[end..].split_once('>')?;
+    (!has(&[b"<", name].concat()) && !has(CDATA)).then_some(rest)
 }
 
 #[cfg(test)]
@@ -201,6 +224,28 @@ mod tests {
         let child = Children::new("<m>", &text[3..]).next().expect("there");
         assert_eq!(child.text(), "a<&");
         assert_eq!(child.text_of("b").as_deref(), Some("c"));
+    }
+
+    #[test]
+    fn a_long_child_ends_at_its_own_end_tag() {
+        for inner in [
+            "",
+            "<a></a>",
+            "<ab></ab>",
+            "<p:a></p:a>",
+            "<![CDATA[</a>]]>",
+            "<b c='/a>'/>&lt;/a>",
+        ] {
+            for count in [0, 29, 30, 31, 32, 99] {
+                let many = "<b/>".repeat(count);
+                for inner in [format!("{inner}{many}"), format!("<c>{many}{inner}</c>")] {
+                    let child = format!("<a\nx='>'>{inner}</a >");
+                    let content = format!("{child}\u{feff}{child}<z/></a>");
+                    let found: Vec<_> = Children::new("<a>", &content).map(|it| it.whole).collect();
+                    assert_eq!(found, [child.as_str(), &child, "<z/>"]);
+                }
+            }
+        }
     }
 
     #[test]
