@@ -53,7 +53,7 @@ use xmpp_node_api::status::{ClientRefusalCause, RefusalReason};
 use crate::admission::{Source, Unauthenticated};
 use crate::domains::Served;
 use crate::events::Event;
-use crate::meter::Permits;
+use crate::meter::{LARGE_STANZA, Permits};
 use crate::metrics::StreamEnd;
 use crate::sealing;
 use crate::tls::{addresses, validity};
@@ -170,6 +170,10 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
         if connection.finished || connection.drain_by.is_some_and(|it| it <= Instant::now()) {
             break;
         }
+        if std::mem::take(&mut connection.out.has_large_stanza) && connection.takes_turns() {
+            Box::pin(connection.bulk_turn()).await;
+            continue;
+        }
         let writing = if connection.out.is_empty() {
             !flushed
         } else {
@@ -237,6 +241,8 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
             connection.heard();
             if let Some(unauthenticated) = &unauthenticated {
                 unauthenticated.step().await;
+            } else if connection.framer.buffer().len() >= LARGE_STANZA && connection.takes_turns() {
+                Box::pin(connection.bulk_turn()).await;
             }
         }
     }
@@ -408,6 +414,24 @@ impl Connection {
             && !self.pending.is_under_way()
             && self.out.len() < answers
             && self.session.reads(&self.context)
+    }
+
+    fn takes_turns(&self) -> bool {
+        matches!(&self.session, ServedSession::Bound(bound) if !bound.account.is_program())
+    }
+
+    /// Waits until a large stanza may be parsed or written. Meanwhile the session returns its permits, which others may need.
+    async fn bulk_turn(&mut self) {
+        let context = Arc::clone(&self.context);
+        let mut turn = std::pin::pin!(context.applied.meter().bulk.turn());
+        while !self.finished {
+            tokio::select! {
+                () = &mut turn => break,
+                () = self.session.changed() => {}
+            }
+            self.observe();
+            self.session.submit(&context.proposals);
+        }
     }
 
     /// Looks at the session in the applied state.

@@ -7,11 +7,13 @@
 //! - The cost of a stanza is known only after it is applied. So a *window* bounds the [estimated](cost) work that a sender has in flight.
 //! - The measured cost is taken from the sender's token [bucket]. A sender whose bucket is empty is *throttled*.
 //! - Throttled senders take turns in the slow [lane], which has a quarter of a thread.
+//! - Streams that parse or write large stanzas take turns too ([bulk]).
 //!
 //! Bounds: one [`Account`] for each local sender, and for each sender that was recently active.
 
 mod account;
 mod bucket;
+mod bulk;
 mod cost;
 mod distance;
 mod lane;
@@ -29,7 +31,9 @@ use xmpp_core::router::{Router, SessionId};
 
 use account::Class;
 pub(crate) use account::{Account, Claim, Permits};
-pub(crate) use cost::{Cost, Estimate};
+use bulk::Bulk;
+pub(crate) use bulk::LARGE_STANZA;
+pub(crate) use cost::Cost;
 use distance::Distance;
 use lane::Lane;
 
@@ -38,6 +42,7 @@ use lane::Lane;
 pub struct Meter {
     shared: Arc<Shared>,
     accounts: Mutex<Accounts>,
+    pub(crate) bulk: Bulk,
 }
 
 /// What all accounts of a node use.
@@ -47,6 +52,8 @@ struct Shared {
     distance: Distance,
     /// The window of all guests that are not throttled. Anybody can have hundreds of them.
     guests: Arc<Semaphore>,
+    /// Their one query of the store.
+    guest_query: Arc<Semaphore>,
 }
 
 #[derive(Debug)]
@@ -63,8 +70,10 @@ impl Default for Meter {
             shared: Arc::new(Shared {
                 lane: Lane::new(),
                 distance: Distance::new(),
-                guests: Arc::new(Semaphore::new(cost::WIDE_WINDOW as usize)),
+                guests: Arc::new(Semaphore::new(cost::GUEST_WINDOW as usize)),
+                guest_query: Arc::new(Semaphore::new(1)),
             }),
+            bulk: Bulk::default(),
             accounts: Mutex::new(Accounts {
                 senders: HashMap::new(),
                 origins: HashMap::new(),

@@ -16,6 +16,8 @@ use xmpp_core::router::{Item, Level, Router, Session};
 use xmpp_core::stanza::Kind;
 use xmpp_core::xml::element;
 
+use crate::meter::LARGE_STANZA;
+
 /// Bytes of stanzas in the buffer, after which no more are copied.
 pub(super) const FILL_BYTES: usize = 64 * 1024;
 
@@ -41,6 +43,17 @@ pub(super) fn fill(
         write(router, session, (position, item), out, scratch);
     }
     position
+}
+
+/// Whether a large stanza begins in the [`FILL_BYTES`] after `cursor`.
+pub(super) fn has_large_stanza(session: &Session, cursor: u64) -> bool {
+    let mut bytes = 0;
+    let mut sizes = session.queue.after(cursor).map(|it| it.stanza.bytes.len());
+    let last = sizes.find(|size| {
+        bytes += size;
+        *size >= LARGE_STANZA || bytes >= FILL_BYTES
+    });
+    last.is_some_and(|size| size >= LARGE_STANZA)
 }
 
 /// Appends the stanzas after the first of these positions and up to the second, like [`fill`].

@@ -14,6 +14,8 @@ use crate::trace::{self, Step};
 pub(super) struct Outgoing {
     /// Bytes that the socket has not taken yet.
     pub(super) bytes: BytesMut,
+    /// Set when a large stanza is appended, which needs a turn before it is written.
+    pub(super) has_large_stanza: bool,
     taken: u64,
 }
 

@@ -29,9 +29,11 @@ use xmpp_core::router::Poll;
 use xmpp_core::router::SessionId;
 use xmpp_core::stream::bosh::{self, Arrival, Condition, Creation, Purpose, Request, Requests};
 
+use super::delivery::has_large_stanza;
 use super::session::ServedSession;
 use super::{ACCEPTANCE, Connection, StreamContext, Welcome, displaced};
 use crate::admission::{ConnectionPermit, Source, Unauthenticated};
+use crate::meter::LARGE_STANZA;
 
 /// A request, and where its outcome goes.
 pub(crate) type Exchange = (Request, Reply);
@@ -189,8 +191,12 @@ impl PolledStream {
                 .login
                 .as_ref()
                 .and_then(|it| it.unauthenticated.as_ref());
+            let mut is_large = false;
             tokio::select! {
-                Some(exchange) = inbox.recv() => self.arrive(exchange),
+                Some(exchange) = inbox.recv() => {
+                    is_large = exchange.0.payload.len() >= LARGE_STANZA;
+                    self.arrive(exchange);
+                }
                 () = session.changed() => {}
                 done = pending.done() => self.connection.go_on(done),
                 _ = welcome.changed() => {}
@@ -199,6 +205,12 @@ impl PolledStream {
                     self.close(StreamCondition::ResourceConstraint);
                 }
                 () = sleep_until(deadline) => {}
+            }
+            let connection = &mut *self.connection;
+            is_large |= connection.with_session(|_, it| has_large_stanza(it, it.queue.confirmed()))
+                == Some(true);
+            if is_large && connection.takes_turns() {
+                Box::pin(connection.bulk_turn()).await;
             }
         }
         let outcome = Box::pin(self.end()).await;

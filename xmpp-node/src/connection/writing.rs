@@ -10,6 +10,7 @@ use xmpp_core::stream::client_state::Next;
 use super::bound::Bound;
 use super::outgoing::Outgoing;
 use super::{StreamContext, delivery};
+use crate::meter::LARGE_STANZA;
 use crate::ticks;
 
 /// A multiple of the period of heartbeats, for which the node is awake anyway.
@@ -51,6 +52,8 @@ impl Bound {
             if let (Some(session), Some(Next::Write)) = (session, next) {
                 let position =
                     delivery::fill(&router, session, cursor, &mut out.bytes, &mut self.scratch);
+                out.has_large_stanza |=
+                    out.len() >= LARGE_STANZA && delivery::has_large_stanza(session, cursor);
                 self.more = position < session.queue.end();
                 drop(router);
                 let confirmed = self.confirmation.wrote(position);

@@ -1,7 +1,7 @@
 //! The window and the bucket of one sender.
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -21,6 +21,8 @@ pub(crate) struct Account {
     origin: Option<Arc<Self>>,
     shared: Arc<Shared>,
     window: Arc<Semaphore>,
+    /// Its one query of the store. Most senders never need it.
+    query: OnceLock<Arc<Semaphore>>,
     /// Whether the last command left a debt. Busy programs look only at this.
     in_debt: AtomicBool,
     usage: Mutex<Usage>,
@@ -74,6 +76,7 @@ impl Account {
             origin,
             shared,
             window: Arc::new(Semaphore::new(class.window() as usize)),
+            query: OnceLock::new(),
             in_debt: AtomicBool::new(false),
             usage: Mutex::new(Usage {
                 bucket: Bucket(Instant::now()),
@@ -89,7 +92,7 @@ impl Account {
         stanza: &Stanza,
         fan_out: usize,
     ) -> Option<Estimate> {
-        let is_free = self.class == Class::Program
+        let is_free = self.is_program()
             && !self.in_debt.load(Ordering::Relaxed)
             && !(stanza.kind == Kind::Iq && is_for_server(router, stanza));
         (!is_free).then(|| Estimate::of(router, stanza, fan_out))
@@ -114,8 +117,34 @@ impl Account {
         }
     }
 
+    /// Waits until the sender may query the store. The first permit is kept until the answer is proposed. The second, which
+    /// guests and throttled senders get, is kept until it is applied. So few answers are under way when their cost becomes known.
+    pub(crate) async fn query_turn(&self) -> [Option<OwnedSemaphorePermit>; 2] {
+        let query = match self.origin {
+            Some(_) => &self.shared.guest_query,
+            None => self.query.get_or_init(|| Arc::new(Semaphore::new(1))),
+        };
+        loop {
+            if let Some(lane) = self.throttle(Estimate::REQUEST).await {
+                return [None, Some(lane)];
+            }
+            let place = Arc::clone(query).acquire_owned().await.ok();
+            if self.wait(Estimate::REQUEST).is_zero() {
+                return if self.origin.is_some() {
+                    [None, place]
+                } else {
+                    [place, None]
+                };
+            }
+        }
+    }
+
+    pub(crate) fn is_program(&self) -> bool {
+        self.class == Class::Program
+    }
+
     /// If the sender is throttled, waits for its turn in the slow lane, or until its bucket has refilled.
-    pub(crate) async fn throttle(&self, estimate: Estimate) -> Option<OwnedSemaphorePermit> {
+    async fn throttle(&self, estimate: Estimate) -> Option<OwnedSemaphorePermit> {
         if self.wait(estimate).is_zero() {
             return None;
         }

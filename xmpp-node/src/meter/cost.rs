@@ -7,7 +7,9 @@ use xmpp_core::stanza::{Kind, Stanza};
 
 /// The window of a user, a guest and the slow lane, in microseconds of estimated work: 4 requests, or 200 short messages.
 pub(super) const WINDOW: u32 = 4 * REQUEST;
-/// The window of a program, and of all guests together.
+/// The window of all guests together.
+pub(super) const GUEST_WINDOW: u32 = 8 * REQUEST;
+/// The window of a program.
 pub(super) const WIDE_WINDOW: u32 = 16 * REQUEST;
 /// An ordinary stanza takes far fewer microseconds than this.
 const REQUEST: u32 = 1000;

@@ -5,6 +5,7 @@ use std::cell::Cell;
 use futures::future::join_all;
 use tokio::time::{sleep, timeout};
 
+use super::cost::Estimate;
 use super::*;
 
 const MS: Duration = Duration::from_millis(1);
@@ -113,4 +114,35 @@ async fn windows_bound_the_requests_in_flight() {
     assert_eq!(in_flight(&user, 80 * MS), 16);
     assert_eq!([in_flight(&user, MS), in_flight(&guest, MS)], [4, 16]);
     assert_eq!(in_flight(&user, 80 * MS), 4, "load is no distance");
+}
+
+#[tokio::test(start_paused = true)]
+async fn large_stanzas_of_several_streams_leave_two_thirds_of_the_thread_to_others() {
+    let bulk = Bulk::default();
+    let work = async |since: Instant| {
+        bulk.turn().await;
+        let began = since.elapsed().as_millis();
+        tokio::time::advance(5 * MS).await;
+        began
+    };
+    let now = Instant::now();
+    assert_eq!(join_all([now; 4].map(&work)).await, [0, 15, 30, 45]);
+    let now = Instant::now();
+    assert_eq!([work(now).await, work(now).await], [0, 5], "one stream");
+}
+
+#[tokio::test(start_paused = true)]
+async fn each_user_and_all_guests_together_have_one_query_under_way() {
+    let (meter, mut held) = (Meter::default(), Vec::new());
+    for (name, class, begins) in [
+        ("g1@a", Class::Guest(1), true),
+        ("g2@a", Class::Guest(2), false),
+        ("ann@a", Class::User, true),
+        ("ann@a", Class::User, false),
+        ("bob@a", Class::User, true),
+    ] {
+        let turn = timeout(MS, meter.open_as(name, class).query_turn()).await;
+        assert_eq!(turn.is_ok(), begins, "{name}");
+        held.push(turn);
+    }
 }

@@ -1,6 +1,6 @@
 //! Answers the lookups of the sessions that are attached to this node.
 //!
-//! Each session has one query under way, so one that asks much delays another by one query at most. Lookups are part of the state, so
+//! Each sender has one query under way, and all guests count as one. So one that asks much delays another by one query at most. Lookups are part of the state, so
 //! the node at which a session is resumed finds those that are left.
 //!
 //! Bounds: answers pass through the log, where stanzas queue behind them. So at most [`WINDOW`] of them wait to be applied, and a node
@@ -21,7 +21,6 @@ use xmpp_core::modules::store::{Command, Failure, Query, journal};
 use xmpp_core::router::{self, Router, SessionId};
 
 use super::{PATIENCE, Store};
-use crate::meter::Estimate;
 use crate::ticks;
 
 const WINDOW: u32 = 256 << 10;
@@ -30,7 +29,7 @@ const BYTES_PER_SECOND: f64 = 8e6;
 const BURST: Duration = Duration::from_millis(100);
 /// The sessions that have a query under way, or a page that is not proposed yet.
 const SESSIONS: usize = 32;
-/// A throttled sender keeps the slow lane for this long at most while it waits for a store.
+/// A query keeps its turn for this long at most while it waits for a store.
 const TURN: Duration = Duration::from_millis(20);
 /// How often a node looks whether it has got a session whose lookups wait.
 const LOOK: Duration = Duration::from_millis(250);
@@ -116,7 +115,7 @@ async fn round(store: &Store, share: &Share, session: SessionId) -> SessionId {
             (end, known) = begun();
         }
         let asked = Instant::now();
-        let mut turn = account.throttle(Estimate::REQUEST).await;
+        let [mut own, mut turn] = account.query_turn().await;
         end += asked.elapsed();
         let until = end;
         let mut asking = pin!(async {
@@ -128,7 +127,7 @@ async fn round(store: &Store, share: &Share, session: SessionId) -> SessionId {
         let (place, answer) = match timeout(TURN, &mut asking).await {
             Ok(done) => done,
             Err(_) => {
-                turn = None;
+                (own, turn) = (None, None);
                 asking.await
             }
         };
@@ -139,7 +138,7 @@ async fn round(store: &Store, share: &Share, session: SessionId) -> SessionId {
             store.proposals.push(command, Bytes::new()),
             Arc::clone(&store.applied),
         );
-        drop(place);
+        drop((place, own));
         applying.spawn(async move {
             applied.wait_for(request).await;
             drop((permit, turn));
