@@ -3,12 +3,12 @@
 //! - [`writer`] takes the records of the journal in batches, and syncs them. [`filling`] fetches those that the journal has dropped.
 //! - [`gap`] goes on without records that are lost, and [`full`] makes space in a store that cannot write.
 //! - [`lookups`] answers the lookups of this node's sessions, by [`reading`]. [`remote`] asks and answers other members.
-//! - [`trimming`] lets the leader drop what the members' stores have synced.
+//! - [`trimming`] lets the leader drop what the members' stores have synced. [`space`] reports the free space for shares.
 //! - [`embedded`] is the directory of SQLite, and [`external`] a database of PostgreSQL, which [`feeding`] writes on the leader.
 //! - [`backend`] says which database has the rows, and [`moving`] takes them to another one. [`backup`] writes and reads all of them.
 //!
 //! Decisions are made on the serving thread, and each call of the database runs on a blocking thread. Nothing else waits for them, so a
-//! store that fails or hangs stops no stanza. A cluster without a store, or at rest, wakes none of these tasks.
+//! store that fails or hangs stops no stanza. A cluster without a store, or with a small one at rest, wakes none of these tasks.
 //!
 //! Bounds: one thread writes, and those of [`Lanes`] read.
 
@@ -24,6 +24,7 @@ mod lookups;
 mod moving;
 mod reading;
 mod remote;
+mod space;
 mod trimming;
 mod writer;
 
@@ -32,7 +33,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use arc_swap::{ArcSwap, ArcSwapOption};
-use futures::future::join4;
+use futures::future::join5;
 use tokio::sync::{Notify, Semaphore, watch};
 use tokio::time::{Instant, timeout};
 use xmpp_core::modules::store::{budget, journal};
@@ -149,11 +150,12 @@ impl Store {
     pub(crate) async fn run(self: Arc<Self>) {
         // The sender lives as long as this does.
         drop(self.applied.journal_end().wait_for(Option::is_some).await);
-        join4(
+        join5(
             moving::run(&self),
             writer::run(&self),
             lookups::run(&self),
             trimming::run(&self),
+            space::run(&self),
         )
         .await;
     }

@@ -145,11 +145,18 @@ impl Embedded {
         sync_parent(&self.dir)
     }
 
+    /// The free bytes on the disk, and how many of them are reserved if a snapshot has this size.
+    pub(super) fn space(&self, snapshot: u64) -> Result<(u64, u64), Error> {
+        let disk = rustix::fs::statvfs(&self.dir).map_err(io::Error::from)?;
+        Ok((
+            disk.f_bavail.saturating_mul(disk.f_frsize),
+            self.config.reserve(snapshot),
+        ))
+    }
+
     /// Refuses a write that would take space which the log and the next snapshots, of so many bytes each, need.
     pub(super) fn require_space(&self, snapshot: u64) -> Result<(), Error> {
-        let disk = rustix::fs::statvfs(&self.dir).map_err(io::Error::from)?;
-        let free = disk.f_bavail.saturating_mul(disk.f_frsize);
-        let reserve = self.config.reserve(snapshot);
+        let (free, reserve) = self.space(snapshot)?;
         if free >= reserve {
             return Ok(());
         }

@@ -3,15 +3,20 @@
 //! The rules of shares are in the kernel (`router::shares`). Each entry here belongs to a user, room, stanza, record or lookup, whose
 //! limits bound it.
 
+mod disk;
+
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+pub use self::disk::{Disk, disk_report, needs_disk_reports};
 use super::archive;
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
-use crate::module::{Module, NoCommand, Stored};
-use crate::router::{Effects, Leases, Level, Party, Position, Router, Shared, Tally};
+use crate::module::{Module, Stored};
+use crate::router::{
+    ConfigureError, Effects, Leases, Level, Party, Position, Router, Shared, Tally,
+};
 
 /// In milliseconds.
 const DAY: u64 = 86_400_000;
@@ -19,6 +24,10 @@ const DAY: u64 = 86_400_000;
 const GUEST_QUOTAS: u64 = 4;
 /// The addresses of guests share this many counters.
 const ORIGINS: u64 = 4093;
+/// A party that stores less than this part of its quota in a day is not remembered.
+const NOTABLE: u64 = 128;
+/// Stored rows are forgotten at the pace of the retention, which counts as at most so many days.
+const MAX_DAYS: u64 = 365;
 
 #[derive(Clone, Copy)]
 pub(crate) struct Shares;
@@ -35,6 +44,10 @@ pub(crate) struct Usage {
     /// The bytes of each domain's files by day: in the store, and in the bucket.
     pub(super) files: BTreeMap<u32, [Tally; 2]>,
     rows: DailyRows,
+    /// An estimate of what is left of the rows of earlier days, for domains and for parties that have stored much.
+    pub(crate) earlier_rows: Tally,
+    /// The last report of each node, and its time.
+    disks: BTreeMap<u64, (u64, Disk)>,
 }
 
 /// The bytes of the rows that were stored on one day of UTC.
@@ -57,6 +70,7 @@ impl Stored for Usage {
             &self.journal.tally,
             &self.lookups.tally,
             &self.rows.bytes,
+            &self.earlier_rows,
         ]
         .into_iter()
         .chain(self.files.values().flatten())
@@ -70,10 +84,20 @@ impl Module for Shares {
     type State = Usage;
     type User = ();
     type Session = ();
-    type Command = NoCommand;
+    /// The report of a node.
+    type Command = (u64, Disk);
+
+    fn command(cx: &mut Effects<'_>, (node, disk): (u64, Disk)) -> Result<(), ConfigureError> {
+        disk::record(cx, node, disk);
+        Ok(())
+    }
 
     fn user_removed(cx: &mut Effects<'_>, user: BareJid<'_>, (): ()) {
-        cx.change_usage(|it| it.rows.bytes.change_named(user.as_str(), (u64::MAX, 0)));
+        cx.change_usage(|it| {
+            for tally in [&mut it.rows.bytes, &mut it.earlier_rows] {
+                tally.change(&Party::User(user.to_jid()), (tally.named(user.as_str()), 0));
+            }
+        });
     }
 }
 
@@ -82,16 +106,20 @@ pub(crate) fn today(router: &Router, now: u64) -> Option<&DailyRows> {
     Some(&router.usage().rows).filter(|it| it.day >= now / DAY)
 }
 
+fn daily_quota(router: &Router) -> u64 {
+    archive::settings(router)
+        .daily_bytes
+        .unwrap_or(archive::DAILY_BYTES)
+}
+
 /// Checks that the sender may store a row of so many bytes today, with `reserve` beyond its quota. Bridges and administrators have no quota.
+/// A sender beyond its share of the disks has only the reserve.
 pub(super) fn check_quota(
     cx: &Effects<'_>,
     bytes: u64,
     reserve: u64,
 ) -> Result<(), StanzaCondition> {
-    let quota = archive::settings(cx)
-        .daily_bytes
-        .unwrap_or(archive::DAILY_BYTES)
-        .saturating_add(reserve);
+    let quota = daily_quota(cx).saturating_add(reserve);
     let rows = today(cx, cx.now());
     let own = bytes + rows.map_or(0, |it| it.bytes.named(cx.payer().name()));
     let of_origin = || {
@@ -105,7 +133,8 @@ pub(super) fn check_quota(
         Party::Guests if own > quota.saturating_mul(GUEST_QUOTAS) || of_origin() > quota => {
             "The daily quota of stored data for anonymous users is used up. It is reset at 00:00 UTC"
         }
-        _ => return Ok(()),
+        _ if own <= reserve => return Ok(()),
+        _ => return disk::check(cx),
     }))
 }
 
@@ -117,18 +146,35 @@ pub(super) fn charge_quota(cx: &mut Effects<'_>, bytes: u64) {
         Party::Guests => origin(cx),
         Party::User(_) | Party::Service(_) => None,
     };
-    cx.change_usage(|Usage { rows, .. }| {
-        if rows.day < day {
-            *rows = DailyRows {
-                day,
-                ..DailyRows::default()
-            };
-        }
-        rows.bytes.change_named(payer.name(), (0, bytes));
-        if let Some(origin) = origin {
-            *rows.origins.entry(origin).or_default() += bytes;
-        }
-    });
+    let aged = aging(cx);
+    let notable = daily_quota(cx) / NOTABLE;
+    cx.change_usage(
+        |Usage {
+             rows, earlier_rows, ..
+         }| {
+            if rows.day < day {
+                earlier_rows.absorb(&rows.bytes, notable, aged);
+                *rows = DailyRows {
+                    day,
+                    ..DailyRows::default()
+                };
+            }
+            rows.bytes.change(&payer, (0, bytes));
+            if let Some(origin) = origin {
+                *rows.origins.entry(origin).or_default() += bytes;
+            }
+        },
+    );
+}
+
+/// What is left today of the bytes that were held on the day of the last row.
+fn aging(cx: &Effects<'_>) -> impl Fn(u64) -> u64 + use<> {
+    let retention = archive::settings(cx)
+        .days
+        .map_or(MAX_DAYS, u64::from)
+        .clamp(1, MAX_DAYS);
+    let passed = (cx.now() / DAY).saturating_sub(cx.usage().rows.day);
+    move |bytes| bytes.saturating_mul(retention.saturating_sub(passed)) / retention
 }
 
 fn origin(cx: &Effects<'_>) -> Option<u64> {

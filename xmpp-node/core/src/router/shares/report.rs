@@ -13,7 +13,7 @@ type Top = Vec<(String, u64)>;
 impl Router {
     /// The `count` largest holders of each shared limit at the time `now`, in milliseconds since 1970. It visits all users.
     ///
-    /// The limits are the budgets of modules, `rooms`, `queues` (by recipient), `queues_sent` (by sender), `lookups`, `files` and
+    /// The limits are the budgets of modules, `rooms`, `queues` (by recipient), `queues_sent` (by sender), `lookups`, `files`, `disk` (before today) and
     /// `daily_quota`. Amounts are bytes, except for `rooms`. A holder is a bare JID, the domain of a bridge, or [`GUESTS`].
     #[must_use]
     pub fn top_users(&self, count: usize, now: u64) -> Vec<(&'static str, Top)> {
@@ -46,6 +46,7 @@ impl Router {
             ("queues_sent", top(usage.queued.tally.parties(), count)),
             ("lookups", top(usage.lookups.tally.parties(), count)),
             ("files", top(files, count)),
+            ("disk", top(usage.earlier_rows.parties(), count)),
             ("daily_quota", top(today, count)),
         ];
         budgets.into_iter().flatten().chain(others).collect()

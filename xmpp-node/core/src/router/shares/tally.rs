@@ -42,6 +42,19 @@ impl Tally {
         self.checksum
     }
 
+    /// Adds another tally, and then applies `age` to each sum. Amounts below `minimum` are left out.
+    pub(crate) fn absorb(&mut self, other: &Self, minimum: u64, age: impl Fn(u64) -> u64) {
+        let old = std::mem::take(self);
+        for (into, from) in [
+            (self.parties.to_mut(), [&*old.parties, &*other.parties]),
+            (&mut self.domains, [&old.domains, &other.domains]),
+        ] {
+            for (name, amount) in from.into_iter().flatten().filter(|(_, it)| **it >= minimum) {
+                change(into, &mut self.checksum, name, (0, age(*amount)));
+            }
+        }
+    }
+
     /// Replaces one amount by another in the sums of a party and its domain.
     pub(crate) fn change(&mut self, party: &Party, sizes: (u64, u64)) {
         if let Party::User(jid) = party {

@@ -1,5 +1,6 @@
 //! One user, one domain or all guests take as much as they can, and the others are still served.
 
+mod disk;
 mod others;
 mod storage;
 

@@ -1,0 +1,70 @@
+//! Shares of the disks that hold the store.
+//!
+//! The daily quota only bounds how fast a user fills the disks, and a domain has any number of users. `apply` can see neither disks
+//! nor rows. So nodes report their space, and what a party holds is estimated from what it has stored on each day.
+
+use serde::{Deserialize, Serialize};
+
+use super::{DAY, Shares, aging, daily_quota};
+use crate::error::StanzaCondition;
+use crate::router::{Budget, Command, Effects, Held, Level, ModuleCommand, Pool, Priority, Router};
+
+/// The disk of one node, in bytes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Disk {
+    /// The size of the store.
+    pub used: u64,
+    /// How much the store can still grow.
+    pub free: u64,
+}
+
+/// Whether a node whose store has this size must report its disk. No share is smaller than one daily quota.
+#[must_use]
+pub fn needs_disk_reports(router: &Router, used: u64) -> bool {
+    router.level() >= Level::V0_4
+        && (used > daily_quota(router) || !router.usage().disks.is_empty())
+}
+
+/// The command by which a node reports its disk, if a report is due at this time in milliseconds since 1970.
+#[must_use]
+pub fn disk_report(router: &Router, node: u64, disk: Disk, now: u64) -> Option<Command<'static>> {
+    let differs = |old: u64, new: u64| old.abs_diff(new) > (old / 8).max(1 << 20);
+    let is_due = router.usage().disks.get(&node).is_none_or(|(at, old)| {
+        now > at + DAY || differs(old.free, disk.free) || differs(old.used, disk.used)
+    });
+    is_due.then(|| ModuleCommand::wrap::<Shares>(&(node, disk)))
+}
+
+/// Keeps a report, and forgets the nodes that no longer report.
+pub(super) fn record(cx: &mut Effects<'_>, node: u64, disk: Disk) {
+    let now = cx.now();
+    cx.change_usage(|it| {
+        it.disks.retain(|_, (at, _)| now < *at + 2 * DAY);
+        it.disks.insert(node, (now, disk));
+    });
+}
+
+/// Checks the share of the sender on the disk with the most free space: one full disk must not refuse anybody.
+pub(super) fn check(cx: &Effects<'_>) -> Result<(), StanzaCondition> {
+    let (usage, payer) = (cx.usage(), cx.payer());
+    let disks = usage.disks.values().map(|(_, disk)| *disk);
+    let Some(Disk { used, free }) = disks.max_by_key(|it| it.free) else {
+        return Ok(());
+    };
+    let (today, earlier) = (usage.rows.bytes.of(payer), usage.earlier_rows.of(payer));
+    // Every party may hold one daily quota.
+    let counted = |bytes| aging(cx)(bytes).min(used).saturating_sub(daily_quota(cx));
+    let held = Held {
+        own: counted(today.own + earlier.own),
+        domain: counted(today.domain + earlier.domain),
+    };
+    let pool = Pool {
+        name: "disk",
+        budget: Budget {
+            used,
+            limit: used.saturating_add(free),
+        },
+        has_reserve: false,
+    };
+    cx.check_share(pool, (payer, held), Priority::Normal)
+}

@@ -1,0 +1,50 @@
+//! Reports the free space of the store's disk through the log, so that `apply` can divide it into shares.
+
+use std::time::{Duration, SystemTime};
+
+use xmpp_core::modules::shares::{Disk, disk_report, needs_disk_reports};
+
+use super::{Store, blocking};
+use crate::ticks;
+
+const PERIOD: Duration = Duration::from_secs(10);
+
+/// Reports for ever, whenever the space has changed much.
+pub(super) async fn run(store: &Store) {
+    let mut end = store.applied.journal_end();
+    loop {
+        ticks::next(PERIOD).await;
+        let used = store.lock().bytes;
+        if !needs_disk_reports(&store.applied.router(), used) {
+            // The sender lives as long as the store.
+            _ = end.changed().await;
+            continue;
+        }
+        let Some(disk) = measure(store).await else {
+            continue;
+        };
+        let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
+        let node = store.consensus.local.id;
+        let report = disk_report(&store.applied.router(), node, disk, now.as_millis() as u64);
+        if let Some(command) = report {
+            let request = store.proposals.propose(&command);
+            store.applied.wait_for(request).await;
+        }
+    }
+}
+
+async fn measure(store: &Store) -> Option<Disk> {
+    // Nodes cannot see the disk of PostgreSQL.
+    if store.plan().present.is_some() {
+        return Some(Disk {
+            used: 0,
+            free: u64::MAX,
+        });
+    }
+    let (embedded, snapshot) = (store.embedded.clone(), store.consensus.snapshot_bytes());
+    let (free, reserve) = blocking(move || embedded.space(snapshot)).await.ok()?;
+    Some(Disk {
+        used: store.lock().bytes,
+        free: free.saturating_sub(reserve),
+    })
+}
