@@ -233,7 +233,7 @@ fn retrieve(
 ) -> Result<Xml, StanzaCondition> {
     let items = list_of(cx, user).items();
     if !cx.has_space_for_reply(sender, items.len() as u64) {
-        return Err(StanzaCondition::ResourceConstraint);
+        return Err(cx.reply_exceeds());
     }
     cx.change_session(THIS, sender, |interested| *interested = true);
     Ok(element("blocklist").ns(ns::BLOCKING).child(items))

@@ -216,7 +216,7 @@ fn begin(cx: &mut Effects<'_>, iq: &Iq<'_>, user: BareJid<'_>) -> Result<(), Sta
         .text_of("password")
         .ok_or(StanzaCondition::BadRequest)?;
     if cx.state(THIS).waiting.contains_key(&iq.sender) {
-        return Err(StanzaCondition::ResourceConstraint);
+        return Err(cx.exceeds("Another password change is in progress"));
     }
     let waiting = Waiting {
         deadline: cx.now() + PATIENCE,

@@ -74,21 +74,21 @@ impl Module for PrivateXml {
 }
 
 fn retrieve(
-    router: &Router,
+    cx: &Effects<'_>,
     sender: SessionId,
     user: BareJid<'_>,
     query: &Child<'_>,
 ) -> Result<Xml, StanzaCondition> {
     let wanted = query.children().next().ok_or(StanzaCondition::BadRequest)?;
     let key = key(&wanted).ok_or(StanzaCondition::BadRequest)?;
-    let shared = (key == bookmarks::KEY).then(|| bookmarks::as_storage(router, user));
+    let shared = (key == bookmarks::KEY).then(|| bookmarks::as_storage(cx, user));
     let found = shared
         .flatten()
-        .or_else(|| get(router, user, &key).map(Xml::checked));
+        .or_else(|| get(cx, user, &key).map(Xml::checked));
     // XEP-0049, 2.2: what was never stored is empty.
     let found = found.unwrap_or_else(|| Element::like(&wanted).empty());
-    if !router.has_space_for_reply(sender, found.len() as u64) {
-        return Err(StanzaCondition::ResourceConstraint);
+    if !cx.has_space_for_reply(sender, found.len() as u64) {
+        return Err(cx.reply_exceeds());
     }
     Ok(element("query").ns(ns::PRIVATE).child(found))
 }

@@ -302,6 +302,11 @@ impl Effects<'_> {
         self.refuse(Shortage::Limit(text))
     }
 
+    /// The condition for a request whose answer has no space.
+    pub(crate) fn reply_exceeds(&self) -> StanzaCondition {
+        self.exceeds("The queue of your session has no space for the answer")
+    }
+
     fn refuse(&self, shortage: Shortage) -> StanzaCondition {
         self.context
             .cause

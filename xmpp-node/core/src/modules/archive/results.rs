@@ -140,7 +140,7 @@ fn send_page(
         if !cx.has_space_for_reply(session, 2 * result.bytes.len() as u64 + 4096)
             || !cx.send(session, result)
         {
-            return Err(StanzaCondition::ResourceConstraint);
+            return Err(cx.reply_exceeds());
         }
     }
     let ends = page

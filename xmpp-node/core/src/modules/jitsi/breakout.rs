@@ -88,9 +88,9 @@ fn add(
     main: BareJid<'_>,
     name: &str,
 ) -> Result<(), StanzaCondition> {
-    check_budget(cx)?;
+    check_budget(cx, main, 0)?;
     if conference(cx, main).is_none_or(|it| it.breakouts.len() >= ROOMS) {
-        return Err(StanzaCondition::ResourceConstraint);
+        return Err(cx.exceeds("The conference has the maximum number of breakout rooms"));
     }
     let room = format!("{}@{}", uuid(cx, site), site.breakout_rooms());
     cx.change_state(THIS, |all| all.parents.insert(&room, main.to_jid()));

@@ -75,7 +75,7 @@ pub(super) fn command(cx: &mut Effects<'_>, request: &Request<'_>) -> Result<(),
             if conference(cx, room)
                 .is_none_or(|it| it.files.len() >= FILES && !it.files.contains_key(&id))
             {
-                return Err(StanzaCondition::ResourceConstraint);
+                return Err(cx.exceeds("The conference has the maximum number of files"));
             }
             let file = json(&file);
             change(cx, room, |it| it.files.insert(&id, file.clone()));

@@ -17,6 +17,7 @@ use crate::modules::muc::{self, Role};
 use crate::router::{Effects, Router};
 
 const BYTES: u64 = 64 << 10;
+const TOO_LARGE: &str = "The metadata of a conference is limited to 64 KiB";
 pub(super) const START_MUTED: &str = "startMuted";
 /// The keys that only the server sets. The focus acts on some of them.
 const RESERVED: [&str; 14] = [
@@ -53,7 +54,7 @@ pub(super) fn command(cx: &mut Effects<'_>, request: &Request<'_>) -> Result<(),
     );
     let room = seat.room()?;
     if text.len() as u64 > BYTES {
-        return Err(StanzaCondition::ResourceConstraint);
+        return Err(cx.exceeds(TOO_LARGE));
     }
     let Assignment { key, data } = serde_json::from_str(&text).map_err(|_| REFUSED)?;
     if data.get() == "null" || RESERVED.contains(&key.as_str()) {
@@ -70,10 +71,10 @@ pub(super) fn command(cx: &mut Effects<'_>, request: &Request<'_>) -> Result<(),
     let more = (key.len() + data.get().len())
         .saturating_sub(all.get(&key).map_or(0, |old| key.len() + old.len())) as u64;
     if more > 0 {
-        check_budget(cx)?;
+        check_budget(cx, room, more)?;
     }
     if more > 0 && all.bytes() + more > BYTES {
-        return Err(StanzaCondition::ResourceConstraint);
+        return Err(cx.exceeds(TOO_LARGE));
     }
     set(cx, request.site, room, &key, data.get());
     Ok(())

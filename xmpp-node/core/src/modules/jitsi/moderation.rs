@@ -152,8 +152,8 @@ pub(super) fn follow_promotion(cx: &mut Effects<'_>, site: &Site, room: BareJid<
 /// Whether a room has space for one more approval. They outlast their occupants.
 fn check_approvals(cx: &Effects<'_>, room: BareJid<'_>) -> Result<(), StanzaCondition> {
     match conference(cx, room).is_some_and(|it| it.approved.bytes() < APPROVAL_BYTES) {
-        true => check_budget(cx),
-        false => Err(StanzaCondition::ResourceConstraint),
+        true => check_budget(cx, room, 0),
+        false => Err(cx.exceeds("The conference has the maximum number of approvals")),
     }
 }
 

@@ -3,7 +3,8 @@
 //! # Bounds
 //! The polls, files and statistics of a room have [`CONTENT`], which grows with its participants, so that one of them cannot take much. Once
 //! half of the module's budget is used they have [`SMALL`], so that a few conferences cannot take the space of all others. What only
-//! moderators add has bounds of its own, so that no participant can use its space up.
+//! moderators add has bounds of its own, so that no participant can use its space up. The last quarter is a reserve for conferences
+//! that have less than [`MINIMAL`] in all.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -19,11 +20,12 @@ use super::{Site, THIS, conference};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid, JidMap};
 use crate::module::Stored;
-use crate::router::{Effects, Party, Priority, Router, SessionId, Shared, checksum_numbers};
+use crate::router::{Effects, Level, Party, Priority, Router, SessionId, Shared, checksum_numbers};
 
 /// Bytes for a room, and for each of its participants.
 const CONTENT: (u64, u64) = (256 << 10, 8 << 10);
 const SMALL: (u64, u64) = (64 << 10, 1 << 10);
+const MINIMAL: (u64, u64) = (2 << 10, 1 << 10);
 /// The most characters of a display name that are kept or repeated.
 const NAME_CHARACTERS: usize = 100;
 
@@ -253,26 +255,44 @@ pub(super) fn change_standing<T>(
     cx.change_session(THIS, session, |it| change(it.0.get_or_insert_default()))
 }
 
-/// Whether moderators may add something.
-pub(super) fn check_budget(cx: &Effects<'_>) -> Result<(), StanzaCondition> {
-    // Only conferences use this budget, and each has limits of its own.
+/// Whether moderators may add something to a room: so many bytes, if that can be much.
+pub(super) fn check_budget(
+    cx: &Effects<'_>,
+    room: BareJid<'_>,
+    more: u64,
+) -> Result<(), StanzaCondition> {
+    let budget = cx.budget(THIS);
+    if cx.level() >= Level::V0_4 && budget.used + more > budget.limit / 4 * 3 {
+        let bytes = conference(cx, room).map_or(0, |it| it.tally(room).bytes);
+        check_share(cx, room, bytes + more, MINIMAL)?;
+    }
     cx.claim(THIS, &Party::Server, 1, Priority::Conference)
 }
 
 /// Whether participants may add something to a room.
 pub(super) fn check_space(cx: &Effects<'_>, room: BareJid<'_>) -> Result<(), StanzaCondition> {
     let budget = cx.budget(THIS);
-    let (base, each) = if budget.used < budget.limit / 2 {
+    let share = if budget.used < budget.limit / 2 {
         CONTENT
     } else {
         SMALL
     };
-    let people = super::muc::find_room(cx, room).map_or(0, |it| it.occupants.len() as u64);
     let content = |it: &Conference| {
         it.polls.bytes() + it.votes.bytes() + it.speakers.bytes() + it.files.bytes()
     };
-    match conference(cx, room).map_or(0, content) < base + each * people {
-        true => check_budget(cx),
+    check_share(cx, room, conference(cx, room).map_or(0, content), share)?;
+    check_budget(cx, room, 0)
+}
+
+fn check_share(
+    cx: &Effects<'_>,
+    room: BareJid<'_>,
+    bytes: u64,
+    (base, each): (u64, u64),
+) -> Result<(), StanzaCondition> {
+    let people = super::muc::find_room(cx, room).map_or(0, |it| it.occupants.len() as u64);
+    match bytes < base + each * people {
+        true => Ok(()),
         false => Err(cx.exceeds("The share of one conference in the budget `jitsi` is used up")),
     }
 }

@@ -9,7 +9,7 @@ use super::{Affiliation, Occupant, Role, Room, RoomRequest, THIS, find_room};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid, percent_encoded};
 use crate::ns;
-use crate::router::{Level, Router};
+use crate::router::{Effects, Level, Router};
 
 /// The longest reason for a kick, an invitation or the like. Escaped, it can be six times as long.
 const REASON_BYTES: usize = 1023;
@@ -71,24 +71,23 @@ pub(super) fn guard_request(
 
 /// Checks all changes of one request together.
 pub(super) fn guard_changes(
-    router: &Router,
+    cx: &Effects<'_>,
     request: &RoomRequest<'_>,
     changes: &[Change],
 ) -> Result<(), StanzaCondition> {
-    let Some(room) = find_room(router, request.room).filter(|_| has_guards(router)) else {
+    let Some(room) = find_room(cx, request.room).filter(|_| has_guards(cx)) else {
         return Ok(());
     };
     let lowers_owner_of_all = |change: &Change| match change {
         Change::Role(nick, role) => {
             let owns_all = |one: &Occupant| {
-                router
-                    .state(THIS)
+                cx.state(THIS)
                     .owns_all(request.room, one.address.bare_str())
             };
             *role < Role::Moderator && room.occupants.get(nick).is_some_and(owns_all)
         }
         Change::Affiliation(address, new) => {
-            *new < Affiliation::Owner && router.state(THIS).owns_all(request.room, address)
+            *new < Affiliation::Owner && cx.state(THIS).owns_all(request.room, address)
         }
     };
     if changes.iter().any(lowers_owner_of_all) {
@@ -96,22 +95,22 @@ pub(super) fn guard_changes(
     } else if has_owner_after(room, &[]) && !has_owner_after(room, changes) {
         Err(StanzaCondition::Conflict)
     } else if fan_out(room, changes) > TOLD {
-        Err(StanzaCondition::ResourceConstraint)
+        Err(cx.exceeds("The request changes too many occupants at once"))
     } else {
         Ok(())
     }
 }
 
 /// Checks that an occupant has space to spare for a message from outside.
-pub(super) fn guard_queue(router: &Router, occupant: &Occupant) -> Result<(), StanzaCondition> {
-    let of_bridge = || router.bridge(occupant.address.domain())?.session;
+pub(super) fn guard_queue(cx: &Effects<'_>, occupant: &Occupant) -> Result<(), StanzaCondition> {
+    let of_bridge = || cx.bridge(occupant.address.domain())?.session;
     let session = occupant.session.or_else(of_bridge);
-    let filled = session.and_then(|id| router.session(id)).is_some_and(|it| {
-        let (stanzas, bytes) = it.queue_limits(&router.limits());
+    let filled = session.and_then(|id| cx.session(id)).is_some_and(|it| {
+        let (stanzas, bytes) = it.queue_limits(&cx.limits());
         it.queue.cost() > bytes / OUTSIDERS_PART || it.queue.len() as u64 > stanzas / OUTSIDERS_PART
     });
-    match filled && has_guards(router) {
-        true => Err(StanzaCondition::ResourceConstraint),
+    match filled && has_guards(cx) {
+        true => Err(cx.exceeds("The queue of the recipient is full")),
         false => Ok(()),
     }
 }

@@ -316,7 +316,7 @@ fn queue_passed(
     sessions.sort_by_key(|id| cx.session(*id).is_none_or(|it| it.attached.is_none()));
     let takes = |id: &SessionId| cx.forward(*id, passed);
     let first = sessions.iter().copied().find(takes);
-    let first = first.ok_or(StanzaCondition::ResourceConstraint)?;
+    let first = first.ok_or_else(|| cx.exceeds("The queue of the recipient is full"))?;
 
     if passed.kind == Kind::Message || !passed.answerable {
         for other in sessions {

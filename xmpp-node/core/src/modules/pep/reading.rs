@@ -142,7 +142,7 @@ fn attempt(
         .map(|(_, bytes)| bytes)
         .filter(|_| rows.is_incomplete);
     if !cx.has_space_for_reply(session, (payload.len() + missing.sum::<usize>()) as u64) {
-        return Outcome::Error(StanzaCondition::ResourceConstraint);
+        return Outcome::Error(cx.reply_exceeds());
     }
     if !rows.is_incomplete {
         return Outcome::Result(payload);

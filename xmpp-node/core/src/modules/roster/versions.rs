@@ -18,7 +18,6 @@ use serde::{Deserialize, Serialize};
 
 use super::THIS;
 use super::items::{Contact, Roster};
-use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::module::{Iq, Outcome};
 use crate::modules::shared_roster;
@@ -72,7 +71,7 @@ pub(super) fn get(cx: &mut Effects<'_>, iq: &Iq<'_>, user: BareJid<'_>) -> Optio
     );
     // Checked before the text exists, so that no roster is written that would be dropped.
     if !cx.has_space_for_reply(iq.sender, bytes) {
-        return Some(Outcome::Error(StanzaCondition::ResourceConstraint));
+        return Some(Outcome::Error(cx.reply_exceeds()));
     }
     let whole = || {
         query(
