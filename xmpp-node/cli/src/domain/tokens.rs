@@ -77,6 +77,18 @@ impl TokenOptions {
                 })?
             }
         };
+        let had_secret = current.is_some_and(|it| {
+            matches!(it.keys, TokenKeys::Key(_))
+                && it
+                    .algorithm
+                    .as_ref()
+                    .is_some_and(|name| name.starts_with("HS"))
+        });
+        if had_secret && self.algorithm.is_none() && !matches!(keys, TokenKeys::Key(_)) {
+            return Err(Failure::Usage(
+                "the domain accepts only an algorithm for shared secrets; add --algorithm NAME for the new keys, or --algorithm '' for all that fit".to_owned(),
+            ));
+        }
         let list = |named: &Vec<String>, kept: Option<&Vec<String>>| {
             kept.filter(|_| named.is_empty()).unwrap_or(named).clone()
         };
