@@ -235,7 +235,7 @@ fn silent(pod: &KubePod, now: Timestamp) -> Option<Diagnosis> {
             "NotAnswering",
             format!(
                 "its container has been running since {since} and does not answer: see its log, and whether {} is up and \
-                 reachable",
+                 reachable. A member that has halted at a poison entry logs the `xmpp cluster skip` command that fixes it",
                 machine(pod)
             ),
         )
