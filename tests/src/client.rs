@@ -45,6 +45,8 @@ pub struct Clients {
     pub(crate) users: usize,
     /// Their address, unless the system chooses it.
     from: Option<IpAddr>,
+    /// The domain in their stream headers.
+    pub(crate) domain: &'static str,
 }
 
 impl Clients {
@@ -68,6 +70,7 @@ impl Clients {
             salted: Mutex::default(),
             numbers: AtomicUsize::new(0),
             users: USERS,
+            domain: DOMAIN,
             from: None,
         })
     }
@@ -193,9 +196,9 @@ pub struct Client {
 impl Client {
     async fn open(&mut self) -> Result<()> {
         self.framer.reset();
-        let (client, streams) = (ns::CLIENT, ns::STREAMS);
+        let (client, streams, domain) = (ns::CLIENT, ns::STREAMS, self.all.domain);
         self.send(&format!(
-            "<stream:stream xmlns='{client}' xmlns:stream='{streams}' to='{DOMAIN}' version='1.0'>"
+            "<stream:stream xmlns='{client}' xmlns:stream='{streams}' to='{domain}' version='1.0'>"
         ))
         .await?;
         let header = self.frame().await?;

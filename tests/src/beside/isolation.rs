@@ -16,7 +16,7 @@ use tokio::runtime::{Builder, Runtime};
 use tokio::sync::mpsc;
 use tokio::time::{sleep_until, timeout};
 use xmpp_demo::site::DOMAIN;
-use xmpp_node_api::admin::{Chat, Request, Upload};
+use xmpp_node_api::admin::{Chat, Jitsi, JitsiAccount, JitsiProgram, Request, Secret, Upload};
 
 use super::Plan;
 use crate::client::{Client, Clients};
@@ -25,7 +25,7 @@ use crate::lab::{Lab, PATIENCE};
 use crate::record::{Figure, Figures, Record};
 use crate::report::{milliseconds, quantile};
 use crate::server::{OURS, user, version};
-use loads::{Load, ROOMS};
+use loads::{Load, ROOMS, Senders};
 
 const GUESTS: usize = 100;
 /// The sessions of the greedy user, who is the first one.
@@ -58,7 +58,8 @@ pub(super) async fn run(
         for load in loads::all() {
             for (who, by_guests) in [("one user", false), ("100 guests", true)] {
                 let case = format!("{}, {who}", load.name);
-                if (load.is_public || !by_guests) && wanted.split('|').any(|it| case.contains(it)) {
+                if load.senders.include(by_guests) && wanted.split('|').any(|it| case.contains(it))
+                {
                     say(&format!("isolation, round {round}: {case}"));
                     let scene = Scene::start(binary).await?;
                     record.note(
@@ -109,6 +110,39 @@ impl Scene {
         self.lab.cluster.sites()[number % 3].addresses.client_direct
     }
 
+    fn clients_at(&self, domain: &'static str) -> Result<Arc<Clients>> {
+        let mut clients = Clients::new(&self.lab.cluster.pki().public_ca(), PASSWORD)?;
+        clients.domain = domain;
+        Ok(Arc::new(clients))
+    }
+
+    /// Sets Jitsi up, and logs in as its focus.
+    async fn focus(&self) -> Result<Client> {
+        let account = |program| JitsiAccount {
+            program,
+            user: None,
+            password: Secret::new(PASSWORD.to_owned()),
+        };
+        let mut jitsi = Jitsi {
+            accounts: [JitsiProgram::Jicofo, JitsiProgram::Jvb]
+                .map(account)
+                .into(),
+            ..Jitsi::default()
+        };
+        jitsi.features.all_moderators = true;
+        self.lab
+            .cluster
+            .call(0, &Request::SetJitsi(Box::new(jitsi)))
+            .await?;
+        let mut focus = self
+            .clients_at("auth.meet.jitsi")?
+            .connect(self.port(0))
+            .await?;
+        focus.log_in("focus").await?;
+        focus.bind("focus").await?;
+        Ok(focus)
+    }
+
     async fn measure(&self, load: &Load, by_guests: bool, during: Duration) -> Result<Figures> {
         let mut bystanders = Vec::new();
         for number in 1..=BYSTANDERS {
@@ -118,13 +152,19 @@ impl Scene {
             client.configure(&room).await?;
             bystanders.push((client, loads::ordinary(&address, &room)));
         }
-        let (_, mut owner) = self.clients.session(self.port(0), 0).await?;
+        let (mut owner, clients) = match load.senders {
+            Senders::Participants => (self.focus().await?, self.clients_at("meet.jitsi")?),
+            Senders::User | Senders::Anybody => (
+                self.clients.session(self.port(0), 0).await?.1,
+                Arc::clone(&self.clients),
+            ),
+        };
         timeout(3 * PATIENCE, prepare(&mut owner, &load.stored))
             .await
             .context("the preparation")??;
         let _owner = owner.serve(|_| ());
         let greedy = crowd(if by_guests { GUESTS } else { SESSIONS }, async |number| {
-            let mut client = self.clients.connect(self.port(number)).await?;
+            let mut client = clients.connect(self.port(number)).await?;
             match by_guests {
                 true => client.log_in_anonymously().await?,
                 false => client.log_in(&user(0)).await?,

@@ -4,14 +4,34 @@ pub(super) const ROOMS: &str = "conference.example.test";
 const GREEDY: &str = "user0@example.test";
 const ABSENT: &str = "user4@example.test";
 const HALL: &str = "hall@conference.example.test";
+const MEETING: &str = "hall@muc.meet.jitsi";
 const PROTOCOL: &str = "http://jabber.org/protocol";
+
+/// Who can cause a load.
+#[derive(Clone, Copy, Default)]
+pub(super) enum Senders {
+    #[default]
+    User,
+    Anybody,
+    /// The guests in a Jitsi conference, who are all moderators.
+    Participants,
+}
+
+impl Senders {
+    pub(super) fn include(self, guests: bool) -> bool {
+        match self {
+            Self::User => !guests,
+            Self::Anybody => true,
+            Self::Participants => guests,
+        }
+    }
+}
 
 #[derive(Default)]
 pub(super) struct Load {
     pub(super) name: &'static str,
-    /// Whether guests can cause it too.
-    pub(super) is_public: bool,
-    /// What the greedy user stores beforehand.
+    pub(super) senders: Senders,
+    /// What the greedy user, or Jitsi's focus, stores beforehand.
     pub(super) stored: String,
     /// What each greedy session sends once.
     pub(super) first: String,
@@ -30,7 +50,7 @@ impl Load {
 
     fn public(name: &'static str, repeated: String) -> Self {
         Self {
-            is_public: true,
+            senders: Senders::Anybody,
             ..Self::of_user(name, repeated)
         }
     }
@@ -170,7 +190,40 @@ pub(super) fn all() -> Vec<Load> {
         90,
         &(enter(&format!("r§@{ROOMS}"), "") + &iq("set", &format!("r§@{ROOMS}"), &open)),
     );
+    let meeting = |name, first: &str, repeated| Load {
+        name,
+        senders: Senders::Participants,
+        stored: enter(MEETING, "").replace("n§", "focus") + &iq("set", MEETING, &open),
+        first: enter(MEETING, "") + first,
+        repeated,
+    };
+    let command = |service, name, json: String| {
+        format!(
+            "<message to='{service}.meet.jitsi'><{name} xmlns='http://jitsi.org/jitmeet' room='{MEETING}'>{json}</{name}></message>"
+        )
+    };
+    let metadata = |digit: &str| {
+        let json = format!(r#"{{"key":"k","data":[{}§]}}"#, digit.repeat(30_000));
+        command("metadata", "room_metadata", json)
+    };
+    let poll = |name, answer| {
+        let answers = [answer; 40].join(",");
+        let json =
+            format!(r#"{{"command":"{name}","pollId":"§","question":"","answers":[{answers}]}}"#);
+        command("polls", "json-message", json)
+    };
+    let rejoin = format!("<presence to='{MEETING}/n§' type='unavailable'/>") + &enter(MEETING, "");
     vec![
+        meeting(
+            "conference metadata",
+            &metadata(""),
+            metadata("0,") + &metadata("1,"),
+        ),
+        meeting(
+            "polls and entering conferences",
+            &poll("new-poll", r#"{"name":""}"#),
+            poll("answer-poll", "true") + &rejoin + &poll("answer-poll", "false"),
+        ),
         Load::public(
             "pings",
             iq("get", "example.test", "<ping xmlns='urn:xmpp:ping'/>").repeat(500),
