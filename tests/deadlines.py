@@ -1,7 +1,10 @@
 """A pytest plugin for all suites: setup, call and teardown of each test have a timeout, and a test that reaches it fails.
 
 The timeout is a last resort for hangs, and far above what any test needs. It interrupts the test repeatedly, because clean-up code can
-hang too. If that does not end the test, pytest prints the stack of each thread and exits with 1.
+hang too. If that does not end the test, its process prints the stack of each thread and exits. pytest-xdist then reports the
+test as failed, and continues with a new worker.
+
+A test that needs a second try calls `record_property("second_try", reason)`. The summary has a line `RETRIED` for each.
 """
 
 import faulthandler
@@ -13,6 +16,21 @@ from collections.abc import Generator
 from types import FrameType
 
 import pytest
+from xdist.remote import Producer
+from xdist.scheduler import LoadFileScheduling
+from xdist.workermanage import WorkerController
+
+
+class ByFile(LoadFileScheduling):
+    """`--dist loadfile`, except that the test which has ended a worker does not run, and hang, again in the next one."""
+
+    def remove_node(self, node: WorkerController) -> str | None:
+        pending = ((tests, name) for tests in self.assigned_work[node].values() for name, is_done in tests.items() if not is_done)
+        tests, crashed = next(pending, ({}, None))
+        if crashed:
+            tests[crashed] = True
+        super().remove_node(node)
+        return crashed
 
 
 class Deadlines:
@@ -22,6 +40,7 @@ class Deadlines:
         self.timeout, self.interval = timeout, interval
         # While a test runs, pytest redirects the standard error.
         self.stderr = os.dup(sys.stderr.fileno())
+        self.second_tries: list[str] = []
 
     def exit_after(self, seconds: float) -> None:
         faulthandler.dump_traceback_later(seconds + 12 * self.interval, exit=True, file=self.stderr)
@@ -52,6 +71,18 @@ class Deadlines:
         yield from self.limit(item)
 
     pytest_runtest_call = pytest_runtest_teardown = pytest_runtest_setup
+
+    def pytest_xdist_make_scheduler(self, config: pytest.Config, log: Producer) -> ByFile | None:
+        return ByFile(config, log) if config.option.dist == "loadfile" else None
+
+    def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
+        reasons = [" ".join(str(value).split()) for name, value in report.user_properties if name == "second_try"]
+        if reasons and report.when == "teardown":
+            self.second_tries.append(f"RETRIED {report.nodeid} - {'; '.join(reasons)}")
+
+    def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> None:
+        for line in self.second_tries:
+            terminalreporter.write_line(line)
 
     @pytest.hookimpl(trylast=True)
     def pytest_unconfigure(self) -> None:

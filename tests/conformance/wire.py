@@ -57,7 +57,7 @@ class Peer:
 
     def __init__(self, server):
         self.server = server
-        plain = socket.create_connection((server.host, server.port), timeout=PATIENCE)
+        plain = socket.create_connection((server.host, server.port), timeout=5 * PATIENCE)
         plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.socket = plain
         if server.ca:

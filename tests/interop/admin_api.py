@@ -3,37 +3,22 @@
 import base64
 import hashlib
 import hmac
-import http.client
-import json
-import socket
-from contextlib import closing
 from typing import Any
 
-from harness import CEILING, SingleNode
+from harness import Node
 
 #: The password of all users that `populate` makes.
 PASSWORD = "correct horse"
 
 
-def exchange(node: SingleNode, request: str, fields: dict[str, Any]) -> tuple[int, Any]:
-    """The HTTP status and the JSON of the answer."""
-    with closing(http.client.HTTPConnection("node")) as connection:
-        connection.sock = socket.socket(socket.AF_UNIX)
-        connection.sock.settimeout(6 * CEILING)
-        connection.sock.connect(str(node.directory / "data/admin.sock"))
-        connection.request("POST", f"/v1/{request}", json.dumps(fields))
-        answer = connection.getresponse()
-        return answer.status, json.load(answer)
-
-
-def call(node: SingleNode, request: str, **fields: object) -> dict[str, Any]:
+def call(node: Node, request: str, **fields: object) -> dict[str, Any]:
     """The answer to a request that must succeed."""
-    status, answer = exchange(node, request, fields)
+    status, answer = node.exchange(request, fields)
     assert status == 200, answer
     return answer
 
 
-def populate(node: SingleNode, addresses: list[str]) -> None:
+def populate(node: Node, addresses: list[str]) -> None:
     """Imports users that have keys for SCRAM-SHA-256 only."""
     salt = b"the salt of all users"
     salted = hashlib.pbkdf2_hmac("sha256", PASSWORD.encode(), salt, 4096)
@@ -45,7 +30,7 @@ def populate(node: SingleNode, addresses: list[str]) -> None:
         assert not call(node, "import", records=records)["left_out"]
 
 
-def pages(node: SingleNode, kind: str, **search: object) -> list[list[str]]:
+def pages(node: Node, kind: str, **search: object) -> list[list[str]]:
     """The names on each page of a search for `users` or `rooms`."""
     found = []
     while True:

@@ -7,7 +7,8 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from hosts import ROOT, Host, eventually
+from harness import wait_until
+from hosts import ROOT, Host
 
 BOOT = Path(__file__).with_name("boot")
 SYSTEMD = Path("/lib/systemd/systemd")
@@ -72,7 +73,7 @@ class Booted(Host):
             self.machine.wait()
             self.machine = None
             # The first process ends last.
-            eventually(lambda: not any(Path("/proc", child).exists() for child in children), "it is dark")
+            wait_until(lambda: not any(Path("/proc", child).exists() for child in children), "it is dark")
 
     def scrap(self):
         """Leaves nothing of it, its control groups either."""

@@ -6,7 +6,7 @@ import re
 from slixmpp import ClientXMPP
 from slixmpp.xmlstream.xmlstream import NotConnectedError
 
-from cluster import CEILING
+from harness import CEILING, trusting
 
 PLUGINS = ("xep_0030", "xep_0092", "xep_0115", "xep_0199", "xep_0203", "xep_0359")
 
@@ -18,14 +18,14 @@ class Client(ClientXMPP):
     """
 
     def __init__(self, cluster, jid, password, node, managed=True, mechanism=None, direct=False, priority=0):
-        super().__init__(jid, password, sasl_mech=mechanism)
+        # slixmpp's own context would load all CAs of the system, twice.
+        super().__init__(jid, password, sasl_mech=mechanism, ssl_context=trusting(cluster.ca))
         self.cluster, self.direct, self.priority = cluster, direct, priority
         self.servers = [node] + [other for other in cluster.nodes if other.name != node.name]
         self.received, self.sessions, self.resumptions = [], 0, 0
         self.forgotten = set()
         self.ready = asyncio.Event()
         self.closing = False
-        self.ca_certs = str(cluster.ca)
         for plugin in PLUGINS + (("xep_0198",) if managed else ()):
             self.register_plugin(plugin)
         self.add_event_handler("session_start", self._started)

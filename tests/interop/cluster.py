@@ -1,229 +1,234 @@
-"""A running `xmpp demo`: where its nodes are, what they say, and how to hurt them.
-
-Knows processes, files and the command line; knows nothing of XMPP.
-"""
+"""The launcher of these tests: a cluster of real nodes, on loopback or on hosts of their own."""
 
 import asyncio
 import json
-import os
 import signal
 import subprocess
-import time
-import urllib.request
-from contextlib import contextmanager
-from dataclasses import dataclass
+import sys
+import tempfile
+from collections.abc import Callable, Collection, Iterator, Sequence
+from contextlib import ExitStack, contextmanager
+from functools import cached_property
 from pathlib import Path
+from typing import Self
 
-#: Ceiling of every wait in these tests, seconds.
-CEILING = 10.0
-#: Pause between two looks at a condition, seconds.
-LOOK = 0.02
+import pytest
 
+import ports
+from authority import Authority
+from hosts import ROOT, network
+from node import DOMAIN, Bridge, Node
+from waiting import CEILING, wait_until
 
-class Never(AssertionError):
-    """A condition that did not come true in time."""
-
-
-async def eventually(condition, what, within=CEILING):
-    """Waits until `condition()` is true and returns its value; it may raise until then."""
-    deadline = time.monotonic() + within
-
-    def look():
-        try:
-            return condition(), None
-        # A future cannot carry the StopIteration of a `next` that finds nothing yet: it would never be done.
-        except (OSError, LookupError, StopIteration, ValueError, subprocess.SubprocessError, AssertionError) as error:
-            return None, error
-
-    while True:
-        # In a thread of its own: meanwhile components answer pings.
-        value, reason = await asyncio.to_thread(look)
-        if value:
-            return value
-        if time.monotonic() > deadline:
-            raise Never(f"{what}: not within {within} s" + (f" ({reason})" if reason else ""))
-        await asyncio.sleep(LOOK)
-
-
-def address(text):
-    """`127.0.0.1:5223` as host and port."""
-    host, port = text.rsplit(":", 1)
-    return host, int(port)
-
-
-@dataclass(frozen=True)
-class Bridge:
-    """A bridge that the cluster knows."""
-
-    name: str
-    jid: str
-    secret: str
-
-
-@dataclass(frozen=True)
-class Node:
-    """One node as `demo.json` describes it now."""
-
-    name: str
-    pid: int
-    role: str
-    client: tuple
-    client_direct: tuple
-    websocket: tuple
-    component: tuple
-    peer: tuple
-    admin: tuple
-    metrics: tuple
-    web: tuple
-    socket: str
+HERE = Path(__file__).parent
+#: On loopback, where each port is in the cluster's block. Tests may use the others, and those that are off.
+PLACES = {"component": 0, "client": 1, "client_direct": 2, "peer": 3, "metrics": 4, "web": 5, "admin": 7, "websocket": 8}
+#: By default, a node that gets no CPU for 300 ms counts as down, and its streams end. Beside other tests, that is too short.
+TOLERANT = '[timing]\nsilence = "1200ms"\nelection_min = "600ms"\nelection_max = "1200ms"'
 
 
 class Cluster:
-    """The cluster of one `demo.json`."""
+    """`with` configures the nodes, and kills them at its end. `form` starts them.
 
-    def __init__(self, directory, binaries):
-        self.directory = Path(directory)
-        self.binaries = Path(binaries)
-        self.bridges = 0
-        self.lent = []
-        self.users = []
+    - `port` is the first of a `ports.block`.
+    - `settings` are TOML texts for all nodes, and `off` names listeners that they do not open.
+    - `apart` gives each node the default ports on a host of its own, whose clock, disk and network a test may break. As root, the hosts
+      are network namespaces, which the test reaches only by commands on the further host `others`.
+    - `authority` issues all certificates, but those of the peer and admin ports if there is an `internal` one.
+    """
 
-    def manifest(self):
-        return json.loads((self.directory / "demo.json").read_text())
-
-    @property
-    def domain(self):
-        return self.manifest()["domain"]
-
+    domain = DOMAIN
     #: Where guests log in, which for other servers is a domain of its own.
-    guest_domain = domain
+    guest_domain = DOMAIN
 
-    @property
-    def ca(self):
-        return self.manifest()["ca"]
+    def __init__(
+        self,
+        directory: Path,
+        binaries: Path,
+        port: int,
+        *,
+        size: int = 3,
+        settings: Sequence[str] = (),
+        off: Collection[str] = (),
+        apart: bool = False,
+        authority: Authority | None = None,
+        internal: Authority | None = None,
+    ) -> None:
+        self.directory, self.binaries, self.port = directory, binaries, port
+        self.settings, self.off, self.apart = settings, off, apart
+        self.authority, self.internal = authority, internal
+        self.ca = str(authority.certificate if authority else directory / "ca.crt")
+        self.ports = ports.DEFAULT if apart else {name: port + place for name, place in PLACES.items()}
+        net, first = ("203.0.113" if ROOT else ports.subnet(port), 30) if apart else ("127.0.0", 1)
+        names = [f"xmpp{number + 1}" for number in range(size)]
+        self.nodes = [Node(self, it, f"{net}.{at}", directory / it if size > 1 else directory) for at, it in enumerate(names, first)]
+        self.others = Node(self, "others", f"{net}.1", directory / "others")
+        self.bridges = 0
+        self.added_bridges: list[Bridge] = []
+        self.added_users: list[str] = []
 
-    @property
-    def dns(self):
-        return self.manifest()["dns"]
+    @classmethod
+    @contextmanager
+    def temporary(cls, binaries: Path, **options: object) -> Iterator[Self]:
+        """A configured cluster with a directory and ports of its own."""
+        with tempfile.TemporaryDirectory(prefix="cluster-") as directory, ports.block() as port:
+            with cls(Path(directory), binaries, port, **options) as cluster:
+                yield cluster
 
-    @property
-    def nodes(self):
-        ports = ("client", "client_direct", "websocket", "component", "peer", "admin", "metrics", "web")
-        return [
-            Node(
-                **{key: entry[key] for key in ("name", "pid", "role", "socket")},
-                **{port: address(entry[port]) for port in ports},
-            )
-            for entry in self.manifest()["nodes"]
-        ]
+    def __enter__(self) -> Self:
+        self.authority = self.authority or Authority(self.directory)
+        self.internal = self.internal or self.authority
+        with ExitStack() as stack:
+            if self.apart:
+                self._separate(stack)
+            for node in self.nodes:
+                node.directory.mkdir(exist_ok=True)
+                node.certify(self.authority, self.internal)
+                node.configure()
+            # A planned stop would wait for the streams that a test leaves open.
+            for node in *self.nodes, self.others:
+                stack.callback(node.kill)
+            self._stack = stack.pop_all()
+        return self
 
-    def node(self, name):
+    def __exit__(self, *_: object) -> None:
+        self._stack.close()
+
+    def _separate(self, stack: ExitStack) -> None:
+        names, addresses = [node.name for node in self.nodes], [node.address for node in self.nodes]
+        hosts, others = stack.enter_context(network(self.directory, names, addresses, self.others.address))
+        library = self.directory / "machine.so"
+        subprocess.run(["cc", "-O1", "-shared", "-fPIC", "-o", library, HERE / "machine.c"], check=True)
+        for node, host in zip([*self.nodes, self.others], [*hosts, others], strict=True):
+            node.directory.mkdir()
+            node.enter = host.enter
+            node.environment |= {"LD_PRELOAD": str(library), "MACHINE": str(node.directory / "machine")}
+            node.machine()
+
+    def form(self, cluster_id: str | None = None) -> Self:
+        """Starts the nodes that do not run yet, and makes all of them members."""
+        for node in self.nodes:
+            if not node.process:
+                node.start()
+        first, *rest = self.nodes
+        first.printed("cluster initialize", *(["--id", cluster_id] if cluster_id else []))
+        for node in rest:
+            node.join(first)
+        self.settled()
+        return self
+
+    def node(self, name: str) -> Node:
         return next(node for node in self.nodes if node.name == name)
 
-    def xmpp(self, node, *arguments):
-        """The answer of the command line, asked at a node's socket."""
-        command = [self.binaries / "xmpp", "--socket", node.socket, "-o", "json", *arguments]
-        done = subprocess.run(command, capture_output=True, text=True, timeout=CEILING)
-        if done.returncode:
-            raise ValueError(f"xmpp {' '.join(arguments)}: {done.stderr.strip()}")
-        return json.loads(done.stdout) if done.stdout.strip() else None
+    def leader(self) -> Node:
+        """The node that every node follows. Raises while they do not agree."""
+        leaders = {(node.status()["leader"] or {}).get("name") for node in self.nodes}
+        assert len(leaders) == 1 and None not in leaders, f"leaders: {leaders}"
+        return self.node(leaders.pop())
 
-    def status(self, node):
-        return self.xmpp(node, "status")
+    def settled(self) -> list[Node]:
+        """Waits until all nodes serve, agree on a leader and have caught up. Returns them, the leader first."""
 
-    def ledger(self):
-        """The ledger, once all nodes have applied the same."""
-        statuses = [self.status(node) for node in self.nodes]
+        def check() -> Node:
+            leader = self.leader()
+            for node in self.nodes:
+                status = node.status()
+                assert status["ready"]["ok"], f"{node.name}: {status['ready']['reason']}"
+                assert len(status["peers"]) == len(self.nodes) - 1, f"{node.name} misses a member"
+                for peer in status["peers"]:
+                    assert peer["role"] == "voter" and peer["reachable"] and (peer["caught_up"] or node is not leader), peer
+            return leader
+
+        leader = wait_until(check, "the cluster is whole")
+        return sorted(self.nodes, key=lambda node: node is not leader)
+
+    def revive(self) -> list[Node]:
+        """Starts the nodes again that a test has killed or stopped, and returns them. Fails the test if one had crashed."""
+        ended = [node for node in self.nodes if node.is_stopping or node.process and node.process.poll() is not None]
+        crashes = [node.log.read_text()[-2000:] for node in ended if node.process.wait(2 * CEILING) not in (0, -signal.SIGKILL)]
+        running = {node.name: node for node in self.nodes if node not in ended}
+        if ended and len(running) > len(ended):
+            # An immediate restart would hide the failover from the test.
+            wait_until(lambda: all((it.status()["leader"] or {}).get("name") in running for it in running.values()), "the others go on")
+        for node in ended:
+            node.start()
+        if crashes:
+            pytest.fail(f"a node has crashed:\n{crashes[0]}")
+        return ended
+
+    async def whole(self) -> tuple[Node, list[Node]]:
+        """Revives nodes, waits until the cluster has settled, and returns the leader and the followers."""
+        await asyncio.to_thread(self.revive)
+        leader, *followers = await asyncio.to_thread(self.settled)
+        return leader, followers
+
+    def ledger(self) -> dict[str, int]:
+        """The ledger. Raises until all nodes have applied the same entries."""
+        statuses = [node.status() for node in self.nodes]
         assert len({status["applied"] for status in statuses}) == 1, "nodes differ in what they applied"
         assert len({status["digest"] for status in statuses}) == 1, "nodes differ in their state"
         return statuses[0]["ledger"]
 
-    def leader(self):
-        """The node that every node follows; raises while they do not agree."""
-        leaders = {(self.status(node)["leader"] or {}).get("name") for node in self.nodes}
-        assert len(leaders) == 1 and None not in leaders, f"leaders: {leaders}"
-        return self.node(leaders.pop())
+    def logs(self) -> str:
+        return "".join(node.log.read_text() for node in self.nodes)
 
-    async def whole(self):
-        """Waits until all nodes serve, agree on a leader and have caught up; returns leader and followers."""
+    def downs(self) -> int:
+        """How often a node was declared down."""
+        return self.logs().count(" is gone: ")
 
-        def settled():
-            leader = self.leader()
-            for node in self.nodes:
-                status = self.status(node)
-                assert status["ready"]["ok"], f"{node.name}: {status['ready']['reason']}"
-            peers = self.status(leader)["peers"]
-            assert len(peers) == len(self.nodes) - 1, "a member is missing"
-            for peer in peers:
-                assert peer["role"] == "voter" and peer["reachable"] and peer["caught_up"], peer
-            return leader
+    def next_bridge(self) -> str:
+        """The JID that the next bridge will have."""
+        return f"it-{self.bridges + 1:03}.{DOMAIN}"
 
-        leader = await eventually(settled, "the cluster is whole", within=2 * CEILING)
-        return leader, [node for node in self.nodes if node.name != leader.name]
-
-    def next_bridge(self):
-        """The address that the next bridge will have."""
-        return f"it{os.getpid()}-{self.bridges + 1}.{self.domain}"
-
-    def bridge(self, node=None, shared=False):
-        """A bridge that nobody else uses; several components may serve one that is shared."""
+    def bridge(self, node: Node | None = None, shared: bool = False) -> Bridge:
+        """Adds a bridge with a new name, until `tidy`."""
         name, _, _ = self.next_bridge().partition(".")
         self.bridges += 1
-        answer = self.xmpp(node or self.nodes[0], "callbridge", "add", name, *["--shared"] * shared)
-        self.lent.append(Bridge(name, f"{name}.{answer['domain']}", answer["secrets"][-1]["secret"]))
-        return self.lent[-1]
+        self.added_bridges.append((node or self.nodes[0]).bridge(name, shared))
+        return self.added_bridges[-1]
 
-    def remove(self, bridge, node=None):
-        self.xmpp(node or self.nodes[0], "callbridge", "remove", bridge.name)
-        self.lent.remove(bridge)
+    def remove(self, bridge: Bridge, node: Node | None = None) -> None:
+        (node or self.nodes[0]).xmpp("callbridge", "remove", bridge.name)
+        self.added_bridges.remove(bridge)
 
-    def user(self, name, password, node=None):
-        """A user, until the test is over; returns the bare address."""
-        command = [self.binaries / "xmpp", "--socket", (node or self.nodes[0]).socket, "user", "add", name]
-        done = subprocess.run(command, input=password + "\n", capture_output=True, text=True, timeout=CEILING)
-        if done.returncode:
-            raise ValueError(f"xmpp user add {name}: {done.stderr.strip()}")
-        self.users.append(name)
-        return f"{name}@{self.domain}"
+    def user(self, name: str, password: str, node: Node | None = None) -> str:
+        """Adds a user until `tidy`, and returns its bare JID."""
+        jid = (node or self.nodes[0]).user(name, password)
+        self.added_users.append(name)
+        return jid
 
-    def tidy(self):
-        """Removes the bridges and users of a test that is over, and what waits for them."""
-        while self.users:
-            self.xmpp(self.nodes[0], "user", "remove", self.users.pop())
-        for bridge in list(self.lent):
-            self.remove(bridge)
+    def tidy(self) -> None:
+        """Prepares for the next test: revives nodes, and removes bridges and users."""
+        if self.revive():
+            self.settled()
+        while self.added_users:
+            self.nodes[0].ask("remove_user", {"name": self.added_users.pop()})
+        while self.added_bridges:
+            self.nodes[0].ask("remove_bridge", {"name": self.added_bridges.pop().name})
 
-    def resident(self, node):
-        """Resident memory of a node, bytes."""
-        lines = Path(f"/proc/{node.pid}/status").read_text().splitlines()
-        return next(int(line.split()[1]) * 1024 for line in lines if line.startswith("VmRSS"))
+    @cached_property
+    def administrator(self) -> list[str | Path]:
+        """The options with which `xmpp` may ask the admin ports."""
+        certificate, key = self.internal.issue("admin", "URI:xmpp-cluster:admin")
+        return ["--certificate", certificate, "--key", key, "--ca", self.internal.certificate]
 
-    def sockets(self, node):
-        """Open descriptors of a node."""
-        return len(os.listdir(f"/proc/{node.pid}/fd"))
+    def records(self, change: Callable[[dict], object] = lambda zone: None) -> None:
+        """Publishes the correct DNS zone, after `change` has edited it."""
+        zone = {f"{node.name}.{DOMAIN}.": [["A", node.address]] for node in self.nodes}
+        for service, port in {"xmpp-component": "component", "xmpp-client": "client", "xmpps-client": "client_direct"}.items():
+            rank = "0 0" if port == "component" else "10 50"
+            zone[f"_{service}._tcp.{DOMAIN}."] = [["SRV", f"{rank} {self.ports[port]} {node.name}.{DOMAIN}."] for node in self.nodes]
+        change(zone)
+        (self.directory / "zone.part").write_text(json.dumps(zone))
+        (self.directory / "zone.part").replace(self.directory / "zone.json")
 
-    def metric(self, node, name):
-        """Sum of a metric over its labels, unless the name has them."""
-        url = "http://%s:%d/metrics" % node.metrics
-        with urllib.request.urlopen(url, timeout=CEILING) as answer:
-            lines = answer.read().decode().splitlines()
-        found = [line for line in lines if name in (line.split("{")[0], line.split(" ")[0])]
-        assert found, f"no metric {name}"
-        return sum(float(line.rsplit(" ", 1)[1]) for line in found)
-
-    @staticmethod
-    def kill(node):
-        os.kill(node.pid, signal.SIGKILL)
-
-    @staticmethod
-    def stop(node):
-        os.kill(node.pid, signal.SIGTERM)
-
-    @contextmanager
-    def frozen(self, node):
-        """Stops a node's process for a while."""
-        os.kill(node.pid, signal.SIGSTOP)
-        try:
-            yield
-        finally:
-            os.kill(node.pid, signal.SIGCONT)
+    @cached_property
+    def dns(self) -> str:
+        """Address and port of the zone's DNS server, which starts on first use."""
+        zone, log = self.directory / "zone.json", self.directory / "zone.log"
+        if not zone.exists():
+            self.records()
+        command = sys.executable, HERE / "nameserver.py", self.others.address, self.port, zone
+        self._stack.enter_context(self.others.running(*command, log=log))
+        wait_until(lambda: "ready" in log.read_text().splitlines(), "the DNS server listens")
+        return f"{self.others.address}:{self.port}"

@@ -4,7 +4,7 @@ import asyncio
 
 from slixmpp import ComponentXMPP
 
-from cluster import CEILING, eventually
+from harness import CEILING, eventually
 from stream import SID, trusting
 
 

@@ -6,7 +6,7 @@ import re
 from collections.abc import Sequence
 from typing import Self
 
-from cluster import Cluster, Node
+from harness import Cluster, Node
 from stream import trusting
 
 MUC = "http://jabber.org/protocol/muc"

@@ -4,7 +4,7 @@ import datetime
 import json
 import subprocess
 
-from cluster import CEILING
+from harness import CEILING
 
 #: What the machine that runs the tests may be blamed for, whatever a test does.
 MACHINE = {"slow_disk", "disk_nearly_full"}

@@ -16,7 +16,7 @@ from pathlib import Path
 from urllib.parse import parse_qs, urlencode, urlsplit
 
 from foreign import HERE, need, npm, run
-from harness import CEILING, Authority, ClientStream, Ports, Server, dial_client, trusting, wait_until
+from harness import CEILING, Authority, Node, Server, Stream, trusting, wait_until
 
 BASE = "dc=example,dc=test"
 ROOT, SEARCHER, SECRET = f"cn=root,{BASE}", f"cn=xmpp,{BASE}", "secret-of-the-searcher"
@@ -175,13 +175,13 @@ def outcome(answer: ET.Element) -> str:
     return (answer[0] if len(answer) else answer).tag.split("}")[1]
 
 
-async def opened(server: Server, at: Ports | None = None, more: str = "") -> tuple[ClientStream, list[str]]:
+async def opened(server: Server, at: Node | None = None, more: str = "") -> tuple[Stream, list[str]]:
     """A stream, and its mechanisms."""
-    stream = await dial_client(server, at=at)
+    stream = await Stream.dial(at or server.nodes[0])
     return stream, [it.text for it in (await stream.begin(more)).iterfind("{*}mechanisms/{*}mechanism")]
 
 
-async def attempt(server: Server, name: str, secret: str | None = None, at: Ports | None = None) -> str:
+async def attempt(server: Server, name: str, secret: str | None = None, at: Node | None = None) -> str:
     """How a log-in by PLAIN ends."""
     stream, _ = await opened(server, at)
     stream.auth("PLAIN", f"\0{name}\0{password(name) if secret is None else secret}")
@@ -190,7 +190,7 @@ async def attempt(server: Server, name: str, secret: str | None = None, at: Port
     return outcome(answer)
 
 
-async def online(server: Server, name: str, secret: str | None = None, at: Ports | None = None) -> ClientStream:
+async def online(server: Server, name: str, secret: str | None = None, at: Node | None = None) -> Stream:
     """A session after a log-in by PLAIN."""
     stream, _ = await opened(server, at)
     stream.auth("PLAIN", f"\0{name}\0{secret or password(name)}")
@@ -200,7 +200,7 @@ async def online(server: Server, name: str, secret: str | None = None, at: Ports
     return stream
 
 
-async def roster(stream: ClientStream) -> dict[str, tuple[str | None, list[str]]]:
+async def roster(stream: Stream) -> dict[str, tuple[str | None, list[str]]]:
     """Name and groups of each contact, by its localpart."""
     stream.send("<iq type='get' id='roster'><query xmlns='jabber:iq:roster'/></iq>")
     while (answer := await stream.next()).get("id") != "roster":

@@ -1,9 +1,10 @@
 """Foreign software that must be fetched or built before it can be attached: once, and kept below `XMPP_CACHE`.
 
-What cannot be had here, for want of a tool, is skipped with the tool's name, which the table of `make test` shows as not run.
+What cannot be had here, for want of a tool, is skipped with the tool's name, which the table of `make test-all` shows as not run.
 Run as a program, it makes all of it in advance, while nobody waits.
 """
 
+import fcntl
 import hashlib
 import os
 import platform
@@ -22,6 +23,8 @@ HERE = Path(__file__).parent
 CACHE = Path(os.environ.get("XMPP_CACHE", Path.home() / ".cache/xmpp-cluster")) / "interop"
 #: Seconds that a registry or a compiler may take.
 PATIENCE = 600
+#: Without these, the package managers would write to the home directory.
+CACHES = {"npm_config_cache": str(CACHE / "npm"), "PIP_CACHE_DIR": str(CACHE / "pip"), "MAMBA_ROOT_PREFIX": str(CACHE / "mamba")}
 
 
 def need(*tools):
@@ -33,9 +36,10 @@ def need(*tools):
 
 def run(*command, cwd=None, env=None, tries=1):
     """Runs a command; a registry may be slow to answer, so there may be several tries."""
+    environment = os.environ | CACHES | (env or {})
     for left in reversed(range(tries)):
         done = subprocess.run(
-            [str(part) for part in command], cwd=cwd, env={**os.environ, **(env or {})}, capture_output=True, text=True, timeout=PATIENCE
+            [str(part) for part in command], cwd=cwd, env=environment, capture_output=True, text=True, timeout=PATIENCE
         )
         if done.returncode == 0:
             return done.stdout
@@ -50,8 +54,11 @@ def made(name, sources, make):
     for source in sources:
         digest.update(source.name.encode() + b"\0" + source.read_bytes())
     place = CACHE / f"{name}-{digest.hexdigest()[:16]}"
-    if not place.exists():
-        CACHE.mkdir(parents=True, exist_ok=True)
+    CACHE.mkdir(parents=True, exist_ok=True)
+    with (CACHE / f"{name}.lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if place.exists():
+            return place
         with tempfile.TemporaryDirectory(dir=CACHE) as directory:
             growing = Path(directory) / name
             growing.mkdir()
@@ -103,7 +110,8 @@ def maven(folder):
     need("mvn", "javac", "java")
 
     def make(place):
-        run("mvn", "-q", "-B", "dependency:build-classpath", "-Dmdep.outputFile=class-path", cwd=place, tries=3)
+        repository = f"-Dmaven.repo.local={CACHE / 'maven'}"
+        run("mvn", "-q", "-B", repository, "dependency:build-classpath", "-Dmdep.outputFile=class-path", cwd=place, tries=3)
         path = (place / "class-path").read_text()
         run("javac", "-nowarn", "-cp", path, "-d", "classes", *(source.name for source in place.glob("*.java")), cwd=place)
 

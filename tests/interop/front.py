@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
-from cluster import Cluster, Node
+from harness import Cluster, Node
 
 
 class Front:

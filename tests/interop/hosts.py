@@ -6,27 +6,12 @@ Knows processes and the network; knows nothing of XMPP.
 import os
 import shutil
 import subprocess
-import time
 from contextlib import ExitStack, contextmanager
 
-from cluster import CEILING, LOOK
+from waiting import CEILING
 
 #: Whether namespaces can be made.
 ROOT = os.geteuid() == 0 and all(map(shutil.which, ("ip", "unshare", "nsenter", "hostname")))
-
-
-def eventually(condition, what, within=3 * CEILING):
-    """Waits until `condition()` is true and returns its value; what it raises until then is told."""
-    deadline = time.monotonic() + within
-    while True:
-        try:
-            value, reason = condition(), None
-        except (AssertionError, LookupError, ValueError, OSError) as error:
-            value, reason = None, error
-        if value:
-            return value
-        assert time.monotonic() < deadline, f"{what}: not within {within} s ({reason})"
-        time.sleep(LOOK)
 
 
 class Host:

@@ -1,10 +1,11 @@
-"""The table of who judges: what foreign software did in this run, for docs/interop.md, which only a whole run writes.
+"""The table of who judges: what foreign software did in this run, for docs/interop.md, which only a whole run with XMPP_WRITE_DOCUMENTS=1 writes.
 
 A test that is marked `judge(NAME)` counts for that software; what it records as `note` stands beside it.
 """
 
 import importlib.metadata
 import json
+import os
 import re
 import subprocess
 from pathlib import Path
@@ -96,24 +97,24 @@ class Table:
     """Counts, as a plugin of pytest."""
 
     def __init__(self):
-        self.names, self.passed, self.notes = {}, {}, {}
+        self.passed, self.notes = {}, {}
 
     def pytest_collection_finish(self, session):
         for item in session.items:
             marker = item.get_closest_marker("judge")
             name = marker.args[0] if marker else "streams by hand"
             assert name in JUDGES, f"{item.nodeid}: no such judge: {name}"
-            self.names[item.nodeid] = name
+            item.user_properties.append(("judge", name))
 
     def pytest_runtest_logreport(self, report):
         if report.when == "call" and report.passed:
-            name = self.names[report.nodeid]
+            name = dict(report.user_properties)["judge"]
             self.passed[name] = self.passed.get(name, 0) + 1
             self.notes.update({name: text for key, text in report.user_properties if key == "note"})
 
     def pytest_sessionfinish(self, session, exitstatus):
-        whole = exitstatus == 0 and set(self.passed) == set(JUDGES) and sum(self.passed.values()) == len(self.names)
-        if not whole or session.config.option.keyword:
+        whole = exitstatus == 0 and set(self.passed) == set(JUDGES) and sum(self.passed.values()) == session.testscollected
+        if not whole or session.config.option.keyword or os.environ.get("XMPP_WRITE_DOCUMENTS") != "1":
             return
         rows = []
         for name, (version, language, does) in JUDGES.items():

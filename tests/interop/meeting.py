@@ -1,23 +1,19 @@
 """An installation of Jitsi Meet without its programs: the admin requests, participants by WebSocket, and a stand-in for the focus."""
 
 import asyncio
-import http.client
 import itertools
 import json
-import socket
 import xml.etree.ElementTree as ET
 from collections.abc import AsyncIterator, Callable
-from contextlib import asynccontextmanager, closing, suppress
+from contextlib import asynccontextmanager, suppress
 from typing import Any, Self
 from xml.sax.saxutils import escape
 
 from websockets.asyncio.client import connect
 from websockets.exceptions import WebSocketException
 
-from cluster import Node
-from hand import BIND, CLIENT, SM, final
-from harness import CEILING, SASL, Cluster, Server, SingleNode, Stream, encoded, eventually, trusting
-from stream import STANZA_ERRORS, STREAMS, condition_of
+from harness import CEILING, SASL, Cluster, Node, Server, Stream, encoded, eventually, trusting
+from stream import BIND, CLIENT, SM, STANZA_ERRORS, STREAMS, condition_of, final
 
 DOMAIN = "meet.test"
 AUTH, GUESTS, HIDDEN, MUC = (f"{label}.{DOMAIN}" for label in ("auth", "guest", "hidden", "muc"))
@@ -38,17 +34,10 @@ class Refused(Exception):
 
 def admin(server: Server, request: str, **fields: object) -> Json | list[Json]:
     """The answer of the first node's admin API."""
-    path = server.directory / "data/admin.sock" if isinstance(server, SingleNode) else server.nodes[0].socket
-    with closing(http.client.HTTPConnection("node")) as connection:
-        connection.sock = socket.socket(socket.AF_UNIX)
-        connection.sock.settimeout(3 * CEILING)
-        connection.sock.connect(str(path))
-        connection.request("POST", f"/v1/{request}", json.dumps(fields), {"content-type": "application/json"})
-        answer = connection.getresponse()
-        text = answer.read().decode()
-    if answer.status != 200:
-        raise Refused(text)
-    return json.loads(text)
+    status, answer = server.nodes[0].exchange(request, fields)
+    if status != 200:
+        raise Refused(json.dumps(answer, ensure_ascii=False, separators=(",", ":")))
+    return answer
 
 
 def set_jitsi(server: Server, password: str = PASSWORD, **settings: object) -> None:
@@ -60,8 +49,8 @@ async def applied(server: Server) -> None:
     """Waits until each node knows what the first one has confirmed."""
     if isinstance(server, Cluster):
         first, *others = server.nodes
-        index = server.status(first)["applied"]
-        await eventually(lambda: all(server.status(node)["applied"] >= index for node in others), "all nodes have the settings")
+        index = first.status()["applied"]
+        await eventually(lambda: all(node.status()["applied"] >= index for node in others), "all nodes have the settings")
 
 
 def condition(stanza: ET.Element) -> str | None:

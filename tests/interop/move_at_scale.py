@@ -19,9 +19,10 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import asynccontextmanager, contextmanager
 from pathlib import Path
 
-from conftest import binaries, free_offset
-from former_servers import DOMAIN, PASSWORD, Client, Site, servers, site_of
-from harness import Cluster, Harness
+import ports
+from conftest import binaries
+from former_servers import DOMAIN, PASSWORD, Client, Site, site_of
+from harness import Cluster
 
 CONTACTS = 50
 KEY = "AAAAAAAAAAAAAAAAAAAAAAAAAAA="
@@ -52,27 +53,9 @@ def write(path: Path, users: int, messages: int) -> None:
 @asynccontextmanager
 async def serving(directory: Path, nodes: int) -> AsyncIterator[tuple[list, Site]]:
     """The command line of a node, and where clients connect."""
-    if nodes == 1:
-        async with Harness(directory, binaries(), 5000 + free_offset()).node(clients="users = 1000000") as node:
-            yield [binaries() / "xmpp", "--socket", directory / "data/admin.sock"], site_of(node.client_direct[1], node.ca)
-        return
-    run = directory / "run"
-    command = [binaries() / "xmpp", "demo", "--dir", run, "--rate", "0", "--port-offset", free_offset()]
-    with servers.process(*command, ready=(run / "demo.json").exists, log=directory / "log"):
-        cluster = Cluster(run, binaries())
-        _, (one, other) = await cluster.whole()
-        # The demo starts a node again that has ended.
-        config = run / f"{one.name}.toml"
-        config.write_text(config.read_text().replace("[clients]\n", "[clients]\nusers = 1000000\n"))
-        cluster.stop(one)
-        await asyncio.to_thread(wait_for_end, one.pid)
-        await cluster.whole()
-        yield [binaries() / "xmpp", "--socket", one.socket], site_of(other.client_direct[1], cluster.ca)
-
-
-def wait_for_end(pid: int) -> None:
-    while Path(f"/proc/{pid}").exists():
-        time.sleep(0.1)
+    settings = ["[clients]\nusers = 1000000"]
+    with ports.block() as port, Cluster(directory, binaries(), port, size=nodes, settings=settings) as cluster:
+        yield [binaries() / "xmpp", "--socket", cluster.form().nodes[-1].socket], site_of(cluster.nodes[0].client_direct[1], cluster.ca)
 
 
 @contextmanager

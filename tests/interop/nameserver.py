@@ -32,6 +32,7 @@ def main():
     address, port, file = sys.argv[1:]
     with socket.socket(type=socket.SOCK_DGRAM) as server:
         server.bind((address, int(port)))
+        print("ready", flush=True)
         while True:
             wire, asker = server.recvfrom(4096)
             with open(file) as records:

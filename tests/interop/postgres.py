@@ -9,7 +9,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
-from lone import Authority
+from harness import Authority
 
 NOBODY = 65534
 
@@ -33,6 +33,8 @@ class Postgres:
     def run(self, program: str, *arguments: str, check: bool = True) -> str:
         user = {"user": NOBODY, "group": NOBODY, "extra_groups": []} if os.getuid() == 0 else {}
         given = {"PGDATA": str(self.directory / "data"), "PGHOST": str(self.directory), "PGPORT": str(self.port), "PGUSER": "postgres"}
+        # By these, workers.py finds the server of a crashed worker.
+        given |= {name: value for name, value in os.environ.items() if name.startswith("PYTEST_XDIST_")}
         command = [self.programs / program, *arguments]
         done = subprocess.run(command, cwd=self.directory, env=given, capture_output=True, text=True, timeout=120, **user)
         assert done.returncode == 0 or not check, done.stderr

@@ -1,13 +1,19 @@
-"""A component stream by hand: TLS, bytes out, parsed elements in. What it sends may be as wrong as a test wants."""
+"""A component or client stream by hand: TLS, bytes out, parsed elements in. What it sends may be as wrong as a test wants."""
 
 import asyncio
+import base64
 import hashlib
+import hmac
 import ssl
 import xml.etree.ElementTree as ET
 
-from cluster import CEILING
+from waiting import CEILING
 
 ACCEPT = "jabber:component:accept"
+CLIENT = "jabber:client"
+SASL = "urn:ietf:params:xml:ns:xmpp-sasl"
+BIND = "urn:ietf:params:xml:ns:xmpp-bind"
+SM = "urn:xmpp:sm:3"
 STREAMS = "http://etherx.jabber.org/streams"
 STREAM_ERRORS = "urn:ietf:params:xml:ns:xmpp-streams"
 STANZA_ERRORS = "urn:ietf:params:xml:ns:xmpp-stanzas"
@@ -32,6 +38,10 @@ def header(to, content_ns=ACCEPT, stream_ns=STREAMS, prefix="stream"):
     return f"<{prefix}:stream xmlns='{content_ns}' xmlns:{prefix}='{stream_ns}' to='{to}'>"
 
 
+def client_header(to, more=""):
+    return f"<stream:stream xmlns='{CLIENT}' xmlns:stream='{STREAMS}' to='{to}' version='1.0'{more}>"
+
+
 def trusting(ca):
     """The context of a client that verifies chain and name."""
     context = ssl.create_default_context(cafile=ca)
@@ -40,7 +50,10 @@ def trusting(ca):
 
 
 class Stream:
-    """One connection. Everything that comes is parsed as it arrives, unless the stream is deaf."""
+    """One connection. Everything that comes is parsed as it arrives, unless the stream is deaf.
+
+    `handled` counts what came to a client since `enable`; an obedient one answers `<r/>` with it, and keeps no `<a/>`.
+    """
 
     opened = []
 
@@ -53,34 +66,101 @@ class Stream:
         self.header = asyncio.get_running_loop().create_future()
         self.listening = None
         self.fences = 0
+        self.is_client, self.handled = False, None
         Stream.opened.append(self)
 
     @classmethod
-    async def connect(cls, cluster, node, obedient=True, deaf=False, source=None):
+    async def connect(cls, node, obedient=True, deaf=False, source=None, address=None):
         """To a node's component port. `obedient` answers the server's pings; a `deaf` one reads nothing until `listen`.
 
-        `source` is the address that it comes from.
+        `source` is the address that it comes from; `address` replaces that of the component port.
         """
-        host, port = node.component
+        host, port = address or node.component
         opening = asyncio.open_connection(
             host,
             port,
-            ssl=trusting(cluster.ca),
-            server_hostname=cluster.domain,
+            ssl=trusting(node.ca),
+            server_hostname=node.domain,
             local_addr=source and (source, 0),
         )
         stream = cls(*await asyncio.wait_for(opening, CEILING), obedient)
+        stream.domain = node.domain
         if not deaf:
             stream.listen()
         return stream
 
     @classmethod
-    async def component(cls, cluster, node, bridge, **options):
+    async def component(cls, node, bridge, **options):
         """Connected and bound."""
-        stream = await cls.connect(cluster, node, **options)
+        stream = await cls.connect(node, **options)
         await stream.open(bridge.jid)
         await stream.handshake(bridge.secret)
         return stream
+
+    @classmethod
+    async def dial(cls, node, **options):
+        """To a node's port for clients with direct TLS."""
+        return await cls.connect(node, address=node.client_direct, **options)
+
+    @classmethod
+    async def user(cls, node, jid, password, resource=None, **options):
+        """Authenticated, and bound to a resource."""
+        stream = await cls.proved(node, jid, password, **options)
+        await stream.bind(resource)
+        return stream
+
+    @classmethod
+    async def proved(cls, node, jid, password, **options):
+        """Authenticated, and the stream opened anew."""
+        stream = await cls.dial(node, **options)
+        await stream.begin()
+        success = await stream.scram(jid.split("@")[0], password)
+        assert success.tag == f"{{{SASL}}}success", ET.tostring(success)
+        await stream.begin()
+        return stream
+
+    async def begin(self, more=""):
+        """Opens the stream, or opens it anew, and returns its features."""
+        self.parser, self.depth, self.root = ET.XMLPullParser(("start", "end")), 0, None
+        self.header = asyncio.get_running_loop().create_future()
+        self.is_client = True
+        self.send(client_header(self.domain, more))
+        return await self.next()
+
+    def auth(self, mechanism, text):
+        self.send(f"<auth xmlns='{SASL}' mechanism='{mechanism}'>{encoded(text)}</auth>")
+
+    def respond(self, text):
+        self.send(f"<response xmlns='{SASL}'>{encoded(text)}</response>")
+
+    async def scram(self, name, password, flag="n,,", channel=b"", nonce="client", proven=None):
+        """What an exchange by SCRAM-SHA-256 ends with; `proven` is the nonce that is sent last."""
+        self.auth("SCRAM-SHA-256", f"{flag}n={name},r={nonce}")
+        answer = await self.next()
+        if answer.tag != f"{{{SASL}}}challenge":
+            return answer
+        self.respond(final(password, f"n={name},r={nonce}", answer.text, flag.encode() + channel, proven))
+        return await self.next()
+
+    async def bind(self, resource=None):
+        wanted = f"<resource>{resource}</resource>" if resource else ""
+        self.send(f"<iq type='set' id='bind'><bind xmlns='{BIND}'>{wanted}</bind></iq>")
+        answer = await self.next()
+        assert answer.get("type") == "result", ET.tostring(answer)
+        self.jid = answer.findtext(f"{{{BIND}}}bind/{{{BIND}}}jid")
+        return self.jid
+
+    async def enable(self):
+        """Counts from here on; returns what resumes the session."""
+        self.send(f"<enable xmlns='{SM}' resume='true'/>")
+        while (answer := await self.next()).tag != f"{{{SM}}}enabled":
+            pass
+        return answer.get("id")
+
+    async def resume(self, previd, h):
+        self.handled = h
+        self.send(f"<resume xmlns='{SM}' previd='{previd}' h='{h}'/>")
+        return await self.next()
 
     def listen(self):
         self.listening = self.listening or asyncio.create_task(self._listen())
@@ -111,7 +191,14 @@ class Stream:
             self.received.put_nowait(CLOSED)
         elif event == "end" and self.depth == 1:
             self.root.clear()
-            if element.get("id", "").startswith(BARRIER) and self.obedient:
+            if element.tag == f"{{{SM}}}enabled":
+                self.handled = 0
+            elif self.handled is not None and element.tag.startswith(f"{{{CLIENT}}}"):
+                self.handled += 1
+            if self.obedient and self.is_client and element.tag in (f"{{{SM}}}r", f"{{{SM}}}a"):
+                if element.tag.endswith("}r"):
+                    self.send(f"<a xmlns='{SM}' h='{self.handled}'/>")
+            elif element.get("id", "").startswith(BARRIER) and self.obedient:
                 self.answer(element)
             else:
                 self.received.put_nowait(element)
@@ -219,3 +306,18 @@ def stanza_id(stanza, domain):
 
 def body(stanza):
     return stanza.findtext(f"{{{ACCEPT}}}body")
+
+
+def encoded(text):
+    return base64.b64encode(text if isinstance(text, bytes) else text.encode()).decode() or "="
+
+
+def final(password, first, challenge, bound, proven=None):
+    """The client-final-message of SCRAM-SHA-256 that answers a challenge, which is encoded still."""
+    challenge = base64.b64decode(challenge).decode()
+    fields = dict(field.split("=", 1) for field in challenge.split(","))
+    salted = hashlib.pbkdf2_hmac("sha256", password.encode(), base64.b64decode(fields["s"]), int(fields["i"]))
+    key = hmac.digest(salted, b"Client Key", "sha256")
+    without = f"c={encoded(bound)},r={proven or fields['r']}"
+    signature = hmac.digest(hashlib.sha256(key).digest(), f"{first},{challenge},{without}".encode(), "sha256")
+    return f"{without},p={encoded(bytes(a ^ b for a, b in zip(key, signature)))}"

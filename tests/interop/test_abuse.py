@@ -9,9 +9,8 @@ import pytest
 
 import buckets
 from admin_api import call
-from harness import ClientStream, Cluster, Harness, client_stream, component_stream, eventually, printed
+from harness import Cluster, Harness, Stream, eventually
 from meeting import admin, condition
-from own_cluster import demo  # noqa: F401
 from test_confirmations import at_terminal
 from uploads import PART, PASSWORD, Web, person
 from web import ask, log_in, token
@@ -21,7 +20,7 @@ MAM = "urn:xmpp:mam:2"
 CHANGE = "<query xmlns='jabber:iq:register'><password>own choice</password></query>"
 
 
-async def until_answer(stream: ClientStream, payload: str = "", to: str = "") -> list[ET.Element]:
+async def until_answer(stream: Stream, payload: str = "", to: str = "") -> list[ET.Element]:
     """Sends a request, by default a ping, and returns all that arrives up to its answer."""
     attributes = f"type='{'set' if payload else 'get'}'" + (f" to='{to}'" if to else "")
     payload = payload or "<ping xmlns='urn:xmpp:ping'/>"
@@ -36,20 +35,20 @@ def bodies(stanzas: list[ET.Element]) -> list[str]:
     return [body.text for it in stanzas for body in it.iterfind(".//{*}body")]
 
 
-async def write(stream: ClientStream, to: str, *texts: str, kind: str = "chat") -> None:
+async def write(stream: Stream, to: str, *texts: str, kind: str = "chat") -> None:
     for text in texts:
         stream.send(f"<message type='{kind}' to='{to}'><body>{text}</body></message>")
         await until_answer(stream)
 
 
-async def enter(stream: ClientStream, room: str, nick: str) -> list[str]:
+async def enter(stream: Stream, room: str, nick: str) -> list[str]:
     """Enters or creates a room, and returns its history."""
     stream.send(f"<presence to='{room}/{nick}'><x xmlns='http://jabber.org/protocol/muc'/></presence>")
     unlock = "<query xmlns='http://jabber.org/protocol/muc#owner'><x xmlns='jabber:x:data' type='submit'/></query>"
     return bodies(await until_answer(stream, unlock, room))
 
 
-async def archived(stream: ClientStream, of: str = "", after: str = "") -> list[str]:
+async def archived(stream: Stream, of: str = "", after: str = "") -> list[str]:
     page = f"<set xmlns='http://jabber.org/protocol/rsm'><after>{after}</after></set>" if after else ""
     received = await until_answer(stream, f"<query xmlns='{MAM}'>{page}</query>", of)
     assert received[-1].get("type") == "result"
@@ -57,7 +56,7 @@ async def archived(stream: ClientStream, of: str = "", after: str = "") -> list[
 
 
 def abuse(cluster: Cluster, *arguments: str) -> dict | list:
-    return cluster.xmpp(cluster.nodes[2], "abuse", *arguments)
+    return cluster.nodes[2].xmpp("abuse", *arguments)
 
 
 def assert_not_found(cluster: Cluster, *arguments: str) -> None:
@@ -69,7 +68,7 @@ async def test_a_deleted_message_leaves_archive_queue_and_disks(cluster: Cluster
     admin(cluster, "set_chat", archive=True)
     ann, eve, bob = await person(cluster), await person(cluster, "eve"), cluster.user("bob", PASSWORD)
     bridge = cluster.bridge()
-    gateway = await component_stream(cluster, bridge)
+    gateway = await Stream.component(cluster.nodes[0], bridge)
     gateway.send(f"<message type='chat' from='x@{bridge.jid}' to='{bob}'><body>Grievous insult</body></message>")
     (found,) = await eventually(lambda: abuse(cluster, "find-messages", "bob", "--text", "grievous")["messages"], "it is archived")
     await write(ann, bob, "hello")
@@ -89,7 +88,7 @@ async def test_a_deleted_message_leaves_archive_queue_and_disks(cluster: Cluster
     abuse(cluster, "delete-offline", "bob", "--from", f"eve@{cluster.domain}")
     assert_not_found(cluster, "delete-offline", "bob", "--from", f"eve@{cluster.domain}")
     assert [condition(it) for it in (await until_answer(eve))[:-1]] == ["service-unavailable"] * 2
-    client = await client_stream(cluster, bob, PASSWORD, at=cluster.nodes[1])
+    client = await Stream.user(cluster.nodes[1], bob, PASSWORD)
     client.send("<presence/>")
     assert bodies(await until_answer(client)) == ["hello"]
     assert await archived(client) == await archived(client, after=found["id"]) == ["hello", "spam", "more spam"]
@@ -119,7 +118,7 @@ async def test_a_room_forgets_a_message_and_ends_with_the_others_of_its_creator(
     for room in others:
         await enter(eve, room, "Eve")
     creator = f"eve@{cluster.domain}"
-    top = printed(cluster, cluster.nodes[1], "abuse", "top")
+    top = cluster.nodes[1].printed("abuse", "top")
     assert all(re.search(f"^{it}  {creator}$", top, re.MULTILINE) for it in ("cpu .* ms", "muc .*B", "rooms +19")), top
     assert abuse(cluster, "list-rooms", creator) == abuse(cluster, "destroy-rooms", creator) == others
     assert_not_found(cluster, "destroy-rooms", creator)
@@ -146,16 +145,16 @@ async def test_a_file_is_deleted_in_the_store_and_in_the_bucket(cluster: Cluster
 async def test_one_command_locks_all_devices_out(cluster: Cluster, tmp_path: Path) -> None:
     admin(cluster, "set_chat", password_change=True)
     ann = cluster.user("ann", PASSWORD)
-    devices = [await client_stream(cluster, ann, PASSWORD, at=node) for node in cluster.nodes]
+    devices = [await Stream.user(node, ann, PASSWORD) for node in cluster.nodes]
     admin(cluster, "put_user", name="ann", password="second", replace=True)
     assert condition((await until_answer(devices[1], CHANGE))[-1]) == "not-authorized"
     (tmp_path / "password").write_text("third")
-    cluster.xmpp(cluster.nodes[0], "user", "lock-out", "ann", "--password-file", str(tmp_path / "password"))
+    cluster.nodes[0].xmpp("user", "lock-out", "ann", "--password-file", str(tmp_path / "password"))
     for device in devices:
         await device.error()
     with pytest.raises(AssertionError, match="not-authorized"):
-        await client_stream(cluster, ann, "second", at=cluster.nodes[2])
-    await client_stream(cluster, ann, "third", at=cluster.nodes[2])
+        await Stream.user(cluster.nodes[2], ann, "second")
+    await Stream.user(cluster.nodes[2], ann, "third")
 
 
 async def test_terminal_and_pages_ask_first_and_the_log_tells_who_has_acted(harness: Harness) -> None:
@@ -202,7 +201,7 @@ async def test_terminal_and_pages_ask_first_and_the_log_tells_who_has_acted(harn
             ("/user/lock-out", {"name": creator, "password": "s3cr3t", "again": "s3cr3t"}, 303),
         ]:
             assert [page(it, path, **form)[0] for it in (reader, boss, boss)] == [403, 303, again], path
-        await client_stream(node, creator, "s3cr3t")
+        await Stream.user(node, creator, "s3cr3t")
 
         log = (node.directory / "node.log").read_text()
         assert set(re.findall(r'done request="(\w+)" caller=web:admin', log)) == {

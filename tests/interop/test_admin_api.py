@@ -11,21 +11,21 @@ import pytest
 from jsonschema import Draft202012Validator
 from openapi_spec_validator import OpenAPIV31SpecValidator
 
-from admin_api import PASSWORD, call, exchange, pages, populate
-from harness import CEILING, SASL, ClientStream, Harness, SingleNode, dial_client
+from admin_api import PASSWORD, call, pages, populate
+from harness import CEILING, SASL, Harness, Node, Stream
 
 ROOT = Path(__file__).parents[2]
 OPENAPI = ROOT / "docs/openapi.json"
 
 
-async def logs_in(node: SingleNode, name: str) -> bool:
-    stream = await dial_client(node)
+async def logs_in(node: Node, name: str) -> bool:
+    stream = await Stream.dial(node)
     await stream.begin()
     return (await stream.scram(name, PASSWORD)).tag == f"{{{SASL}}}success"
 
 
-def text(node: SingleNode, *arguments: str, code: int = 0) -> str:
-    command = [node.binaries / "xmpp", "--socket", node.directory / "data/admin.sock", *arguments]
+def text(node: Node, *arguments: str, code: int = 0) -> str:
+    command = [node.binaries / "xmpp", "--socket", node.socket, *arguments]
     done = subprocess.run(command, capture_output=True, text=True, timeout=CEILING)
     assert done.returncode == code, done.stdout + done.stderr
     return done.stdout or done.stderr
@@ -41,12 +41,12 @@ async def test_pages_have_each_user_and_room_once(harness: Harness) -> None:
             found = pages(node, "users", limit=limit)
             assert sum(found, []) == everybody and all(found) and len(found[0]) == limit
         assert [it["name"] for it in node.xmpp("user", "list")] == everybody
-        assert node.xmpp("user", "list") == exchange(node, "list_users", {})[1]
+        assert node.xmpp("user", "list") == node.exchange("list_users", {})[1]
 
         node.xmpp("user", "set", "u1099", "--display-name", "Änne", "--group", "Sales", "--group", "Board")
         node.xmpp("user", "set", "u1099", "--group", "Sales")
         node.xmpp("user", "disable", "u0700")
-        await ClientStream.user(node, node, "u0003", PASSWORD)
+        await Stream.user(node, "u0003", PASSWORD)
         for search, wanted in (
             ({"text": "U000", "limit": 5}, [names[:5], names[5:10]]),
             ({"text": "äNNE"}, [["u1099"]]),
@@ -74,7 +74,7 @@ async def test_pages_have_each_user_and_room_once(harness: Harness) -> None:
 async def test_a_user_is_disabled_and_loses_a_session_and_the_log_says_by_whom(harness: Harness) -> None:
     async with harness.node() as node:
         ann = node.user("ann", PASSWORD)
-        desk, phone = [await ClientStream.user(node, node, ann, PASSWORD, resource) for resource in ("desk", "phone")]
+        desk, phone = [await Stream.user(node, ann, PASSWORD, resource) for resource in ("desk", "phone")]
         assert re.search(rf"{ann} +online +0 +desk at xmpp1, phone at xmpp1", text(node, "user", "list", "--table"))
         assert f"Address   : {ann}\nResources : desk, phone\nWaiting   : 0\n" in text(node, "user", "list")
         assert "did you mean ann?" in text(node, "user", "show", "annn", code=1)
@@ -92,7 +92,7 @@ async def test_a_user_is_disabled_and_loses_a_session_and_the_log_says_by_whom(h
         populate(node, [f"bob@{node.domain}"])
         assert node.xmpp("user", "show", "bob")["keys"] == ["SCRAM-SHA-256"]
 
-        assert exchange(node, "disable_user", {"name": "x\nforged line"})[0] == 400
+        assert node.exchange("disable_user", {"name": "x\nforged line"})[0] == 400
         log = (node.directory / "node.log").read_text()
         for request, target in (("put_user", "ann"), ("end_session", "ann/phone"), ("disable_user", "ann")):
             assert f'admin request done request="{request}" caller=socket object="{target}"' in log
@@ -120,7 +120,7 @@ async def test_the_openapi_file_is_valid_and_describes_real_requests_and_answers
 
     async with harness.node() as node:
         ann = node.user("ann", PASSWORD)
-        await ClientStream.user(node, node, ann, PASSWORD, "desk")
+        await Stream.user(node, ann, PASSWORD, "desk")
         accounts = [{"program": program, "password": PASSWORD} for program in ("jicofo", "jvb")]
         for request, fields, wanted in (
             ("put_bridge", {"name": "cb1"}, 200),
@@ -144,7 +144,7 @@ async def test_the_openapi_file_is_valid_and_describes_real_requests_and_answers
         ):
             operation = document["paths"][f"/v1/{request}"]["post"]
             check(operation["requestBody"], fields)
-            status, answer = exchange(node, request, fields)
+            status, answer = node.exchange(request, fields)
             assert status == wanted, (request, answer)
             check(operation["responses"]["200"] if status == 200 else document["components"]["responses"]["Error"], answer)
 

@@ -7,7 +7,7 @@ import aioxmpp.connector
 import aioxmpp.security_layer
 import pytest
 
-from cluster import CEILING, eventually
+from harness import CEILING, eventually
 
 pytestmark = pytest.mark.judge("aioxmpp")
 
@@ -85,7 +85,7 @@ async def test_aioxmpp_gets_its_session_back_after_its_node_was_killed(cluster):
             message.body[None] = number
             romeo.enqueue(message)
             if number == "100":
-                cluster.kill(leader)
+                leader.kill()
             await asyncio.sleep(0.005)
         await eventually(lambda: len(bodies) >= len(expected), "all messages", within=20)
         assert bodies == expected and resumed

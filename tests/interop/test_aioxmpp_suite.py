@@ -11,7 +11,6 @@ import xml.etree.ElementTree as ElementTree
 import pytest
 
 import foreign
-from lone import lone
 
 PASSWORD = "correct horse"
 #: Seconds of all of them; they take about six.
@@ -40,8 +39,8 @@ def suite():
 
 
 @pytest.mark.judge("aioxmpp")
-async def test_aioxmpps_own_tests_find_what_is_expected(suite, cluster, tmp_path, free_ports, record_property):
-    async with lone(tmp_path, cluster.binaries, free_ports) as node:
+async def test_aioxmpps_own_tests_find_what_is_expected(harness, suite, tmp_path, record_property):
+    async with harness.node() as node:
         node.xmpp("room", "serve")
         node.xmpp("chat", "enable", "--upload-url", "https://files.example.test")
         users = [f"user{number}" for number in range(4)]

@@ -12,8 +12,7 @@ from pathlib import Path
 import pytest
 
 import foreign
-from cluster import CEILING, Cluster, Node, eventually
-from lone import Authority, Lone, lone
+from harness import CEILING, Authority, Cluster, Harness, Node, eventually
 from stream import trusting
 from test_bots import BOTS, bot
 from test_rooms import PASSWORD, Occupant, end
@@ -49,10 +48,10 @@ async def test_a_guest_is_the_same_after_the_death_of_its_node_and_nobody_sees_i
     await visitor.enter(room)
     name = visitor.nick
     assert name != "bob" and len(name) == 36, name
-    assert [user["name"] for user in cluster.xmpp(two, "user", "list")] == ["bob"]
-    there = cluster.metric(two, "xmpp_temporary_users")
+    assert [user["name"] for user in two.xmpp("user", "list")] == ["bob"]
+    there = two.metric("xmpp_temporary_users")
     assert there >= 1, "those of earlier tests may wait for their clients"
-    cluster.kill(one)
+    one.kill()
     for text in TEXTS:
         bob.say(room, text)
     await eventually(lambda: visitor.resumptions == 1, "the guest resumes", within=2 * CEILING)
@@ -62,7 +61,7 @@ async def test_a_guest_is_the_same_after_the_death_of_its_node_and_nobody_sees_i
     assert bob.left == [] and visitor.sessions == 1
     await visitor.end()
     await eventually(lambda: [nick for nick, _ in bob.left] == [name], "it leaves once")
-    await eventually(lambda: cluster.metric(two, "xmpp_temporary_users") < there, "the user is gone")
+    await eventually(lambda: two.metric("xmpp_temporary_users") < there, "the user is gone")
     await end(bob)
     await cluster.whole()
 
@@ -81,12 +80,12 @@ async def test_a_guest_by_websocket_resumes_under_its_old_name(cluster: Cluster,
             bob.say(room, text)
             if text == "20":
                 await eventually(lambda: run.said("heard"), "texts come")
-                cluster.kill(leader)
+                leader.kill()
         await eventually(lambda: TEXTS[-1] in run.said("heard"), "the last text comes", within=3 * CEILING)
         assert [text for text in run.said("heard") if text in TEXTS] == TEXTS
         assert len(run.said("online")) == 1 and run.said("resumed")
         assert bob.left == []
-        shown = cluster.xmpp(one, "room", "show", "tea")["occupants"]
+        shown = one.xmpp("room", "show", "tea")["occupants"]
         assert seat.split("/")[1] in [occupant["nick"] for occupant in shown]
     await end(bob)
     await cluster.whole()
@@ -102,7 +101,7 @@ def token(secret: bytes, **claims: object) -> str:
     return (text + b"." + part(hmac.digest(secret, text, hashlib.sha256))).decode()
 
 
-def upgrade(node: Lone, port: int, origin: str) -> int:
+def upgrade(node: Node, port: int, origin: str) -> int:
     """The status of the answer to a page of this origin."""
     asking = http.client.HTTPSConnection("127.0.0.1", port, context=trusting(node.ca), timeout=CEILING)
     headers = {"Upgrade": "websocket", "Connection": "Upgrade", "Sec-WebSocket-Version": "13"}
@@ -115,7 +114,7 @@ def upgrade(node: Lone, port: int, origin: str) -> int:
 
 
 @pytest.mark.judge("xmpp.js WebSocket")
-async def test_a_token_opens_one_room_and_relays_have_passwords(cluster: Cluster, tmp_path: Path, free_ports: int, script: Path) -> None:
+async def test_a_token_opens_one_room_and_relays_have_passwords(harness: Harness, tmp_path: Path, free_ports: int, script: Path) -> None:
     port, meet = free_ports + 5, "https://meet.example.test"
     (tmp_path / "jwt").write_text("app secret\n")
     (tmp_path / "turn").write_text("north\n")
@@ -133,7 +132,7 @@ secret = "turn"
 """
     authority = Authority(tmp_path)
     pair = authority.issue("web", "DNS:example.test,IP:127.0.0.1")
-    async with lone(tmp_path, cluster.binaries, free_ports, clients=clients, authority=authority, pair=pair) as node:
+    async with harness.node(clients=clients, authority=authority, pair=pair) as node:
         assert [upgrade(node, port, origin) for origin in (meet, "https://elsewhere.test")] == [101, 403]
         hall, attic = (f"{room}@{node.xmpp('room', 'serve')['domain']}" for room in ("hall", "attic"))
         url = f"wss://127.0.0.1:{port}/xmpp-websocket"

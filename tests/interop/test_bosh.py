@@ -3,15 +3,13 @@
 import asyncio
 import contextlib
 import json
-import subprocess
 from collections import deque
 from pathlib import Path
 
 import pytest
 
 import foreign
-from cluster import Node
-from harness import CEILING, Cluster, Harness, eventually, trusting
+from harness import CEILING, Cluster, Harness, Node, trusting
 from polling import BIND, XMLNS, Answer, Session, ask, read_message, rotating, written
 from test_anonymous import token
 from test_converse import PASSWORD, SITE, Person
@@ -170,9 +168,9 @@ async def test_no_stanza_is_lost_or_repeated_when_a_node_fails(cluster: Cluster,
     await asyncio.wait_for(begun.wait(), CEILING)
     with contextlib.ExitStack() as faults:
         if "frozen" in fault:
-            faults.enter_context(cluster.frozen(victim))
+            faults.enter_context(victim.frozen())
         else:
-            (cluster.kill if "killed" in fault else cluster.stop)(victim)
+            (victim.kill if "killed" in fault else victim.terminate)()
         await asyncio.wait_for(talk, 3 * CEILING)
     assert heard == ([str(number) for number in range(count)],) * 2
     # A node that wakes up passes on the requests that it still has.
@@ -194,18 +192,14 @@ async def test_a_request_of_which_a_part_was_accepted_goes_on_after_that_part(ha
         heard = (await ann.post(first)).said
         assert 0 < len(heard) < 25
         slow.cancel()
-    command = [harness.binaries / "xmpp-node", "--config", harness.directory / "node.toml"]
-    with subprocess.Popen(command, stderr=subprocess.DEVNULL) as again:
-        try:
-            await eventually(lambda: node.xmpp("status")["ready"]["ok"], "the node is back")
-            assert bound.jid in (await bound.post(bound.next(BIND))).text, "no queue has the result of a binding"
-            assert (await ann.post(first)).said == heard
-            heard += (await ann.post(long)).said
-            while "24" not in heard:
-                heard += (await ann.post(ann.next())).said
-            assert heard == [str(number) for number in range(25)]
-        finally:
-            again.kill()
+        node.kill()
+        await node.cluster.whole()
+        assert bound.jid in (await bound.post(bound.next(BIND))).text, "no queue has the result of a binding"
+        assert (await ann.post(first)).said == heard
+        heard += (await ann.post(long)).said
+        while "24" not in heard:
+            heard += (await ann.post(ann.next())).said
+        assert heard == [str(number) for number in range(25)]
 
 
 @pytest.fixture
@@ -246,17 +240,16 @@ async def test_browsers_behind_a_rotating_proxy_go_on_while_each_node_dies(
         await bob.page.route(f"{SITE}/", lambda route: route.fulfill(body="<title>bob</title>", content_type="text/html"))
         await bob.page.goto(f"{SITE}/")
         await bob.page.add_script_tag(path=packages[0] / "node_modules/strophe.js/dist/strophe.umd.min.js")
-        await asyncio.wait_for(bob.page.evaluate(OCCUPANT, [url, cluster.domain, room]), CEILING)
+        await asyncio.wait_for(bob.page.evaluate(OCCUPANT, [url, cluster.domain, room]), 3 * CEILING)
         states = await bob.page.evaluate("states")
         for node in cluster.nodes:
-            cluster.kill(node)
+            node.kill()
             texts.append(f"bob saw {node.name} die")
             await bob.page.evaluate("(text) => say(text)", texts[-1])
             await ann.reads(texts)
             texts.append(f"so did ann, of {node.name}")
             await ann.write(texts[-1])
             await bob.page.wait_for_function("(count) => heard.length >= count", arg=len(texts), timeout=3 * CEILING * 1000)
-            await eventually(lambda node=node: cluster.node(node.name).pid != node.pid, "it starts again")
             await cluster.whole()
         assert await bob.page.evaluate("heard") == texts and await bob.page.evaluate("states") == states
         assert await ann.events() == ["connected"] and len(used) == 3

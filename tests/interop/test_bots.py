@@ -15,7 +15,7 @@ import pytest
 
 import foreign
 from clients import Client
-from cluster import CEILING, eventually
+from harness import CEILING, eventually
 from test_sidecar import attached, free_port, running
 
 BOTS = Path(__file__).parent / "bots"
@@ -119,7 +119,9 @@ async def test_a_client_hears_everything_once_though_its_node_is_killed(cluster,
             juliet.send_message(mto=address, mbody=text, mtype="chat")
             if text == "50":
                 await eventually(lambda: len(run.said("heard")) > 20 and texts(juliet, user), "texts come, and the first is back")
-                cluster.kill(leader)
+                leader.kill()
+        if library is tokio_xmpp:
+            await cluster.whole()  # it knows only one node
         await eventually(lambda: TEXTS[-1] in run.said("heard"), "the last text comes", within=3 * CEILING)
         assert run.said("heard") == TEXTS
         # libstrophe forgets what was on its way when the connection ended, and xmpp.js what it is given until it has resumed. So of
@@ -127,7 +129,7 @@ async def test_a_client_hears_everything_once_though_its_node_is_killed(cluster,
         back = set(TEXTS) if library is tokio_xmpp else {TEXTS[0], TEXTS[-1]}
         await eventually(lambda: back <= set(texts(juliet, user)), "all come back", within=2 * CEILING)
         assert len(run.said("online")) == 1, "one session"
-        logs = "".join(path.read_text() for path in cluster.directory.glob("xmpp*.log"))
+        logs = cluster.logs()
         how = {match[1] for match in re.finditer(r'user="bot" mechanism="([^"]+)"', logs)}
         assert library is not tokio_xmpp or "SCRAM-SHA-256-PLUS" in how, f"it binds the channel: {how}"
     await juliet.end()
@@ -157,7 +159,7 @@ async def test_a_component_by_xmppjs_behind_the_side_car_outlives_its_node(clust
                 juliet.send_message(mto=f"bot@{bridge.jid}", mbody=text, mtype="chat")
                 if text == "50":
                     await eventually(lambda: len(run.said("heard")) > 20, "texts come")
-                    cluster.kill(cluster.node(victim))
+                    cluster.node(victim).kill()
             await eventually(lambda: TEXTS[-1] in run.said("heard"), "the last text comes", within=3 * CEILING)
             assert run.said("heard") == TEXTS
             await eventually(lambda: set(texts(juliet, f"bot@{bridge.jid}")) == set(TEXTS), "all come back", within=2 * CEILING)

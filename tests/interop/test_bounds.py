@@ -5,8 +5,7 @@ import time
 import pytest
 
 from clients import Client
-from cluster import Bridge, eventually
-from lone import lone
+from harness import eventually
 from stream import Stream, stanza_error
 
 #: Stanzas a second of the bounded bridge, and how many it sends: one second's worth goes at once, the rest at that rate.
@@ -31,16 +30,16 @@ async def passed(sending, sender, reading, to, count):
 async def test_a_bridge_is_slowed_to_its_rate_and_nobody_else_is(cluster):
     _, (one, two) = await cluster.whole()
     bounded, free, target = (cluster.bridge() for _ in range(3))
-    slow, fast = await Stream.component(cluster, one, bounded), await Stream.component(cluster, one, free)
-    reading = await Stream.component(cluster, two, target)
-    cluster.xmpp(one, "callbridge", "limit", bounded.name, "--stanzas-per-second", str(RATE))
+    slow, fast = await Stream.component(one, bounded), await Stream.component(one, free)
+    reading = await Stream.component(two, target)
+    one.xmpp("callbridge", "limit", bounded.name, "--stanzas-per-second", str(RATE))
     least = (COUNT - RATE) / RATE
     assert await passed(slow, bounded, reading, target, COUNT) > 0.9 * least
     assert await passed(fast, free, reading, target, COUNT) < least
-    listed = {bridge["name"]: bridge for bridge in cluster.xmpp(two, "callbridge", "list")}
+    listed = {bridge["name"]: bridge for bridge in two.xmpp("callbridge", "list")}
     assert listed[bounded.name]["limits"] == {"stanzas_per_second": RATE}
     # Without bounds, on the same stream, it is as fast as others.
-    cluster.xmpp(two, "callbridge", "limit", bounded.name)
+    two.xmpp("callbridge", "limit", bounded.name)
     await slow.fence(bounded.jid, cluster.domain)
     assert await passed(slow, bounded, reading, target, COUNT) < least
 
@@ -49,8 +48,8 @@ async def test_a_bridge_that_is_slowed_down_is_not_taken_for_dead(cluster):
     _, (node, two) = await cluster.whole()
     bounded, target = cluster.bridge(), cluster.bridge()
     # Three seconds for one stanza of 64 KiB: longer than a silent bridge is waited for.
-    cluster.xmpp(node, "callbridge", "limit", bounded.name, "--bytes-per-second", str(16 << 10))
-    slow, reading = await Stream.component(cluster, node, bounded), await Stream.component(cluster, two, target)
+    node.xmpp("callbridge", "limit", bounded.name, "--bytes-per-second", str(16 << 10))
+    slow, reading = await Stream.component(node, bounded), await Stream.component(two, target)
     big = "x" * (64 << 10)
     for number in range(3):
         slow.send(f"<message from='{bounded.jid}' to='{target.jid}' id='{number}'><body>{big}</body></message>")
@@ -65,8 +64,8 @@ async def test_a_bridge_that_is_slowed_down_is_not_taken_for_dead(cluster):
 async def test_bytes_that_are_no_stanza_count_too(cluster):
     node = cluster.nodes[0]
     bounded = cluster.bridge()
-    stream = await Stream.component(cluster, node, bounded)
-    cluster.xmpp(node, "callbridge", "limit", bounded.name, "--bytes-per-second", str(32 << 10))
+    stream = await Stream.component(node, bounded)
+    node.xmpp("callbridge", "limit", bounded.name, "--bytes-per-second", str(32 << 10))
     # White space, which is allowed between stanzas. A second's worth goes at once, and what is read last is paid for afterwards.
     stream.send("\n" * (96 << 10))
     began = time.monotonic()
@@ -77,10 +76,10 @@ async def test_bytes_that_are_no_stanza_count_too(cluster):
 async def test_a_bridge_has_no_more_room_than_its_own_bound(cluster):
     _, (one, two) = await cluster.whole()
     sender, away = cluster.bridge(), cluster.bridge()
-    gone = await Stream.component(cluster, two, away)
+    gone = await Stream.component(two, away)
     gone.abort()
-    cluster.xmpp(one, "callbridge", "limit", away.name, "--queue-stanzas", "2")
-    stream = await Stream.component(cluster, one, sender)
+    one.xmpp("callbridge", "limit", away.name, "--queue-stanzas", "2")
+    stream = await Stream.component(one, sender)
     for number in range(3):
         stream.send(message(sender, away, number))
     refused = await stream.next()
@@ -92,19 +91,19 @@ def test_bounds_out_of_bounds_are_refused(cluster):
     for option, value in [("--stanzas-per-second", "0"), ("--bytes-per-second", "1"), ("--queue-bytes", "1")]:
         field = option.removeprefix("--").replace("-", "_")
         with pytest.raises(ValueError, match=f"limits.{field}: must be "):
-            cluster.xmpp(cluster.nodes[0], "callbridge", "limit", bridge.name, option, value)
+            cluster.nodes[0].xmpp("callbridge", "limit", bridge.name, option, value)
     with pytest.raises(ValueError, match="there is no bridge nobody"):
-        cluster.xmpp(cluster.nodes[0], "callbridge", "limit", "nobody")
+        cluster.nodes[0].xmpp("callbridge", "limit", "nobody")
 
 
-async def test_clients_are_slowed_to_the_rate_of_the_configuration_and_bridges_are_not(cluster, tmp_path, free_ports):
+async def test_clients_are_slowed_to_the_rate_of_the_configuration_and_bridges_are_not(harness):
     clients = f"stanzas_per_second = {RATE}\nresources = 1"
-    async with lone(tmp_path, cluster.binaries, free_ports, clients=clients) as node:
+    async with harness.node(clients=clients) as node:
         assert node.samples()['xmpp_limit{name="client_stanzas_per_second"}'] == RATE
         jid = node.user("romeo", PASSWORD)
         client = await Client(node, f"{jid}/one", PASSWORD, node).start()
-        bridge = Bridge("cb1", "cb1.example.test", node.bridge("cb1"))
-        component = await Stream.component(node, node, bridge)
+        bridge = node.bridge("cb1")
+        component = await Stream.component(node, bridge)
         numbers = [str(number) for number in range(COUNT)]
         least = (COUNT - RATE) / RATE
 

@@ -9,8 +9,7 @@ import subprocess
 import pytest
 from slixmpp import ClientXMPP
 
-from cluster import CEILING
-from lone import Authority, lone
+from harness import CEILING, Authority
 from meeting import admin
 from stream import header, trusting
 
@@ -42,19 +41,19 @@ async def presented(node, name, secret, pair, until=b"/>"):
         writer.transport.abort()
 
 
-async def test_a_bridge_must_show_a_certificate_of_its_own_name_where_the_file_says_so(cluster, tmp_path, free_ports):
+async def test_a_bridge_must_show_a_certificate_of_its_own_name_where_the_file_says_so(harness, tmp_path):
     bridges = Authority(tmp_path, "bridges-ca")
     own, other = (bridges.issue(name, f"DNS:{name}.example.test") for name in ("cb1", "cb2"))
     foreign = Authority(tmp_path, "nobodys-ca").issue("cb9", "DNS:cb1.example.test")
-    async with lone(tmp_path, cluster.binaries, free_ports, component='client_ca = "bridges-ca.crt"') as node:
-        secret = node.bridge("cb1")
+    async with harness.node(component='client_ca = "bridges-ca.crt"') as node:
+        secret = node.bridge("cb1").secret
         assert b"<handshake/>" in await presented(node, "cb1", secret, own)
         (tmp_path / "secret").write_text(secret)
         probe = {"name": "cb1", "domain": node.domain, "secret-file": tmp_path / "secret", "ca": node.ca}
         probe |= {"server": "%s:%d" % node.component, "certificate": own[0], "key": own[1]}
         flags = [f"--{flag}={value}" for flag, value in probe.items()]
         done = await asyncio.to_thread(
-            subprocess.run, [cluster.binaries / "callbridge", "--probe", *flags], capture_output=True, text=True, timeout=CEILING
+            subprocess.run, [harness.binaries / "callbridge", "--probe", *flags], capture_output=True, text=True, timeout=CEILING
         )
         assert done.returncode == 0, done.stderr
         for pair in (None, other):
@@ -82,12 +81,12 @@ class Certified(ClientXMPP):
 
 @pytest.mark.judge("slixmpp with a certificate")
 @pytest.mark.filterwarnings("ignore::DeprecationWarning")
-async def test_a_user_with_a_certificate_needs_no_password(cluster, tmp_path, free_ports):
+async def test_a_user_with_a_certificate_needs_no_password(harness, tmp_path):
     users = Authority(tmp_path, "users-ca")
     romeo, nobody = (
         users.issue(name, f"otherName:1.3.6.1.5.5.7.8.5;UTF8:{name}@example.test") for name in ("romeo", "nobody")
     )
-    async with lone(tmp_path, cluster.binaries, free_ports, clients='client_ca = "users-ca.crt"') as node:
+    async with harness.node(clients='client_ca = "users-ca.crt"') as node:
         jid = node.user("romeo", PASSWORD)
         client = Certified(node, jid, romeo)
         await asyncio.wait_for(client.started.wait(), CEILING)
@@ -107,14 +106,14 @@ async def test_a_user_with_a_certificate_needs_no_password(cluster, tmp_path, fr
 
 
 @pytest.mark.filterwarnings("ignore::DeprecationWarning")
-async def test_a_stream_ends_when_the_certificate_expires_that_its_peer_showed(cluster, tmp_path, free_ports):
+async def test_a_stream_ends_when_the_certificate_expires_that_its_peer_showed(harness, tmp_path):
     """RFC 6120, 13.7.2.3."""
     trusted = Authority(tmp_path, "peers-ca")
     names = {"cb1": "DNS:cb1.example.test", "romeo": "otherName:1.3.6.1.5.5.7.8.5;UTF8:romeo@example.test"}
     bridge, user = (trusted.issue(name, names[name]) for name in names)
     ca = 'client_ca = "peers-ca.crt"'
-    async with lone(tmp_path, cluster.binaries, free_ports, component=ca, clients=ca) as node:
-        secret, jid = node.bridge("cb1"), node.user("romeo", PASSWORD)
+    async with harness.node(component=ca, clients=ca) as node:
+        secret, jid = node.bridge("cb1").secret, node.user("romeo", PASSWORD)
         for certificate, _ in (bridge, user):
             trusted.shorten(certificate, seconds=4)
         client, ended = Certified(node, jid, user), asyncio.get_running_loop().create_future()
@@ -128,8 +127,8 @@ async def test_a_stream_ends_when_the_certificate_expires_that_its_peer_showed(c
 
 @pytest.mark.judge("go-sendxmpp")
 @pytest.mark.skipif(shutil.which("go-sendxmpp") is None, reason="go-sendxmpp is not installed")
-async def test_go_sendxmpp_sends_its_password_where_that_is_allowed(cluster, tmp_path, free_ports):
-    async with lone(tmp_path, cluster.binaries, free_ports, clients="plain = true") as node:
+async def test_go_sendxmpp_sends_its_password_where_that_is_allowed(harness, tmp_path):
+    async with harness.node(clients="plain = true") as node:
         sender, to = (node.user(name, PASSWORD) for name in ("romeo", "juliet"))
 
         def send(password):

@@ -5,8 +5,8 @@ import subprocess
 import tarfile
 from pathlib import Path
 
-from conftest import binaries, free_offset
-from harness import CEILING, Harness, client_stream, eventually
+from conftest import binaries
+from harness import CEILING, Harness, Stream, eventually
 from test_domain_commands import xmpp
 
 
@@ -30,7 +30,7 @@ async def test_a_full_store_is_named_and_a_bundle_has_none_of_its_text(harness: 
         xmpp(node, "chat enable")
         for name in ("ann", "bob"):
             node.user(name, "secret")
-        ann = await client_stream(node, f"ann@{node.domain}", "secret")
+        ann = await Stream.user(node, f"ann@{node.domain}", "secret")
         ann.send(f"<message type='chat' to='bob@{node.domain}'><body>wherefore</body></message>")
         await eventually(lambda: "it is full" in xmpp(node, "chat show"), "the store is full")
         assert "it is full" in xmpp(node, "store status", code=1)
@@ -41,9 +41,9 @@ async def test_a_full_store_is_named_and_a_bundle_has_none_of_its_text(harness: 
         assert b"xmpp_store_healthy 0" in files["metrics.txt"] and not any(b"wherefore" in it for it in files.values())
 
 
-def test_the_demo_tells_a_client_all_that_it_needs(tmp_path: Path) -> None:
+def test_the_demo_tells_a_client_all_that_it_needs(tmp_path: Path, port_offset: int) -> None:
     command = [binaries() / "xmpp", "demo", "--chat", "--for", "1s", "--rate", "0", "--dir", tmp_path / "run"]
-    done = subprocess.run([*command, "--port-offset", str(free_offset())], capture_output=True, text=True, timeout=4 * CEILING)
+    done = subprocess.run([*command, "--port-offset", str(port_offset)], capture_output=True, text=True, timeout=4 * CEILING)
     assert done.returncode == 0, done.stdout + done.stderr
     passwords, manifest = (json.loads((tmp_path / "run" / name).read_text()) for name in ("users.json", "demo.json"))
     assert f"alice@example.test, password {passwords['alice@example.test']}" in done.stdout

@@ -5,7 +5,7 @@ import asyncio
 import pytest
 
 from clients import Client
-from cluster import eventually
+from harness import eventually
 from components import Component, heard
 
 pytestmark = pytest.mark.judge("slixmpp")
@@ -32,7 +32,7 @@ async def test_a_client_comes_in_and_talks_with_a_component(cluster, mechanism, 
     assert "urn:xmpp:ping" in info["disco_info"]["features"]
     version = await client.plugin["xep_0092"].get_version(cluster.domain, timeout=10)
     assert version["software_version"]["name"] == "xmpp-node"
-    release = cluster.xmpp(cluster.nodes[0], "status")["version"]
+    release = cluster.nodes[0].xmpp("status")["version"]
     assert version["software_version"]["version"] == ".".join(release.split(".")[:2]), "the newest level has the name of this release"
     await asyncio.gather(client.end(), component.end())
 
@@ -66,7 +66,7 @@ async def test_what_is_sent_to_a_user_who_is_away_waits_in_order(cluster):
     assert component.errors == []
 
     def confirmed():
-        return cluster.xmpp(one, "user", "list")[0]["waiting"] == 0 and cluster.ledger()["queued"] <= before
+        return one.xmpp("user", "list")[0]["waiting"] == 0 and cluster.ledger()["queued"] <= before
 
     await eventually(confirmed, "a client without XEP-0198 confirms by its answers to pings")
     await asyncio.gather(client.end(), component.end())
@@ -185,7 +185,7 @@ async def test_a_session_is_resumed_on_another_node_after_its_own_was_killed(clu
             client.send_message(mto=component.boundjid, mbody=str(number))
             sent.append(str(number))
         if number == count // 2:
-            cluster.kill(victim)
+            victim.kill()
         await asyncio.sleep(0.005)
     await asyncio.wait_for(client.ready.wait(), 20)
     numbers = [str(number) for number in range(count)]

@@ -7,7 +7,7 @@ import pytest
 from slixmpp.exceptions import IqError
 
 import diagnosis
-from harness import CEILING, Cluster, eventually, printed
+from harness import CEILING, Cluster, eventually
 from test_rooms import PASSWORD, Occupant, end
 
 
@@ -21,9 +21,9 @@ async def user(cluster: Cluster, name: str, *plugins: str) -> Occupant:
 async def test_a_budget_is_lowered_and_raised_under_a_client(cluster: Cluster) -> None:
     first, _, third = cluster.nodes
     ann = await user(cluster, "budgeted")
-    used = cluster.xmpp(first, "cluster", "limits")["budgets"]["roster"]["used"]
+    used = first.xmpp("cluster", "limits")["budgets"]["roster"]["used"]
     try:
-        cluster.xmpp(first, "cluster", "limits", "--budget", f"roster={used + 65536}")
+        first.xmpp("cluster", "limits", "--budget", f"roster={used + 65536}")
         # Each user gets a share of what is left, so it takes several to fill four fifths.
         others = [await user(cluster, f"budgeted{number}") for number in range(8)]
         added = []
@@ -33,9 +33,10 @@ async def test_a_budget_is_lowered_and_raised_under_a_client(cluster: Cluster) -
                     await client.update_roster(f"c{number}@{cluster.domain}", name="n" * 1000)
             added.append(number)
         assert 9 < added[0] < 15 and 44 < sum(added) < 60
-        assert diagnosis.run(cluster.binaries, "--socket", cluster.nodes[1].socket, "doctor").one("budget_nearly_full", "module roster")
+        report = diagnosis.run(cluster.binaries, "--socket", cluster.nodes[1].socket, "doctor", "--dns", cluster.dns)
+        assert report.one("budget_nearly_full", "module roster")
     finally:
-        limits = cluster.xmpp(third, "cluster", "limits", "--budget", "roster=default")
+        limits = third.xmpp("cluster", "limits", "--budget", "roster=default")
     assert limits["budgets"]["roster"]["limit"] == limits["state_bytes"] // 4
     await ann.update_roster(f"more@{cluster.domain}")
     await end(ann, *others)
@@ -43,33 +44,33 @@ async def test_a_budget_is_lowered_and_raised_under_a_client(cluster: Cluster) -
 
 async def test_limits_change_wholly_or_not_at_all(cluster: Cluster) -> None:
     first, second, _ = cluster.nodes
-    before = cluster.xmpp(first, "cluster", "limits")["state_bytes"]
+    before = first.xmpp("cluster", "limits")["state_bytes"]
     for words, fault in (
         (["--budget", "rosters=1GiB"], "roster"),
         (["--budget", "roster=1"], "budgets.roster"),
         (["--session-queue-bytes", "64KiB"], "max_stanza_bytes"),
     ):
         with pytest.raises(ValueError, match=fault):
-            cluster.xmpp(first, "cluster", "limits", "--state-bytes", "1GiB", *words)
-    assert cluster.xmpp(second, "cluster", "limits")["state_bytes"] == before
+            first.xmpp("cluster", "limits", "--state-bytes", "1GiB", *words)
+    assert second.xmpp("cluster", "limits")["state_bytes"] == before
     try:
-        cluster.xmpp(first, "cluster", "limits", "--state-bytes", "1GiB")
-        assert "1.0 GiB" in printed(cluster, second, "cluster", "limits")
+        first.xmpp("cluster", "limits", "--state-bytes", "1GiB")
+        assert "1.0 GiB" in second.printed("cluster", "limits")
         with urllib.request.urlopen("http://{}:{}/metrics".format(*second.metrics), timeout=CEILING) as answer:
             metrics = answer.read().decode()
         assert f'xmpp_limit{{name="state_bytes"}} {1 << 30}' in metrics and f'xmpp_module_budget_bytes{{name="muc"}} {1 << 28}' in metrics
     finally:
-        cluster.xmpp(first, "cluster", "limits", "--state-bytes", str(before))
+        first.xmpp("cluster", "limits", "--state-bytes", str(before))
 
 
 async def test_contact_addresses_are_discovered_and_the_capabilities_cover_them(cluster: Cluster) -> None:
     first, uris = cluster.nodes[0], ["mailto:abuse@example.test", "https://example.test/?a=1&b=2"]
     for wrong, fault in (("abuse=abuse@example.test", "URIs"), ("boss=xmpp:example.test", "admin")):
         with pytest.raises(ValueError, match=fault):
-            cluster.xmpp(first, "cluster", "contacts", "--set", wrong)
-    assert cluster.xmpp(first, "cluster", "contacts", *(f"--set=abuse={uri}" for uri in uris)) == {"abuse": uris}
+            first.xmpp("cluster", "contacts", "--set", wrong)
+    assert first.xmpp("cluster", "contacts", *(f"--set=abuse={uri}" for uri in uris)) == {"abuse": uris}
     try:
-        await eventually(lambda: cluster.xmpp(cluster.nodes[1], "cluster", "contacts"), "the second node has them")
+        await eventually(lambda: cluster.nodes[1].xmpp("cluster", "contacts"), "the second node has them")
         ann = await user(cluster, "curious", "xep_0115", "xep_0128")
         info = (await ann.plugin["xep_0030"].get_info(cluster.domain, cached=False))["disco_info"]
         assert [form.get_values()["abuse-addresses"] for form in info["forms"]] == [uris]
@@ -77,7 +78,7 @@ async def test_contact_addresses_are_discovered_and_the_capabilities_cover_them(
         await ann.plugin["xep_0030"].get_info(cluster.domain, node=f"urn:xmppcluster:node#{hashed}", cached=False)
         await end(ann)
     finally:
-        assert cluster.xmpp(first, "cluster", "contacts", "--set", "abuse=") == {}
+        assert first.xmpp("cluster", "contacts", "--set", "abuse=") == {}
 
 
 async def test_time_and_last_activity(cluster: Cluster) -> None:

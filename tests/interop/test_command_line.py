@@ -11,9 +11,8 @@ import termios
 
 import pytest
 
-from cluster import CEILING
 from conftest import binaries
-from hosts import eventually
+from harness import CEILING, wait_until
 
 
 @pytest.fixture
@@ -90,7 +89,7 @@ def test_an_interrupt_at_a_question_leaves_a_terminal_that_shows_what_is_typed(n
 )
 def test_a_pasted_secret_is_not_changed(node, pasted, said):
     process, controller, terminal = asked(node, "callbridge add-secret cb2", stderr=subprocess.PIPE)
-    eventually(lambda: not echoes(terminal), "it asks")
+    wait_until(lambda: not echoes(terminal), "it asks")
     os.write(controller, pasted.encode())
     _, errors = process.communicate(timeout=CEILING)
     assert process.returncode == 2 and said in errors.decode(), errors
@@ -101,7 +100,7 @@ def test_a_pasted_secret_is_not_changed(node, pasted, said):
 def test_a_question_that_nobody_sees_can_still_be_answered(node):
     with open("/dev/full", "w") as full:
         process, controller, terminal = asked(node, "callbridge add-secret cb2", stderr=full)
-    eventually(lambda: not echoes(terminal), "it asks")
+    wait_until(lambda: not echoes(terminal), "it asks")
     os.write(controller, b"s3cr3t\n")
     assert process.wait(timeout=CEILING) == 0
     os.close(controller)

@@ -7,7 +7,7 @@ import subprocess
 import threading
 
 from admin_api import call
-from harness import CEILING, Harness, SingleNode
+from harness import CEILING, Harness, Node
 from test_capacity import NoNames
 from test_domain_commands import xmpp
 from test_upload_bucket import node_with_clock, set_clock
@@ -16,12 +16,12 @@ from uploads import PASSWORD, Web, person
 DAY = 86_400
 
 
-def at_terminal(node: SingleNode, line: str, typed: str, code: int) -> str:
+def at_terminal(node: Node, line: str, typed: str, code: int) -> str:
     """Runs a command with `typed` waiting at its terminal, and returns what it shows there."""
     controller, terminal = pty.openpty()
     try:
         os.write(controller, f"{typed}\n".encode())
-        command = [node.binaries / "xmpp", "--socket", node.directory / "data/admin.sock", *line.split()]
+        command = [node.binaries / "xmpp", "--socket", node.socket, *line.split()]
         done = subprocess.run(command, stdin=terminal, stdout=terminal, stderr=terminal, timeout=CEILING)
         os.write(terminal, b"\0")
         shown = b""

@@ -5,19 +5,18 @@ import json
 import sys
 from pathlib import Path
 
-from cluster import CEILING
-from lone import lone
+from harness import CEILING
 
 SUITE = Path(__file__).resolve().parents[1] / "conformance/conformance.py"
 
 
-async def test_component_streams_do_what_is_asked_of_them(cluster, tmp_path, free_ports):
+async def test_component_streams_do_what_is_asked_of_them(harness):
     # What is sent to a component that is away is answered after this time, for which a case waits.
     away = "[timing]\ndetach_timeout = '5s'"
-    async with lone(tmp_path, cluster.binaries, free_ports, clients=away) as node:
+    async with harness.node(clients=away) as node:
         host, port = node.component
         where = ["--host", host, "--port", str(port), "--domain", node.domain, "--ca", node.ca]
-        names = [f"--{name}={name}.{node.domain}={node.bridge(name)}" for name in ("one", "two")]
+        names = [f"--{name}={name}.{node.domain}={node.bridge(name).secret}" for name in ("one", "two")]
         said = await judged(*where, *names)
     found = json.loads(said)
     assert [case for case in found if case["fault"]] == [] and len(found) > 40

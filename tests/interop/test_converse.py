@@ -8,7 +8,7 @@ import pytest
 from playwright.async_api import Locator, Route, expect
 
 import foreign
-from cluster import CEILING, Cluster, eventually
+from harness import CEILING, Cluster, eventually
 from front import Front
 from web import LOOPBACK_ONLY, Visit, browser
 
@@ -89,7 +89,7 @@ async def test_two_people_in_browsers_go_on_while_the_node_of_one_dies(cluster: 
         await say(bob, "Hello from bob")
         await ann.reads(texts)
         assert fronts[0].at == first.name
-        cluster.kill(first)
+        first.kill()
         await say(bob, "Are you still there?")
         await ann.reads(texts)
         await eventually(lambda: fronts[0].at != first.name, "ann's browser is at another node", within=3 * CEILING)
@@ -100,6 +100,6 @@ async def test_two_people_in_browsers_go_on_while_the_node_of_one_dies(cluster: 
         assert "streamResumptionFailed" not in await ann.events()
         for person in people:
             await expect(person.page.locator("converse-muc")).not_to_contain_text("has left")
-    shown = cluster.xmpp(cluster.node(second.name), "room", "show", "hall")
+    shown = second.xmpp("room", "show", "hall")
     assert [one["nick"] for one in shown["occupants"]] == ["ann", "bob"]
     await cluster.whole()

@@ -10,8 +10,7 @@ from contextlib import asynccontextmanager
 import pytest
 from slixmpp.exceptions import PresenceError
 
-from cluster import Cluster, Node, eventually
-from conftest import downs
+from harness import Cluster, Node, eventually
 from crowd import MUC, Guest, connected
 from stream import Stream
 from test_doctor import doctor
@@ -19,6 +18,8 @@ from test_hostile import PATIENCE, Pair
 from test_rooms import PASSWORD, Occupant
 
 pytestmark = [pytest.mark.slow, pytest.mark.harms, pytest.mark.ceiling(600)]
+#: No node may count as down with the default timing.
+CLUSTER_SETTINGS = []
 
 #: The most occupants of a room.
 MOST = 1000
@@ -41,14 +42,14 @@ async def unnoticed(cluster: Cluster, leader: Node, what: str, killed: int = 0) 
     talking = asyncio.create_task(asyncio.to_thread(asyncio.run, pair.talk(over)))
     try:
         await eventually(lambda: pair.delays, "they talk")
-        before, began = (downs(cluster.directory) + killed, cluster.metric(leader, "xmpp_raft_term")), time.monotonic()
+        before, began = (cluster.downs() + killed, leader.metric("xmpp_raft_term")), time.monotonic()
         yield
     finally:
         over.set()
         await talking
         memory = max(map(cluster.resident, cluster.nodes))
         print(f"\n{what}: {time.monotonic() - began:.1f} s, others waited {max(pair.delays) * 1000:.0f} ms at most, {memory >> 20} MiB")
-    assert (downs(cluster.directory), cluster.metric(leader, "xmpp_raft_term")) == before, "no living node counted as down"
+    assert (cluster.downs(), leader.metric("xmpp_raft_term")) == before, "no living node counted as down"
     assert not pair.ended and max(pair.delays) < PATIENCE and memory < MEMORY
 
 
@@ -83,7 +84,7 @@ async def test_the_largest_room_is_stormed_flooded_and_left(cluster: Cluster, ro
 
     for one in guests[:100]:
         one.say(room, "meanwhile")
-    cluster.kill(victim)
+    victim.kill()
     moving = [one for one in guests if one.node == victim.name]
     await asyncio.gather(*(one.reading for one in moving))
     await connected(moving, [leader, other])
@@ -116,24 +117,24 @@ async def test_half_of_the_largest_room_dies_with_its_node(cluster: Cluster, roo
         one.enter(room)
     await everybody(staying + dying, lambda one: one.presences == MOST, "all see all")
     async with unnoticed(cluster, leader, "500 without XEP-0198 die with their node", killed=1):
-        cluster.kill(victim)
+        victim.kill()
         await everybody(staying, lambda one: one.departures == half, "each leaves once")
         await cluster.whole()
     for one in staying:
         one.close()
-    await eventually(lambda: not cluster.metric(leader, "xmpp_room_occupants"), "the room is empty", within=60)
+    await eventually(lambda: not leader.metric("xmpp_room_occupants"), "the room is empty", within=60)
     assert (await eventually(cluster.ledger, "all nodes have the same state"))["unaccounted"] == 0
 
 
 async def test_a_snapshot_of_a_thousand_rooms_of_ten_is_taken_and_sent(cluster: Cluster, rooms: str) -> None:
     leader, (other, behind) = await cluster.whole()
-    log = cluster.directory / f"{behind.name}.log"
+    log = behind.log
     installed = log.read_text().count("caught up by a snapshot")
     presence = f"<status>{'x' * 3000}</status>"  # as long as that of Jitsi Meet
-    with cluster.frozen(behind):
+    with behind.frozen():
         guests = await connected([Guest(cluster, number) for number in range(1000)], [leader, other])
         bridge = cluster.bridge(leader)
-        stream = await Stream.component(cluster, leader, bridge)
+        stream = await Stream.component(leader, bridge)
         # A guest may be in eight rooms. So each room gets eight guests, and two addresses of a bridge.
         for each in range(1, 9):
             names = [f"r{each}-{one.number // 8}@{rooms}" for one in guests]
@@ -148,18 +149,18 @@ async def test_a_snapshot_of_a_thousand_rooms_of_ten_is_taken_and_sent(cluster: 
                     stream.send(f"<presence {addresses}><x xmlns='{MUC}'/>{presence}</presence>")
             await everybody(guests, lambda one, each=each: one.presences == 10 * each, "all see all")
         async with unnoticed(cluster, leader, "a snapshot is taken"):
-            now = cluster.metric(leader, "xmpp_raft_applied_index")
-            while cluster.metric(leader, "xmpp_raft_snapshot_index") <= now:
+            now = leader.metric("xmpp_raft_applied_index")
+            while leader.metric("xmpp_raft_snapshot_index") <= now:
                 heard = guests[0].messages
                 guests[0].send(f"<message to='r1-0@{rooms}/0'><body>{'x' * 200_000}</body></message>")
                 await eventually(lambda: guests[0].messages > heard, "the log grows")
     async with unnoticed(cluster, leader, "it is sent"):
         await eventually(lambda: log.read_text().count("caught up by a snapshot") > installed, "it arrives", within=60)
     await cluster.whole()
-    assert [cluster.metric(behind, name) for name in ("xmpp_rooms", "xmpp_room_occupants")] == [1000, 10_000]
+    assert [behind.metric(name) for name in ("xmpp_rooms", "xmpp_room_occupants")] == [1000, 10_000]
     async with unnoticed(cluster, leader, "8000 occupants leave at once"):
         for one in guests:
             one.close()
-        await eventually(lambda: cluster.metric(behind, "xmpp_room_occupants") == 2000, "the guests are gone", within=60)
+        await eventually(lambda: behind.metric("xmpp_room_occupants") == 2000, "the guests are gone", within=60)
     stream.abort()
     assert (await eventually(cluster.ledger, "all nodes have the same state"))["unaccounted"] == 0

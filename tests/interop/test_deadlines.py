@@ -10,9 +10,10 @@ from pathlib import Path
 import pytest
 
 import bounded
+from harness import wait_until
 
 HANGS = """
-import signal, time
+import signal, subprocess, time
 import pytest
 
 @pytest.fixture
@@ -37,13 +38,19 @@ def test_teardown(hangs_afterwards):
 
 def test_cannot_be_interrupted():
     signal.signal(signal.SIGALRM, signal.SIG_IGN)
+    with open("children", "a") as file:
+        print(subprocess.Popen(["sleep", "100"]).pid, file=file)
     time.sleep(600)
+
+def test_last(record_property):
+    record_property("second_try", "a reason")
 """
 CONFTEST = """
 from deadlines import Deadlines
+from workers import pytest_testnodedown
 
 def pytest_configure(config):
-    config.pluginmanager.register(Deadlines(timeout=0.5, interval=0.15))
+    config.pluginmanager.register(Deadlines(timeout=1, interval=0.3))
 """
 
 
@@ -75,10 +82,20 @@ def test_a_task_that_ignores_its_cancellation_fails_the_test(awaits: bool, expec
 def test_a_test_that_blocks_fails_and_the_next_one_runs(tmp_path: Path) -> None:
     (tmp_path / "test_hangs.py").write_text(HANGS)
     (tmp_path / "conftest.py").write_text(CONFTEST)
-    environment = os.environ | {"PYTHONPATH": str(Path(__file__).parents[1]), "PYTEST_ADDOPTS": "", "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
-    command = [sys.executable, "-m", "pytest", "-p", "no:cacheprovider", "-v"]
+    path = os.pathsep.join(map(str, Path(__file__).parents[:2]))
+    environment = os.environ | {"PYTHONPATH": path, "PYTEST_ADDOPTS": "", "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
+    command = [sys.executable, "-m", "pytest", "-p", "no:cacheprovider", "-p", "xdist.plugin", "-n", "1", "--dist", "loadfile", "-rA"]
     done = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, timeout=100, check=False)
     assert done.returncode == 1, done
-    for outcome in ["test_body_and_clean_up FAILED", "test_catches_the_interruption FAILED", "test_teardown ERROR"]:
-        assert outcome in done.stdout, done
+    for outcome, test in [
+        ("FAILED", "body_and_clean_up"),
+        ("FAILED", "catches_the_interruption"),
+        ("ERROR", "teardown"),
+        ("FAILED", "cannot_be_interrupted"),
+        ("PASSED", "last"),
+        ("RETRIED", "last - a reason"),
+    ]:
+        assert done.stdout.count(f"\n{outcome} test_hangs.py::test_{test}") == 1, done.stdout
     assert "in test_cannot_be_interrupted" in done.stderr, done
+    (child,) = (tmp_path / "children").read_text().split()
+    wait_until(lambda: not Path(f"/proc/{child}/exe").exists(), "the process that the test has left behind is killed")

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from cluster import eventually
-from conftest import binaries, free_offset
+from harness import eventually
+from conftest import binaries
 
 
 def state(stat):
@@ -30,10 +30,10 @@ def stopped(pid):
 
 
 @pytest.mark.parametrize("hangs", [False, True])
-async def test_nodes_end_with_a_demo_that_is_killed(cluster, tmp_path, hangs):
+async def test_nodes_end_with_a_demo_that_is_killed(tmp_path, port_offset, hangs):
     directory = tmp_path / "run"
     command = [binaries() / "xmpp", "demo", "--dir", directory, "--rate", "0", "-o", "json"]
-    command += ["--port-offset", str(free_offset())]
+    command += ["--port-offset", str(port_offset)]
     with (tmp_path / "demo.log").open("wb") as log:
         demo = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
     pids = []

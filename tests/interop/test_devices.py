@@ -7,7 +7,7 @@ from slixmpp import Message
 from slixmpp.exceptions import IqError
 
 from clients import Client
-from cluster import Cluster, Node, eventually
+from harness import Cluster, Node, eventually
 
 pytestmark = pytest.mark.judge("slixmpp")
 
@@ -119,7 +119,7 @@ async def test_a_sleeping_phone_whose_node_is_killed_gets_everything_once(cluste
     await phone.plugin["xep_0199"].ping(cluster.domain, timeout=10)
     # It sleeps: when its connection ends, it does nothing about that.
     phone.closing = True
-    cluster.kill(phone.servers[0])
+    phone.servers[0].kill()
     numbers = [str(number) for number in range(20)]
     for number in numbers:
         juliet.send_message(mto=phone.boundjid.full, mbody=number)

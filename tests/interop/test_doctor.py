@@ -12,14 +12,14 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
-from cluster import CEILING, eventually
 from diagnosis import Report, run
-from lone import Authority, lone
+from harness import CEILING, TOLERANT, Authority, Harness, eventually
 from stream import Stream
 from zone import records, serving
 
 #: Until a bridge counts as gone, or as silent, and some more.
 LONG = 3 * CEILING
+CLUSTER_SETTINGS = [TOLERANT, 'timing.barrier_timeout = "3s"']
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -30,16 +30,8 @@ def began():
 
 async def doctor(cluster, *arguments, node=None, everybody=False):
     """Asks at a node; with `everybody` the other nodes too, as the administrator."""
-    pki = cluster.directory / "pki"
-    shown = ["--certificate", pki / "admin.crt", "--key", pki / "admin.key", "--ca", pki / "ca.crt"]
-    at = ["--socket", (node or cluster.nodes[0]).socket, *(shown if everybody else [])]
+    at = ["--socket", (node or cluster.nodes[0]).socket, *(cluster.administrator if everybody else [])]
     return await asyncio.to_thread(run, cluster.binaries, *at, "doctor", *arguments)
-
-
-def status(cluster, node):
-    """What a node says of itself, ready or not."""
-    command = [cluster.binaries / "xmpp", "--socket", node.socket, "-o", "json", "status"]
-    return json.loads(subprocess.run(command, capture_output=True, timeout=CEILING).stdout)
 
 
 def right(cluster):
@@ -61,7 +53,7 @@ async def test_a_healthy_cluster_gives_no_finding(cluster):
 
 async def test_a_nodes_configuration_is_enough_to_look_at_everything(cluster):
     await cluster.whole()
-    config = cluster.directory / "xmpp2.toml"
+    config = cluster.nodes[1].config
     at = ["doctor", "--config", config, "--dns", cluster.dns, "--trust", cluster.ca]
     report = await asyncio.to_thread(run, cluster.binaries, *at)
     assert report.findings == []
@@ -143,6 +135,7 @@ DNS_FAULTS = {
 @pytest.mark.parametrize("name", DNS_FAULTS)
 async def test_what_is_wrong_in_dns_is_named_and_mended_by_the_lines_that_are_printed(cluster, name):
     code, make = DNS_FAULTS[name]
+    cluster.bridge()  # only a cluster with bridges needs their records
     good = right(cluster)
     faulty = make(cluster, good)
     assert faulty != good
@@ -170,6 +163,7 @@ async def test_what_is_wrong_in_dns_is_named_and_mended_by_the_lines_that_are_pr
 
 
 async def test_dns_servers_that_differ_are_told_of_with_what_each_says(cluster):
+    cluster.bridge()
     good = right(cluster)
     lost = [line for line in good if not (line.startswith(COMPONENT) and "xmpp3" in line)]
     async with serving(cluster.domain, good) as one, serving(cluster.domain, lost) as two:
@@ -192,7 +186,7 @@ async def test_a_member_that_is_silent_is_named_until_it_speaks(cluster):
     async def ask():
         return await doctor(cluster, "--dns", cluster.dns, node=leader)
 
-    with cluster.frozen(follower):
+    with follower.frozen():
         await eventually(lambda: not peer(cluster, leader, follower)["reachable"], "its silence is noticed")
         report = await ask()
         finding = report.one("member_unreachable", f"node {follower.name}")
@@ -205,21 +199,21 @@ async def test_a_member_that_is_silent_is_named_until_it_speaks(cluster):
 
 
 def peer(cluster, node, other):
-    return next(peer for peer in cluster.status(node)["peers"] if peer["name"] == other.name)
+    return next(peer for peer in node.status()["peers"] if peer["name"] == other.name)
 
 
 @pytest.mark.harms
 async def test_a_lost_quorum_is_one_fault_that_names_who_is_missing(cluster):
     leader, (one, two) = await cluster.whole()
-    with cluster.frozen(leader), cluster.frozen(one):
+    with leader.frozen(), one.frozen():
 
         def lost():
-            said = status(cluster, two)
+            said = two.status()
             return said["votes_seen"] < said["votes_needed"]
 
         await eventually(lost, "the quorum is lost")
         report = await doctor(cluster, "--dns", cluster.dns, node=two)
-        finding = report.one("quorum_lost", f"cluster {status(cluster, two)['cluster_id']}")
+        finding = report.one("quorum_lost", f"cluster {two.status()['cluster_id']}")
         assert all(any(line.startswith(node.name) for line in finding["evidence"]) for node in (leader, one))
         assert f"start {leader.name}" in finding["fix"] and f"start {one.name}" in finding["fix"]
         assert not report.has("member_unreachable")
@@ -230,23 +224,23 @@ async def test_a_lost_quorum_is_one_fault_that_names_who_is_missing(cluster):
 @pytest.mark.harms
 async def test_a_node_that_was_removed_and_runs_is_no_member_until_it_joins(cluster):
     leader, (_, removed) = await cluster.whole()
-    cluster.xmpp(leader, "cluster", "remove", removed.name)
+    leader.xmpp("cluster", "remove", removed.name)
     try:
-        await eventually(lambda: status(cluster, removed)["role"] == "uninitialized", "it is empty")
+        await eventually(lambda: removed.status()["role"] == "uninitialized", "it is empty")
         report = await doctor(cluster, "--dns", cluster.dns, node=leader, everybody=True)
         finding = report.one("not_a_member", f"node {removed.name}")
         at = "%s:%d" % leader.peer
         assert f"xmpp cluster join {at}" in finding["fix"]
         # Two voters are left, and the doctor says what that is worth.
-        report.one("few_members", f"cluster {cluster.status(leader)['cluster_id']}")
+        report.one("few_members", f"cluster {leader.status()['cluster_id']}")
     finally:
-        cluster.xmpp(removed, "cluster", "join", "%s:%d" % leader.peer)
+        removed.xmpp("cluster", "join", "%s:%d" % leader.peer)
     await cluster.whole()
     assert (await doctor(cluster, "--dns", cluster.dns, everybody=True)).findings == []
 
 
 @pytest.mark.parametrize("same", [None, "calls"], ids=["", "by one id"])
-async def test_two_clusters_of_one_domain_are_told_apart(cluster, tmp_path, free_ports, same):
+async def test_two_clusters_of_one_domain_are_told_apart(harness, tmp_path, free_ports, same):
     ports, (one, two) = free_ports, (tmp_path / "one", tmp_path / "two")
     for directory in (one, two):
         directory.mkdir()
@@ -254,15 +248,15 @@ async def test_two_clusters_of_one_domain_are_told_apart(cluster, tmp_path, free
     admin = authority.issue("admin", "URI:xmpp-cluster:admin")
     at = [f"127.0.0.1:{ports + 5}", f"127.0.0.1:{ports + 15}"]
     async with (
-        lone(one, cluster.binaries, ports, admin=at[0], authority=authority, cluster=same) as first,
-        lone(two, cluster.binaries, ports + 10, admin=at[1], authority=authority, cluster=same),
+        Harness(one, harness.binaries, ports).node(admin=at[0], authority=authority, cluster_id=same) as first,
+        Harness(two, harness.binaries, ports + 10).node(admin=at[1], authority=authority, cluster_id=same),
     ):
         nodes = [("xmpp1", "127.0.0.1", *range(ports, ports + 3)), ("xmpp2", "127.0.0.1", *range(ports + 10, ports + 13))]
         shown = ["--certificate", admin[0], "--key", admin[1], "--ca", authority.certificate]
         async with serving(first.domain, records(first.domain, nodes)) as dns:
             command = ["--socket", one / "data/admin.sock", *shown, "doctor", "--dns", dns]
-            alone = await asyncio.to_thread(run, cluster.binaries, *command)
-            both = await asyncio.to_thread(run, cluster.binaries, *command, "--member", at[1])
+            alone = await asyncio.to_thread(run, harness.binaries, *command)
+            both = await asyncio.to_thread(run, harness.binaries, *command, "--member", at[1])
     # One node is resilient to nothing, which is a notice.
     assert (alone.codes(), alone.code) == ({"few_members"}, 0)
     finding = both.one("two_clusters", f"domain {first.domain}")
@@ -310,7 +304,7 @@ async def test_a_wrong_secret_is_found_with_whose_it_is_and_over_with_the_right_
         assert (other.name in finding["what"]) == (whose == "another's")
         assert other.secret not in json.dumps(report.findings) and bridge.secret not in json.dumps(report.findings)
         # The fix, to the letter.
-        shown = cluster.xmpp(node, "callbridge", "list", "--reveal")
+        shown = node.xmpp("callbridge", "list", "--reveal")
         (entry,) = [entry for entry in shown if entry["name"] == bridge.name]
         secret.write_text(entry["secrets"][-1]["secret"])
         await until(cluster, code, there=False)
@@ -325,15 +319,15 @@ async def test_a_name_that_no_bridge_has_is_found_until_it_is_added(cluster, tmp
         # Whose secret it was is looked for behind the refusal.
         report = await until(cluster, "unknown_bridge", words=other.name)
         assert f"xmpp callbridge add {gone.name}" in report.one("unknown_bridge", f"bridge {gone.name}")["fix"]
-        cluster.xmpp(node, "callbridge", "add", gone.name)
+        node.xmpp("callbridge", "add", gone.name)
         await until(cluster, "unknown_bridge", there=False)
-    cluster.xmpp(node, "callbridge", "remove", gone.name)
+    node.xmpp("callbridge", "remove", gone.name)
 
 
 async def test_two_programs_with_one_name_are_found(cluster, tmp_path):
     node, bridge = cluster.nodes[0], cluster.bridge()
     (tmp_path / "secret").write_text(bridge.secret)
-    holder = await Stream.component(cluster, cluster.nodes[1], bridge)
+    holder = await Stream.component(cluster.nodes[1], bridge)
     async with program(cluster, bridge.name, tmp_path / "secret", node):
         report = await until(cluster, "conflict")
     assert f"stop one of the two programs that are configured as {bridge.name}" in report.one("conflict", f"bridge {bridge.name}")["fix"]
@@ -345,7 +339,7 @@ async def test_a_bridge_that_is_gone_is_told_of_until_it_is_back(cluster, tmp_pa
     (tmp_path / "secret").write_text(bridge.secret)
 
     def attached():
-        bridges = cluster.status(node)["bridges"]
+        bridges = node.status()["bridges"]
         return next(entry for entry in bridges if entry["name"] == bridge.name)["state"] == "attached"
 
     async with program(cluster, bridge.name, tmp_path / "secret", node) as process:
@@ -360,15 +354,15 @@ async def test_a_bridge_that_is_gone_is_told_of_until_it_is_back(cluster, tmp_pa
 
 async def test_a_bridge_that_reads_and_answers_nothing_is_behind_and_then_unconfirmed(cluster):
     node, bridge, sender = cluster.nodes[0], cluster.bridge(), cluster.bridge()
-    cluster.xmpp(node, "callbridge", "limit", bridge.name, "--queue-stanzas", "5")
-    await Stream.component(cluster, node, bridge, obedient=False)
-    source = await Stream.component(cluster, node, sender)
+    node.xmpp("callbridge", "limit", bridge.name, "--queue-stanzas", "5")
+    await Stream.component(node, bridge, obedient=False)
+    source = await Stream.component(node, sender)
     for number in range(4):
         source.send(f"<message from='{sender.jid}' to='{bridge.jid}' id='{number}'><body>x</body></message>")
     report = await until(cluster, "queue_nearly_full")
     finding = report.one("queue_nearly_full", f"bridge {bridge.name}")
     assert f"xmpp callbridge limit {bridge.name}" in finding["fix"] and "4 of 5 stanzas" in finding["evidence"][0]
-    cluster.xmpp(node, "callbridge", "limit", bridge.name, "--queue-stanzas", "100")
+    node.xmpp("callbridge", "limit", bridge.name, "--queue-stanzas", "100")
     await until(cluster, "queue_nearly_full", there=False)
     report = await until(cluster, "bridge_unconfirmed")
     assert "XEP-0199" in report.one("bridge_unconfirmed", f"bridge {bridge.name}")["fix"]
@@ -376,7 +370,7 @@ async def test_a_bridge_that_reads_and_answers_nothing_is_behind_and_then_unconf
 
 async def test_the_doctor_plays_a_bridge_and_disturbs_none(cluster, tmp_path):
     bridge, secret = cluster.bridge(), tmp_path / "secret"
-    alive = await Stream.component(cluster, cluster.nodes[0], bridge)
+    alive = await Stream.component(cluster.nodes[0], bridge)
     outside = ["doctor", "--domain", cluster.domain, "--dns", cluster.dns, "--bridge", bridge.name, "--secret-file", secret]
 
     async def play(*arguments):
@@ -519,7 +513,7 @@ ca = "root.crt"
         )
         command = ["doctor", "--config", tmp_path / "node.toml", "--dns", cluster.dns, "--trust", tmp_path / "root.crt"]
         report = await asyncio.to_thread(run, cluster.binaries, *command)
-        # There is no such node: only its files are looked at, beside what the demo's DNS says of the same domain.
+        # There is no such node: only its files are looked at, beside what the cluster's DNS says of the same domain.
         report.findings = [finding for finding in report.findings if str(tmp_path) in finding["object"]]
         report.one("node_unreachable", f"node {tmp_path / 'data/admin.sock'}")
         return report
@@ -532,18 +526,18 @@ ca = "root.crt"
     assert (await look(good)).codes() == {"node_unreachable"}
 
 
-async def test_what_is_shown_on_the_wire_is_judged_too_and_mended_by_reload(cluster, tmp_path, free_ports):
+async def test_what_is_shown_on_the_wire_is_judged_too_and_mended_by_reload(harness, tmp_path, free_ports):
     root = Issuer("root")
     middle = Issuer("middle", root)
     (tmp_path / "root.crt").write_bytes(pem(root.certificate))
     torn = middle.issue(tmp_path, "torn", "example.test", ends=9)
-    async with lone(tmp_path, cluster.binaries, free_ports, pair=torn) as node:
+    async with harness.node(pair=torn) as node:
         zone = records(node.domain, [("xmpp1", "127.0.0.1", *range(free_ports, free_ports + 3))])
         async with serving(node.domain, zone) as dns:
             command = ["--socket", tmp_path / "data/admin.sock", "doctor", "--dns", dns, "--trust", tmp_path / "root.crt"]
 
             async def look():
-                return await asyncio.to_thread(run, cluster.binaries, *command)
+                return await asyncio.to_thread(run, harness.binaries, *command)
 
             report = await look()
             serial = format(x509.load_pem_x509_certificate(torn[0].read_bytes()).serial_number, "x")
@@ -563,8 +557,8 @@ async def test_what_is_shown_on_the_wire_is_judged_too_and_mended_by_reload(clus
             assert (await look()).codes() == {"few_members"}
 
 
-async def test_nodes_with_certificates_of_different_cas_are_told_of(cluster, tmp_path, free_ports):
-    async with lone(tmp_path, cluster.binaries, free_ports) as node:
+async def test_nodes_with_certificates_of_different_cas_are_told_of(harness, cluster, free_ports):
+    async with harness.node(authority=Authority(harness.directory, "another")) as node:
         both = right(cluster) + records(node.domain, [("xmpp9", "127.0.0.1", *range(free_ports, free_ports + 3))])
         async with serving(node.domain, both) as dns:
             report = await doctor(cluster, "--dns", dns)
@@ -573,7 +567,7 @@ async def test_nodes_with_certificates_of_different_cas_are_told_of(cluster, tmp
     assert any(f":{free_ports}" in line for line in finding["evidence"])
 
 
-async def test_one_authority_may_issue_by_several_intermediates(cluster, tmp_path, free_ports):
+async def test_one_authority_may_issue_by_several_intermediates(harness, tmp_path, free_ports):
     root, places = Issuer("root"), [tmp_path / "one", tmp_path / "two"]
     pairs = []
     for place in places:
@@ -582,10 +576,10 @@ async def test_one_authority_may_issue_by_several_intermediates(cluster, tmp_pat
         pairs.append(middle.issue(place, "shown", "example.test", chain=[middle]))
     ports = [free_ports, free_ports + 10]
     async with (
-        lone(places[0], cluster.binaries, ports[0], pair=pairs[0]) as node,
-        lone(places[1], cluster.binaries, ports[1], pair=pairs[1]),
+        Harness(places[0], harness.binaries, ports[0]).node(pair=pairs[0]) as node,
+        Harness(places[1], harness.binaries, ports[1]).node(pair=pairs[1]),
     ):
         nodes = [(f"xmpp{port}", "127.0.0.1", *range(port, port + 3)) for port in ports]
         async with serving(node.domain, records(node.domain, nodes)) as dns:
-            report = await asyncio.to_thread(run, cluster.binaries, "doctor", "--domain", node.domain, "--dns", dns)
+            report = await asyncio.to_thread(run, harness.binaries, "doctor", "--domain", node.domain, "--dns", dns)
     assert (report.findings, report.looked_at["ports"]) == ([], 6)

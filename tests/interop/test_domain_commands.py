@@ -3,18 +3,18 @@
 import json
 import subprocess
 
-from harness import CEILING, SASL, Harness, SingleNode, dial_client
+from harness import CEILING, SASL, Harness, Node, Stream
 
 
-def xmpp(node: SingleNode, line: str, *, given: str = "", code: int = 0) -> str:
-    command = [node.binaries / "xmpp", "--socket", node.directory / "data/admin.sock", *line.split()]
+def xmpp(node: Node, line: str, *, given: str = "", code: int = 0) -> str:
+    command = [node.binaries / "xmpp", "--socket", node.socket, *line.split()]
     done = subprocess.run(command, input=given, capture_output=True, text=True, timeout=CEILING)
     assert done.returncode == code, f"xmpp {line}: {done.stdout}{done.stderr}"
     return done.stdout or done.stderr
 
 
-async def logs_in(node: SingleNode, address: str, password: str) -> bool:
-    stream = await dial_client(node)
+async def logs_in(node: Node, address: str, password: str) -> bool:
+    stream = await Stream.dial(node)
     name, stream.domain = address.split("@")
     await stream.begin()
     return (await stream.scram(name, password)).tag == f"{{{SASL}}}success"
@@ -29,7 +29,7 @@ async def test_a_domain_has_its_own_users_and_keeps_what_a_change_does_not_name(
         xmpp(node, "user password ann@other.test", given="three")
         assert await logs_in(node, "ann@other.test", "three") and await logs_in(node, f"ann@{node.domain}", "one")
 
-        certificate, key = node.authority.issue("other", "DNS:other.test")
+        certificate, key = node.cluster.authority.issue("other", "DNS:other.test")
         xmpp(node, f"domain set other.test --certificate-file {certificate} --key-file {key}")
         assert "from app, for any audience" in xmpp(node, "domain set other.test --token-key-file - --issuer app", given="s" * 32)
         xmpp(node, "domain set other.test --resources 3")

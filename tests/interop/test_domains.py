@@ -9,9 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from cluster import Node
-from hand import final
-from harness import SASL, Authority, ClientStream, Cluster, client_header, trusting
+from harness import SASL, Authority, Cluster, Node, Stream, client_header, trusting
+from stream import final
 from meeting import INFO, PASSWORD, Party, Refused, admin, applied, codes, condition, hang_up, item
 
 RED, BLUE = "red.test", "blue.test"
@@ -29,7 +28,7 @@ def certificate(authority: Authority, name: str) -> dict[str, str]:
     return {"chain": chain.read_text(), "key": key.read_text()}
 
 
-async def secured(node: Node, domain: str, authority: Authority, *, direct: bool, sni: bool = True) -> ClientStream:
+async def secured(node: Node, domain: str, authority: Authority, *, direct: bool, sni: bool = True) -> Stream:
     """A stream whose server has shown a certificate of this authority, by direct TLS or by STARTTLS."""
     context = trusting(authority.certificate)
     context.check_hostname = sni
@@ -40,17 +39,17 @@ async def secured(node: Node, domain: str, authority: Authority, *, direct: bool
         writer.write(b"<starttls xmlns='urn:ietf:params:xml:ns:xmpp-tls'/>")
         assert b"<proceed" in await reader.readuntil(b"/>")
     await writer.start_tls(context, server_hostname=domain if sni else None)
-    stream = ClientStream(reader, writer, True)
+    stream = Stream(reader, writer, True)
     stream.domain = domain
     stream.listen()
     return stream
 
 
-def shown(stream: ClientStream) -> bytes:
+def shown(stream: Stream) -> bytes:
     return stream.writer.get_extra_info("ssl_object").getpeercert(binary_form=True)
 
 
-async def binds_channel(stream: ClientStream, password: str, to: bytes) -> bool:
+async def binds_channel(stream: Stream, password: str, to: bytes) -> bool:
     """Whether ann can log in by SCRAM-SHA-256-PLUS with the hash of this certificate."""
     flag, first = "p=tls-server-end-point,,", "n=ann,r=client"
     stream.auth("SCRAM-SHA-256-PLUS", flag + first)
@@ -107,7 +106,7 @@ async def test_namesakes_stay_apart_through_a_kill_and_the_removal_of_one_domain
         for party in (first, red, blue):
             party.send("<presence ><priority>1</priority></presence>")
             await party.fence()
-        cluster.kill(leader)
+        leader.kill()
         for party in (first, red, blue):
             guest.send(f"<message type='chat' to='{party.bare}'><body>for {party.domain}</body></message>")
         await guest.fence()

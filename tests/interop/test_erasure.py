@@ -1,7 +1,7 @@
 """The grace period (docs/erasure.md) at a running node, whose clock the tests move."""
 
-from admin_api import call, exchange
-from harness import ClientStream, Harness, client_stream, eventually
+from admin_api import call
+from harness import Harness, Stream, eventually
 from test_domain_commands import logs_in, xmpp
 from test_upload_bucket import node_with_clock, set_clock
 from uploads import PASSWORD, Web, person
@@ -10,7 +10,7 @@ DAY = 86_400
 MAM = "urn:xmpp:mam:2"
 
 
-async def history(stream: ClientStream, to: str) -> list[str] | None:
+async def history(stream: Stream, to: str) -> list[str] | None:
     """The texts in an archive; None if the query is refused."""
     stream.send(f"<iq type='set' id='mam' to='{to}'><query xmlns='{MAM}'/></iq>")
     texts = []
@@ -34,7 +34,7 @@ async def test_everything_that_was_scheduled_comes_back_or_is_erased_at_its_dead
 
         async def in_service() -> tuple[object, ...]:
             domains = [it["name"] for it in node.xmpp("domain", "list")]
-            stream = await client_stream(node, own, PASSWORD)
+            stream = await Stream.user(node, own, PASSWORD)
             bob = other in domains and await logs_in(node, f"bob@{other}", PASSWORD)
             return await history(stream, own), await history(stream, hall), (await web.ask("GET", url)).status, bob
 
@@ -79,4 +79,4 @@ async def test_a_pending_name_is_taken_until_it_is_erased_on_request(harness: Ha
         call(node, "schedule_erasure", targets=[{"user": {"name": "bob"}}], grace_seconds=0)
         assert [it["name"] for it in call(node, "list_users")] == ["ann"]
         for target, status in (({"domain": {"name": node.domain}}, 409), ({"archive": {"days": 0}}, 400), ({"user": {"name": "a/b"}}, 400)):
-            assert exchange(node, "schedule_erasure", {"targets": [target], "grace_seconds": DAY})[0] == status, target
+            assert node.exchange("schedule_erasure", {"targets": [target], "grace_seconds": DAY})[0] == status, target

@@ -9,8 +9,7 @@ from datetime import datetime
 
 import pytest
 
-from cluster import CEILING, eventually
-from lone import lone
+from harness import CEILING, eventually
 from stream import Ended, Stream
 
 #: No other test comes from here.
@@ -36,19 +35,19 @@ class Log:
 
 
 def log(cluster, node):
-    return Log(cluster.directory / f"{node.name}.log")
+    return Log(node.log)
 
 
 @pytest.mark.harms
 async def test_a_node_tells_who_leads_and_who_is_there(cluster):
     leader, followers = await cluster.whole()
     logs = [log(cluster, node) for node in followers]
-    cluster.kill(leader)
+    leader.kill()
     for told in logs:
         await told.tells(f"{leader.name} is unreachable")
     await cluster.whole()
     for node, told in zip(followers, logs):
-        status = cluster.status(node)
+        status = node.status()
         here = status["leader"]["name"] == node.name
         await told.tells(("this node" if here else status["leader"]["name"]) + f" leads in term {status['term']}")
         await told.tells(f"{leader.name} is reachable")
@@ -59,7 +58,7 @@ async def test_a_node_tells_who_leads_and_who_is_there(cluster):
 
 
 async def log_of_start(cluster, node):
-    told = Log(cluster.directory / f"{node.name}.log")
+    told = Log(node.log)
     told.start = 0
     await told.tells("a member of a cluster of 3: xmpp1, xmpp2, xmpp3; quorum of 2")
 
@@ -69,7 +68,7 @@ async def test_a_node_tells_that_the_quorum_is_lost_and_back(cluster):
     leader, followers = await cluster.whole()
     told = log(cluster, followers[0])
     for node in (leader, followers[1]):
-        cluster.kill(node)
+        node.kill()
     gone = sorted((leader.name, followers[1].name))
     await told.tells(f"quorum lost: votes here 1, needed 2; unreachable: {', '.join(gone)}")
     await cluster.whole()
@@ -80,17 +79,17 @@ async def test_a_node_tells_that_the_quorum_is_lost_and_back(cluster):
 async def test_a_node_tells_of_bridges(cluster):
     node, bridge = cluster.nodes[1], cluster.bridge()
     told = log(cluster, node)
-    stream = await Stream.component(cluster, node, bridge, source=SOURCE)
+    stream = await Stream.component(node, bridge, source=SOURCE)
     await told.tells(f"bridge {bridge.jid} registered")
     stream.send("</stream:stream>")
     await stream.rest()
     await told.tells(f"bridge {bridge.jid} disconnected: closed by the bridge")
-    stream = await Stream.component(cluster, node, bridge, source=SOURCE)
+    stream = await Stream.component(node, bridge, source=SOURCE)
     stream.abort()
     await told.tells(f"bridge {bridge.jid} disconnected: connection lost")
     assert told.count(f"bridge {bridge.jid} registered") == 2
     for _ in range(3):
-        stream = await Stream.connect(cluster, node, source=SOURCE)
+        stream = await Stream.connect(node, source=SOURCE)
         await stream.open(bridge.jid)
         with pytest.raises(Ended):
             await stream.handshake("not-its-secret")
@@ -102,7 +101,7 @@ async def test_a_node_tells_of_bridges(cluster):
 async def test_a_node_tells_that_it_cannot_take_its_certificate(cluster):
     node = cluster.nodes[2]
     told = log(cluster, node)
-    path = cluster.directory / "pki" / f"{node.name}.crt"
+    path = node.directory / "peer.crt"
     good = path.read_bytes()
     path.write_bytes(b"?")
     try:
@@ -113,9 +112,9 @@ async def test_a_node_tells_that_it_cannot_take_its_certificate(cluster):
         os.kill(node.pid, signal.SIGHUP)
 
 
-async def test_the_log_of_a_node_may_be_json(cluster, tmp_path, free_ports, monkeypatch):
+async def test_the_log_of_a_node_may_be_json(harness, cluster, tmp_path, monkeypatch):
     monkeypatch.setenv("XMPP_LOG_FORMAT", "json")
-    async with lone(tmp_path, cluster.binaries, free_ports) as node:
+    async with harness.node() as node:
         node.bridge("cb1")
         lines = [json.loads(line) for line in (tmp_path / "node.log").read_text().splitlines()]
     for line in lines:
@@ -199,7 +198,7 @@ async def test_a_callbridge_tells_that_it_is_connected_and_that_it_lost_its_serv
         )
         host = first["server"].split(":")[0]
         assert first["message"] == f"connected to {host} (secure)"
-        cluster.kill(cluster.node(host.split(".")[0]))
+        cluster.node(host.split(".")[0]).kill()
         await callbridge.tells(disconnected("connection lost"))
         again = lambda: sum(line["message"].startswith("connected to ") for line in callbridge.lines()) == 2  # noqa: E731
         await eventually(again, "it is connected again")

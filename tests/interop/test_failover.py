@@ -17,7 +17,7 @@ from itertools import permutations
 
 import pytest
 
-from cluster import eventually
+from harness import eventually
 from components import Component
 
 pytestmark = [pytest.mark.harms, pytest.mark.judge("slixmpp")]
@@ -27,6 +27,8 @@ COUNT = 300
 INTERVAL = 0.01
 #: The node is hurt after so many.
 HURT_AT = 100
+#: The default timing, so that a frozen node is declared down while the numbers are sent.
+CLUSTER_SETTINGS = []
 
 
 @dataclass
@@ -114,9 +116,9 @@ async def test_a_node_is_lost_under_components_and_nothing_accepted_is(cluster, 
     components = [await Component(cluster, cluster.bridge(), node).start() for node in nodes]
     before = await eventually(cluster.ledger, "the ledger before")
     flows = [Flow(sender, recipient) for sender, recipient in permutations(components, 2)]
-    frozen = cluster.frozen(victim)
+    frozen = victim.frozen()
     if harm == "kill":
-        await drive(flows, lambda: cluster.kill(victim))
+        await drive(flows, lambda: victim.kill())
     else:
         await drive(flows, frozen.__enter__)
         frozen.__exit__(None, None, None)

@@ -3,7 +3,7 @@
 import re
 from pathlib import Path
 
-from harness import CEILING, Harness, client_stream, eventually
+from harness import CEILING, Harness, Stream, eventually
 
 PASSWORD = "correct horse battery"
 THROTTLED = 'xmpp_paced_total{kind="work"}'
@@ -15,7 +15,7 @@ def private(kind: str, content: str = "") -> str:
 
 async def test_a_flood_that_is_read_slowly_stays_in_the_socket(harness: Harness) -> None:
     async with harness.node() as node:
-        eve = await client_stream(node, node.user("eve", PASSWORD), PASSWORD)
+        eve = await Stream.user(node, node.user("eve", PASSWORD), PASSWORD)
         await eve.enable()
         status = Path(f"/proc/{(node.directory / 'data/lock').read_text().strip()}/status")
 
@@ -30,7 +30,7 @@ async def test_a_flood_that_is_read_slowly_stays_in_the_socket(harness: Harness)
 
 async def test_a_client_that_sends_and_closes_at_once_loses_nothing_behind_its_requests(harness: Harness) -> None:
     async with harness.node() as node:
-        ann, bob = [await client_stream(node, node.user(name, PASSWORD), PASSWORD) for name in ("ann", "bob")]
+        ann, bob = [await Stream.user(node, node.user(name, PASSWORD), PASSWORD) for name in ("ann", "bob")]
         ann.send(private("get") * 40 + f"<message id='last' to='{bob.jid}'/></stream:stream>")
         await ann.drain()
         ann.abort()
@@ -39,7 +39,7 @@ async def test_a_client_that_sends_and_closes_at_once_loses_nothing_behind_its_r
 
 async def test_another_user_passes_the_requests_of_a_greedy_one_which_are_all_answered(harness: Harness) -> None:
     async with harness.node() as node:
-        eve, bob = [await client_stream(node, node.user(name, PASSWORD), PASSWORD) for name in ("eve", "bob")]
+        eve, bob = [await Stream.user(node, node.user(name, PASSWORD), PASSWORD) for name in ("eve", "bob")]
         eve.send(private("set", "a" * 120_000))
         await eve.fence(eve.jid, node.domain)
         assert node.samples()[THROTTLED] == 0

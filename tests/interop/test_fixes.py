@@ -9,21 +9,22 @@ from pathlib import Path
 
 import pytest
 
-from cluster import CEILING, Cluster, Never, eventually
-from lone import DOMAIN, Authority, lone
+from harness import CEILING, DOMAIN, Authority, Cluster, Harness, eventually
 
 #: Makes permissions count for root too.
 ORDINARY = ["setpriv", "--inh-caps=-dac_override", "--bounding-set=-dac_override"] if os.geteuid() == 0 else []
 
 
-def xmpp(cluster: Cluster, *words: str | Path) -> subprocess.CompletedProcess[str]:
-    return subprocess.run([*ORDINARY, cluster.binaries / "xmpp", *words], capture_output=True, text=True, timeout=CEILING)
+def xmpp(harness: Harness, *words: str | Path) -> subprocess.CompletedProcess[str]:
+    return subprocess.run([*ORDINARY, harness.binaries / "xmpp", *words], capture_output=True, text=True, timeout=CEILING)
 
 
-async def test_the_fix_for_a_node_that_is_not_reached_follows_from_the_cause(cluster: Cluster, tmp_path: Path, free_ports: int) -> None:
+async def test_the_fix_for_a_node_that_is_not_reached_follows_from_the_cause(
+    harness: Harness, tmp_path: Path, free_ports: int
+) -> None:
     admin = f"127.0.0.1:{free_ports + 5}"
-    async with lone(tmp_path, cluster.binaries, free_ports, admin=admin) as node:
-        ours, other = node.authority, Authority(tmp_path, "other")
+    async with harness.node(admin=admin) as node:
+        ours, other = node.cluster.authority, Authority(tmp_path, "other")
         role = "URI:xmpp-cluster:admin"
         good, expired = ours.issue("good", role), ours.issue("expired", role)
         ours.shorten(expired[0], 0)
@@ -35,8 +36,8 @@ async def test_the_fix_for_a_node_that_is_not_reached_follows_from_the_cause(clu
         def by(pair: tuple[Path, Path], ca: Path = node.ca, at: str = admin) -> list[str | Path]:
             return ["--admin", at, "--certificate", pair[0], "--key", pair[1], "--ca", ca]
 
-        assert xmpp(cluster, *by(good), "status").returncode == 0
-        await eventually(lambda: xmpp(cluster, *by(expired), "status").returncode, "the certificate has expired")
+        assert xmpp(harness, *by(good), "status").returncode == 0
+        await eventually(lambda: xmpp(harness, *by(expired), "status").returncode, "the certificate has expired")
         causes = {
             "no permission": (["--socket", closed], "as the user of the node"),
             "no socket": (["--socket", tmp_path / "absent"], "xmpp enable"),
@@ -50,12 +51,12 @@ async def test_the_fix_for_a_node_that_is_not_reached_follows_from_the_cause(clu
             "the port for metrics": (by(good, at=f"127.0.0.1:{node.metrics[1]}"), "admin.listen"),
         }
         for cause, (words, expected) in causes.items():
-            said = xmpp(cluster, *words, "status").stderr
+            said = xmpp(harness, *words, "status").stderr
             assert expected in said and ("xmpp enable" in said) == (expected == "xmpp enable"), (cause, said)
 
 
 @pytest.mark.parametrize("domain", ["bücher.test", "BÜCHER.test.", "bu\u0308cher.test", "XN--bcher-kva.test", "a.straße.test", "例え.test"])
-def test_an_internationalised_domain_is_refused_for_one_reason(cluster: Cluster, tmp_path: Path, domain: str) -> None:
+def test_an_internationalised_domain_is_refused_for_one_reason(harness: Harness, cluster: Cluster, tmp_path: Path, domain: str) -> None:
     listing = tmp_path / "listing"
     listing.write_text(f"Callbridge : cb1\nDomain : {domain}\nSecret : s3cr3t\n")
     for words in (
@@ -63,14 +64,14 @@ def test_an_internationalised_domain_is_refused_for_one_reason(cluster: Cluster,
         ["import", listing],
         ["--socket", cluster.nodes[0].socket, "room", "serve", domain],
     ):
-        done = xmpp(cluster, *words)
+        done = xmpp(harness, *words)
         assert done.returncode != 0 and "internationalised" in done.stderr, done
 
 
-async def test_ports_without_file_descriptors_say_so_once(cluster: Cluster, tmp_path: Path, free_ports: int) -> None:
-    async with lone(tmp_path, cluster.binaries, free_ports) as node:
-        (tmp_path / "secret").write_text(node.bridge("cb1"))
-        command = [cluster.binaries / "callbridge", "--name", "cb1", "--domain", DOMAIN, "--secret-file", tmp_path / "secret"]
+async def test_ports_without_file_descriptors_say_so_once(harness: Harness, tmp_path: Path, free_ports: int) -> None:
+    async with harness.node() as node:
+        (tmp_path / "secret").write_text(node.bridge("cb1").secret)
+        command = [harness.binaries / "callbridge", "--name", "cb1", "--domain", DOMAIN, "--secret-file", tmp_path / "secret"]
         command += ["--ca", node.ca, "--server", f"127.0.0.1:{free_ports}", "--sidecar", f"127.0.0.1:{free_ports + 5}"]
         with ExitStack() as stack:
             sidecar = stack.enter_context(subprocess.Popen(command, stderr=stack.enter_context((tmp_path / "sidecar.log").open("w"))))
@@ -89,5 +90,5 @@ async def test_ports_without_file_descriptors_say_so_once(cluster: Cluster, tmp_
 
             await eventually(lambda: sum(lines()) >= 5, "each port but that for metrics says it")
             # A port tries again after 100 ms at most.
-            with pytest.raises(Never):
+            with pytest.raises(AssertionError):
                 await eventually(lambda: lines() != [4, 1], "a port says it again", within=0.5)

@@ -13,7 +13,7 @@ from slixmpp.exceptions import PresenceError
 from slixmpp.xmlstream.handler import Callback
 from slixmpp.xmlstream.matcher import MatchXPath
 
-from cluster import CEILING, Cluster, Node, eventually
+from harness import CEILING, Cluster, Node, eventually
 from test_rooms import PASSWORD, Occupant, end, occupants
 
 pytestmark = pytest.mark.reference
@@ -55,7 +55,7 @@ class Party(Occupant):
 async def test_a_conference_outlives_the_node_of_its_focus_and_the_focus_itself(cluster: Cluster, rooms: str) -> None:
     leader, (one, two) = await cluster.whole()
     jicofo, jvb = (cluster.user(name, PASSWORD) for name in ("focus", "jvb"))
-    cluster.xmpp(one, "room", "serve", "--creator", jicofo, "--creator", jvb, "--owner", jicofo)
+    one.xmpp("room", "serve", "--creator", jicofo, "--creator", jvb, "--owner", jicofo)
     brewery, room = f"jvbbrewery@{rooms}", f"call@{rooms}"
 
     bridge = await Party(cluster, f"{jvb}/1", one).start()
@@ -81,7 +81,7 @@ async def test_a_conference_outlives_the_node_of_its_focus_and_the_focus_itself(
     await focus.ask(room, guest.nick, JINGLE)
     await guest.ask(room, "focus", JINGLE)
 
-    cluster.kill(leader)
+    leader.kill()
     await guest.ask(room, "focus", JINGLE)
     await asyncio.wait_for(focus.ready.wait(), CEILING)
     await focus.ask(brewery, "jvb", HEALTH)

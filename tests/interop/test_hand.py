@@ -3,10 +3,8 @@
 import asyncio
 import time
 
-from cluster import eventually
-from hand import SASL, SM, Hand, final
-from lone import lone
-from stream import Stream, header
+from harness import SASL, eventually
+from stream import SM, Stream, final, header
 
 PASSWORD = "correct horse"
 #: An address that no other test uses; a node remembers it.
@@ -17,7 +15,7 @@ FAILURES = 5
 
 async def test_no_more_passwords_are_tried_at_once_than_one_after_another(cluster):
     node, name = cluster.nodes[0], cluster.user("romeo", PASSWORD).split("@")[0]
-    streams = await asyncio.gather(*(Hand.dial(cluster, node, source=SOURCE) for _ in range(2 * FAILURES)))
+    streams = await asyncio.gather(*(Stream.dial(node, source=SOURCE) for _ in range(2 * FAILURES)))
     answers = []
     for stream in streams:
         await stream.begin()
@@ -34,26 +32,26 @@ async def test_no_more_passwords_are_tried_at_once_than_one_after_another(cluste
 async def test_whoever_asks_and_does_not_listen_is_not_listened_to(cluster):
     """It is a bridge, since a client's requests would be read too slowly to fill any buffer."""
     node, bridge = cluster.nodes[0], cluster.bridge()
-    deaf = await Stream.connect(cluster, node)
+    deaf = await Stream.connect(node)
     deaf.send(header(bridge.jid).replace(" to=", " xmlns:xc='urn:xmppcluster:management:0' xc:management='1' to="))
     await deaf.header
     await deaf.handshake(bridge.secret)
     deaf.send(f"<enable xmlns='{SM}' resume='true'/>")
     assert (await deaf.next()).tag == f"{{{SM}}}enabled"
     await deaf.deafen()
-    before = cluster.resident(node)
+    before = node.resident()
     deaf.send(f"<r xmlns='{SM}'/>" * 800_000)
 
     def settled():
         """The node's memory is the same at four looks."""
-        sizes = {cluster.resident(node)}
+        sizes = {node.resident()}
         for _ in range(3):
             time.sleep(0.3)
-            sizes.add(cluster.resident(node))
+            sizes.add(node.resident())
         return len(sizes) == 1
 
     await eventually(settled, "the node has taken what it takes", within=60)
-    grown = cluster.resident(node) - before
+    grown = node.resident() - before
     assert grown < (8 << 20), f"{grown >> 20} MiB for answers that nobody reads"
     # Once it listens, it is listened to.
     deaf.send(f"<iq type='get' id='last' from='{bridge.jid}' to='{cluster.domain}'><ping xmlns='urn:xmpp:ping'/></iq>")
@@ -65,10 +63,10 @@ async def test_whoever_asks_and_does_not_listen_is_not_listened_to(cluster):
         heard = heard[-16:] + more
 
 
-async def test_limits_are_told_and_an_idle_client_is_asked_whether_it_lives(cluster, tmp_path, free_ports):
-    async with lone(tmp_path, cluster.binaries, free_ports, clients="[timing]\nidle_timeout = '5s'") as node:
+async def test_limits_are_told_and_an_idle_client_is_asked_whether_it_lives(harness):
+    async with harness.node(clients="[timing]\nidle_timeout = '5s'") as node:
         jid = node.user("romeo", PASSWORD)
-        stream = await Hand.dial(node, node, obedient=False)
+        stream = await Stream.dial(node, obedient=False)
 
         def limits(features):
             found = features.find("{urn:xmpp:stream-limits:0}limits")

@@ -1,7 +1,7 @@
 """Clients that never ping, behind HAProxy with the configuration in deploy/examples/haproxy."""
 
 import asyncio
-import dataclasses
+import copy
 import re
 import subprocess
 from collections.abc import Iterator
@@ -12,7 +12,7 @@ import pytest
 
 import foreign
 from clients import Client
-from cluster import CEILING, Cluster, Node, eventually
+from harness import CEILING, Cluster, eventually
 
 pytestmark = [pytest.mark.harms, pytest.mark.judge("HAProxy")]
 
@@ -61,7 +61,8 @@ def proxy(cluster: Cluster, tmp_path: Path) -> Iterator[Proxy]:
 def behind(cluster: Cluster, name: str, direct: bool) -> Client:
     """A client that knows only the proxy. slixmpp sends no pings unless it is told to."""
     node = cluster.nodes[0]
-    front: Node = dataclasses.replace(node, client=(HOST, node.client[1]), client_direct=(HOST, node.client_direct[1]))
+    front = copy.copy(node)
+    front.client, front.client_direct = (HOST, node.client[1]), (HOST, node.client_direct[1])
     client = Client(cluster, f"{cluster.user(name, PASSWORD)}/desk", PASSWORD, front, direct=direct)
     client.servers = [front]
     return client
@@ -74,7 +75,7 @@ async def test_a_client_that_never_pings_leaves_a_silent_node_and_the_others_sta
     romeo = Client(cluster, f"{cluster.user('romeo', PASSWORD)}/desk", PASSWORD, followers[0])
     romeo.servers = followers
     await romeo.start()
-    with cluster.frozen(leader):
+    with leader.frozen():
         for client in clients:
             romeo.send_message(client.boundjid.full, "Are you there?")
         await eventually(lambda: all(client.bodies for client in clients), "all get the message", within=3 * CEILING)
@@ -87,7 +88,7 @@ async def test_a_client_that_never_pings_leaves_a_silent_node_and_the_others_sta
 
 async def test_a_node_that_is_not_ready_for_a_moment_keeps_its_connections(cluster: Cluster, proxy: Proxy) -> None:
     leader, (stays, other) = await cluster.whole()
-    with cluster.frozen(leader), cluster.frozen(other):
+    with leader.frozen(), other.frozen():
         await eventually(lambda: proxy.said(f"xmpp/{stays.name} failed.*code: 503"), "a check finds the node without a majority")
     await eventually(lambda: proxy.said(f"(?s)xmpp/{stays.name} failed.*xmpp/{stays.name} succeeded"), "a check finds it ready")
     assert not proxy.said("is DOWN")

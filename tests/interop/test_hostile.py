@@ -11,7 +11,7 @@ import ssl
 import time
 from contextlib import asynccontextmanager
 
-from cluster import CEILING, eventually
+from harness import CEILING, eventually
 from stream import Ended, Stream, body, header, stanza_error
 
 #: The longest that a message of undisturbed components may take, seconds; generous, as these tests share their processors.
@@ -38,7 +38,7 @@ class Pair:
     async def talk(self, over):
         while not over.is_set():
             ends = [
-                await Stream.component(self.cluster, node, bridge) for node, bridge in zip(self.nodes, self.bridges)
+                await Stream.component(node, bridge) for node, bridge in zip(self.nodes, self.bridges)
             ]
             try:
                 while not over.is_set():
@@ -68,7 +68,7 @@ class Pair:
         except TimeoutError:
             statuses = [
                 bridge
-                for bridge in self.cluster.status(self.nodes[1])["bridges"]
+                for bridge in self.nodes[1].status()["bridges"]
                 if bridge["name"] in (self.bridges[0].name, self.bridges[1].name)
             ]
             raise AssertionError(f"{self.number} did not come: {statuses}") from None
@@ -89,7 +89,7 @@ async def undisturbed(cluster, attacked):
         over.set()
         await talking
     assert max(pair.delays) < PATIENCE, f"the slowest of {len(pair.delays)} messages took {max(pair.delays):.1f} s"
-    # A node that the machine did not let run for `timing.silence` (300 ms) counts as down, and sends its peers elsewhere.
+    # A node that the machine did not let run for `timing.silence` counts as down, and sends its peers elsewhere.
     # That has nothing to do with the attack, so it is let pass once.
     assert pair.ended in ([], ["system-shutdown"]), f"streams ended: {pair.ended}"
 
@@ -102,7 +102,7 @@ async def dial(node, source=ATTACKER, **options):
 
 
 def careless():
-    context = ssl.create_default_context()
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     return context
 
@@ -141,16 +141,16 @@ async def test_ten_thousand_connections_of_garbage_leave_no_trace(cluster):
             except OSError:
                 pass
             if number == 1000:
-                held.append((cluster.resident(leader), cluster.sockets(leader)))
+                held.append((leader.resident(), leader.sockets()))
 
     async with undisturbed(cluster, leader):
         await asyncio.gather(*(attack() for _ in range(100)))
     memory, descriptors = held[0]
-    await eventually(lambda: cluster.sockets(leader) <= descriptors, "all connections are closed")
-    grown = cluster.resident(leader) - memory
+    await eventually(lambda: leader.sockets() <= descriptors, "all connections are closed")
+    grown = leader.resident() - memory
     assert grown < SLACK, f"{grown >> 20} MiB more than after the first thousand"
     bridge = cluster.bridge()
-    again = await Stream.component(cluster, leader, bridge)
+    again = await Stream.component(leader, bridge)
     await again.fence(bridge.jid, cluster.domain)
 
 
@@ -209,7 +209,7 @@ async def test_connections_that_come_to_nothing_are_closed_in_time(cluster):
         readers = await asyncio.gather(*(kind() for kind in kinds))
         ends = [asyncio.create_task(end(reader)) for reader in readers]
         # There is still room for somebody with a secret.
-        friend = await Stream.component(cluster, victim, bridge)
+        friend = await Stream.component(victim, bridge)
         assert time.monotonic() - began < HANDSHAKE, "nobody was closed yet"
         done, waiting = await asyncio.wait(ends, timeout=HANDSHAKE + LATE)
         assert not waiting, f"{len(waiting)} of {len(ends)} are still open"
@@ -238,18 +238,18 @@ async def closed(tasks, count, within=CEILING):
 
 async def test_one_address_gets_its_share_of_places_and_no_more(cluster):
     _, (victim, _) = await cluster.whole()
-    refused = cluster.metric(victim, "xmpp_refused_total")
+    refused = victim.metric("xmpp_refused_total")
     keep, bridge = [], cluster.bridge()
     began = time.monotonic()
     async with undisturbed(cluster, victim):
         tasks = await crowd(victim, ATTACKER, SHARE + 300, keep)
         await closed(tasks, 300)
         # All places would be taken for ten seconds if that address could have them.
-        friend = await Stream.component(cluster, victim, bridge)
+        friend = await Stream.component(victim, bridge)
         assert time.monotonic() - began < HANDSHAKE, "the machine is too slow to tell"
         assert sum(not task.done() for task in tasks) == SHARE
         await friend.fence(bridge.jid, cluster.domain)
-    assert cluster.metric(victim, "xmpp_refused_total") >= refused + 300
+    assert victim.metric("xmpp_refused_total") >= refused + 300
     for writer in keep:
         writer.transport.abort()
     await asyncio.gather(*tasks)
@@ -267,8 +267,8 @@ async def test_when_all_places_are_taken_whoever_has_the_most_makes_room(cluster
         ]
         # The third came in at the others' expense, until all three have as much.
         await closed(tasks, 3 * SHARE - PLACES)
-        assert cluster.metric(victim, "xmpp_unauthenticated") <= PLACES
-        friend = await Stream.component(cluster, victim, bridge)
+        assert victim.metric("xmpp_unauthenticated") <= PLACES
+        friend = await Stream.component(victim, bridge)
         assert time.monotonic() - began < HANDSHAKE, "the machine is too slow to tell"
         await friend.fence(bridge.jid, cluster.domain)
     for writer in keep:
@@ -299,10 +299,10 @@ async def flood(stream, jid, to, count):
 async def test_a_recipient_that_never_reads_costs_its_senders_an_error_and_nobody_else_anything(cluster):
     leader, (one, two) = await cluster.whole()
     sender, deaf = cluster.bridge(), cluster.bridge()
-    recipient = await Stream.component(cluster, one, deaf)
+    recipient = await Stream.component(one, deaf)
     await recipient.deafen()
-    stream = await Stream.component(cluster, two, sender)
-    before = {node.name: cluster.resident(node) for node in cluster.nodes}
+    stream = await Stream.component(two, sender)
+    before = {node.name: node.resident() for node in cluster.nodes}
     async with undisturbed(cluster, one):
         # 24 MiB for a queue of 16 MiB (`limits.session_queue_bytes`).
         await flood(stream, sender.jid, deaf.jid, 384)
@@ -313,14 +313,14 @@ async def test_a_recipient_that_never_reads_costs_its_senders_an_error_and_nobod
         assert 384 - 256 - 8 <= len(numbers) <= 384 - 200, f"{len(numbers)} errors"
         waiting = queue(cluster, deaf)
         assert waiting["bytes"] <= 16 << 20 and waiting["stanzas"] == 384 - len(numbers)
-        first = {node.name: cluster.resident(node) for node in cluster.nodes}
+        first = {node.name: node.resident() for node in cluster.nodes}
         # Whoever goes on gets nothing but errors, and nothing grows any more.
         sizes = []
         for _ in range(18):
             await flood(stream, sender.jid, deaf.jid, 128)
             more = await stream.fence(sender.jid, cluster.domain)
             assert len(more) == 128 and {stanza_error(element) for element in more} == {("resource-constraint", "wait")}
-            sizes.append({node.name: cluster.resident(node) for node in cluster.nodes})
+            sizes.append({node.name: node.resident() for node in cluster.nodes})
     for name in before:
         # A queue, and what the log and the allocator keep at hand.
         grown = first[name] - before[name]
@@ -337,17 +337,17 @@ async def test_a_recipient_that_never_reads_costs_its_senders_an_error_and_nobod
 
 
 def queue(cluster, bridge):
-    bridges = cluster.status(cluster.nodes[0])["bridges"]
+    bridges = cluster.nodes[0].status()["bridges"]
     return next(found for found in bridges if found["name"] == bridge.name)["queue"]
 
 
 async def test_two_components_that_never_read_each_other_stop_only_themselves(cluster):
     leader, (one, two) = await cluster.whole()
     first, second = cluster.bridge(), cluster.bridge()
-    streams = [await Stream.component(cluster, node, bridge) for node, bridge in ((one, first), (two, second))]
+    streams = [await Stream.component(node, bridge) for node, bridge in ((one, first), (two, second))]
     for stream in streams:
         await stream.deafen()
-    before = {node.name: cluster.resident(node) for node in cluster.nodes}
+    before = {node.name: node.resident() for node in cluster.nodes}
     ledger = await eventually(cluster.ledger, "the ledger before")
     async with undisturbed(cluster, one):
         # All is taken, though neither reads: 40 MiB in each direction, of which a queue holds 16.
@@ -363,7 +363,7 @@ async def test_two_components_that_never_read_each_other_stop_only_themselves(cl
 
     await eventually(decided, "every message has its outcome")
     for node in cluster.nodes:
-        grown = cluster.resident(node) - before[node.name]
+        grown = node.resident() - before[node.name]
         assert grown < (160 << 20), f"{node.name} grew by {grown >> 20} MiB for two queues of 16 and their answers"
     # Each hears what waits for it, in order, once it listens.
     for stream in streams:

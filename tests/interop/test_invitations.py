@@ -15,7 +15,8 @@ from pathlib import Path
 import pytest
 from cryptography import x509
 
-from conftest import binaries, free_offset
+from authority import expiring
+from conftest import binaries
 from harness import CEILING, Authority, wait_until
 
 DOMAIN = "example.test"
@@ -24,8 +25,8 @@ DOMAIN = "example.test"
 class Site:
     """Nodes with directories side by side; node `n` is `xmpp<n>` at 127.0.31.n."""
 
-    def __init__(self, directory: Path) -> None:
-        self.directory, self.offset, self.xmpp = directory, free_offset(), binaries() / "xmpp"
+    def __init__(self, directory: Path, offset: int) -> None:
+        self.directory, self.offset, self.xmpp = directory, offset, binaries() / "xmpp"
 
     def home(self, n: int) -> Path:
         return self.directory / f"xmpp{n}"
@@ -71,9 +72,9 @@ class Site:
 
 
 @pytest.fixture
-def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
+def site(tmp_path_factory: pytest.TempPathFactory, port_offset: int) -> Iterator[Site]:
     # A socket's path is short.
-    site = Site(tmp_path_factory.mktemp("site"))
+    site = Site(tmp_path_factory.mktemp("site"), port_offset)
     yield site
     site.stop()
 
@@ -221,18 +222,20 @@ def test_a_given_certificate_and_its_renewal_reach_every_member(site: Site) -> N
 
 def test_a_node_renews_its_own_certificate_and_takes_another_one(site: Site) -> None:
     made = site.do(1, "init", DOMAIN)
-    own = Authority.__new__(Authority)
-    own.directory, own.name = site.home(1), "domain-ca"
+
+    def expire(seconds: int) -> None:
+        file = site.home(1) / "domain-node.crt"
+        file.write_bytes(expiring(file.read_bytes(), file.with_name("domain-ca.key").read_bytes(), seconds))
 
     def is_fresh() -> bool:
         return site.shown(1, 5221, made["ca_file"]).not_valid_after_utc > datetime.now(UTC) + timedelta(days=360)
 
     site.do(1, "disable")
-    own.shorten(site.home(1) / "domain-node.crt", -60)
+    expire(-60)
     site.do(1, "enable")
     assert is_fresh()
     site.do(1, "disable")
-    own.shorten(site.home(1) / "domain-node.crt", -60)
+    expire(-60)
     # The command of the systemd unit.
     with subprocess.Popen([binaries() / "xmpp-node", "--config", site.home(1) / "node.toml"], stderr=subprocess.DEVNULL) as node:
         try:
@@ -240,7 +243,7 @@ def test_a_node_renews_its_own_certificate_and_takes_another_one(site: Site) -> 
         finally:
             node.terminate()
     site.do(1, "enable")
-    own.shorten(site.home(1) / "domain-node.crt", 3600)
+    expire(3600)
     site.do(1, "reload")
     # In place of the ten seconds until the node looks by itself.
     subprocess.run(["kill", "-HUP", (site.home(1) / "state/lock").read_text().strip()], check=True)

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 import foreign
-from cluster import Cluster, eventually
+from harness import Cluster, eventually
 from front import Front
 from web import browser
 
@@ -94,15 +94,15 @@ async def test_a_call_survives_the_node_of_one_partner(cluster: Cluster, rooms: 
             await page.wait_for_function("new Set(seen.media).size === 2")
         await ann.evaluate("say('before')")
         await bob.wait_for_function("seen.said.includes('before')")
-        cluster.kill(one)
+        one.kill()
         await bob.evaluate("say('meanwhile')")
         await ann.wait_for_function("seen.said.includes('meanwhile')")
         await ann.evaluate("say('after')")
         await bob.wait_for_function("seen.said.includes('after')")
         await cluster.whole()
         before = front.connections
-        cluster.stop(two)
-        await eventually(lambda: not Path(f"/proc/{two.pid}").exists(), "the other node has stopped, as for an upgrade")
+        two.terminate()
+        await cluster.whole()
         # The library refuses to send while it reconnects. The node is started again, so ann may come back to it.
         await eventually(lambda: front.at != two.name or front.connections > before, "ann has left that process too")
         await ann.wait_for_function("connection.xmpp.connection.connected")

@@ -12,11 +12,11 @@ import time
 from collections import Counter
 from collections.abc import Awaitable
 from contextlib import suppress
+from pathlib import Path
 
 import pytest
 
-from cluster import LOOK, Node
-from harness import Cluster
+from harness import LOOK, Cluster, Node
 from meeting import MUC, ROOMS, Party, admin, codes, condition, hang_up, installation, moderator
 
 SIZE = int(os.environ.get("XMPP_CONFERENCE_SIZE", "500"))
@@ -24,6 +24,8 @@ BREAKOUT_ROOMS = 20
 ROOM = f"crowd@{MUC}"
 #: Seconds that one step may take.
 PATIENCE = 600
+#: Nobody may lose its connection with the default timing.
+CLUSTER_SETTINGS = []
 
 
 class Listener(Party):
@@ -59,11 +61,12 @@ class Listener(Party):
 @pytest.mark.slow
 @pytest.mark.harms
 @pytest.mark.ceiling(3 * PATIENCE)
-async def test_a_large_conference_is_admitted_moved_and_ended_beside_another(cluster: Cluster, capsys: pytest.CaptureFixture[str]) -> None:
+async def test_a_large_conference_is_admitted_moved_and_ended_beside_another(cluster: Cluster) -> None:
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     await cluster.whole()
     nodes, pipe, priority = cluster.nodes, asyncio.subprocess.PIPE, os.nice(0)
-    other = await asyncio.create_subprocess_exec(sys.executable, __file__, cluster.directory, cluster.binaries, stdin=pipe, stdout=pipe)
+    command = sys.executable, __file__, cluster.directory, cluster.binaries, str(cluster.port)
+    other = await asyncio.create_subprocess_exec(*command, stdin=pipe, stdout=pipe)
     try:
         assert await other.stdout.readline() == b"ready\n"
         # Real browsers take no CPU time from the nodes.
@@ -75,9 +78,8 @@ async def test_a_large_conference_is_admitted_moved_and_ended_beside_another(clu
             await asyncio.gather(*(party.fence() for party in crowd))
             other.stdin.write(b"\n")
             longest, trips = (await other.stdout.readline()).split()
-            with capsys.disabled():
-                took = f"{SIZE} people: {phase:12} took {time.monotonic() - began:5.1f} s"
-                print(f"\n{took}; the other conference waited at most {int(longest):4} ms in {int(trips)} round trips", end="")
+            took = f"{SIZE} people: {phase:12} took {time.monotonic() - began:5.1f} s"
+            print(f"{took}; the other conference waited at most {int(longest):4} ms in {int(trips)} round trips")
             began = time.monotonic()
 
         def places() -> Counter[str]:
@@ -169,4 +171,4 @@ async def measure(cluster: Cluster) -> None:
 
 
 if __name__ == "__main__":
-    asyncio.run(measure(Cluster(*sys.argv[1:])))
+    asyncio.run(measure(Cluster(Path(sys.argv[1]), Path(sys.argv[2]), int(sys.argv[3]))))

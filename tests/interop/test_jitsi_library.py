@@ -97,7 +97,7 @@ async def test_lobby_moderation_breakout_rooms_and_statistics_outlive_the_leader
 
         for page in (ann, bob, cat):
             await page.evaluate("void (window.lost = connection.xmpp.connection._stropheConn._proto.socket)")
-        cluster.kill(leader)
+        leader.kill()
         for page in (ann, bob, cat):
             resumed = "(it => it.connected && it._stropheConn._proto.socket !== lost)(connection.xmpp.connection)"
             await page.wait_for_function(resumed, polling=50, timeout=30_000)

@@ -2,8 +2,6 @@
 
 import asyncio
 import json
-import shutil
-import subprocess
 
 import pytest
 
@@ -54,7 +52,7 @@ async def test_metadata_polls_files_permissions_and_tenants_outlive_the_leader(c
         asking = asyncio.create_task(cat.request(ROOM))
         request = await focus.take(lambda it: it.get("from") == f"focus.{DOMAIN}/{cat.jid}")
 
-        cluster.kill(leader)
+        leader.kill()
         focus.is_answering = True
         focus.answer(request)
         poll(bob, "answer-poll", answers=[False, True])
@@ -111,7 +109,7 @@ async def test_guests_wait_for_their_host_while_the_leader_is_silent(cluster: Cl
             assert condition(error) == "registration-required" and error.find(f".//{{{JITSI}}}waiting-for-host") is not None
             lobby = error.findtext(f"{{*}}error/{{{JITSI}}}lobbyroom")
             assert "110" in codes(await guest.enter(lobby, "waiting"))
-            with cluster.frozen(leader):
+            with leader.frozen():
                 await guest.move(two)
                 ann = await Party(cluster, f"ann@{DOMAIN}").start(one)
                 assert item(await ann.join(ROOM, "ann"))["affiliation"] == "owner"
@@ -141,7 +139,7 @@ async def test_the_next_leader_keeps_the_timers_of_breakout_rooms(cluster: Clust
         await bob.leave(abandoned, "bob")
         ann.breakout("add", subject="Kitchen")
         await ann.fence()
-        cluster.kill(leader)
+        leader.kill()
         update = await ann.notice("breakout")
         (kitchen,) = [it for it in update["rooms"].values() if not it.get("isMainRoom")]
         assert (update["roomCounter"], kitchen["name"]) == (1, "Kitchen")
@@ -222,11 +220,10 @@ async def test_a_restored_cluster_has_the_installation(harness: Harness) -> None
         before = admin(node, "list_domains"), admin(node, "show_jitsi")["features"]
         node.xmpp("backup", "--recipient", node.xmpp("backup", "key", sealed[1])["recipient"], backup)
         hang_up()
-    shutil.rmtree(harness.directory / "data")
-    command = [harness.binaries / "xmpp-node", "--config", harness.directory / "node.toml", "--log-file", harness.directory / "node.log"]
-    with subprocess.Popen(command) as process:
+        node.kill()
+        node.forget()
+        node.start()
         try:
-            await eventually((harness.directory / "data/admin.sock").exists, "the empty node answers")
             node.xmpp("restore", *sealed, backup)
             await eventually(lambda: node.xmpp("status")["ready"]["ok"], "the node is ready")
             assert (admin(node, "list_domains"), admin(node, "show_jitsi")["features"]) == before
@@ -237,4 +234,3 @@ async def test_a_restored_cluster_has_the_installation(harness: Harness) -> None
             assert (relay.get("host"), relay.get("password")) == ("turn.test", "p")
         finally:
             hang_up()
-            process.kill()

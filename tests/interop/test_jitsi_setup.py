@@ -14,7 +14,8 @@ from pathlib import Path
 import pytest
 from websockets.asyncio.client import connect
 
-from harness import CEILING, SASL, Authority, ClientStream, Ended, Harness, client_header, eventually, need, trusting, wait_until
+import ports
+from harness import CEILING, SASL, Authority, Ended, Harness, Stream, client_header, eventually, need, trusting, wait_until
 
 pytestmark = [pytest.mark.harms, pytest.mark.judge("HAProxy")]
 
@@ -38,7 +39,7 @@ class Site:
 
     def __init__(self, harness: Harness, stack: ExitStack) -> None:
         self.directory, self.binaries, self.stack = harness.directory, harness.binaries, stack
-        net = f"127.{harness.port // 256}.{harness.port % 256}"
+        net = ports.subnet(harness.port)
         self.addresses = {name: f"{net}.{host}" for host, name in enumerate(NAMES, 30)}
         self.proxy = f"{net}.100"
         self.authority = Authority(self.directory)
@@ -72,7 +73,7 @@ class Site:
         command = [self.binaries / "xmpp", "--node", self.directory / name, "-o", "json", "doctor", "--dns", self.proxy]
         return {it["code"] for it in json.loads(subprocess.run(command, capture_output=True, timeout=3 * CEILING).stdout)["findings"]}
 
-    async def log_in(self, user: str, password: str) -> tuple[ClientStream, bool]:
+    async def log_in(self, user: str, password: str) -> tuple[Stream, bool]:
         """A stream through the proxy by STARTTLS, as Jitsi's programs open it, and whether the password was right."""
         reader, writer = await asyncio.open_connection(self.proxy, 5222)
         writer.write(client_header("auth.meet.jitsi").encode())
@@ -80,7 +81,7 @@ class Site:
         writer.write(b"<starttls xmlns='urn:ietf:params:xml:ns:xmpp-tls'/>")
         await reader.readuntil(b"/>")
         await writer.start_tls(trusting(self.authority.certificate), server_hostname="example.test")
-        stream = ClientStream(reader, writer, True)
+        stream = Stream(reader, writer, True)
         stream.domain = "auth.meet.jitsi"
         stream.listen()
         await stream.begin()
@@ -122,7 +123,7 @@ async def guest_logs_in(proxy: str) -> bool:
         return ET.fromstring(await browser.recv()).tag == f"{{{SASL}}}success"
 
 
-async def announced(site: Site, user: str, nick: str) -> tuple[ClientStream, str]:
+async def announced(site: Site, user: str, nick: str) -> tuple[Stream, str]:
     """A program in the room of the videobridges, and what resumes its session."""
     stream, accepted = await site.log_in(user, PASSWORDS[user])
     assert accepted
@@ -133,14 +134,14 @@ async def announced(site: Site, user: str, nick: str) -> tuple[ClientStream, str
     return stream, session
 
 
-async def is_open(stream: ClientStream) -> bool:
+async def is_open(stream: Stream) -> bool:
     """Whether a node answers on a stream before HAProxy closes it."""
     with suppress(Ended):
         return not stream.listening.done() and await stream.fence(stream.jid, "auth.meet.jitsi") is not None
     return False
 
 
-async def reconnected(site: Site, user: str) -> ClientStream:
+async def reconnected(site: Site, user: str) -> Stream:
     """Tries again as Jitsi's programs do: HAProxy closes new connections while the other nodes elect a leader."""
     async with asyncio.timeout(2 * CEILING):
         while True:
@@ -166,7 +167,6 @@ async def programs_outlive_a_silent_node(site: Site) -> None:
     assert [(it["connected"], it["seen_by_focus"]) for it in status["videobridges"]] == [(True, True)] * 2
 
 
-@pytest.mark.ceiling(120)
 async def test_jitsi_moves_to_a_cluster_and_outlives_a_silent_node(site: Site) -> None:
     refusal = site.xmpp("xmpp1", "jitsi setup --env -", given=ENV + "XMPP_MODULES=our_door", code=2)
     assert "line 7: XMPP_MODULES: this server has no module our_door" in refusal

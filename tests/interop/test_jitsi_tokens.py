@@ -15,8 +15,7 @@ import pytest
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import padding, rsa
 
-from cluster import LOOK
-from harness import Cluster
+from harness import LOOK, Cluster
 from meeting import (
     DOMAIN, GUESTS, JITSI, MUC, Party, Refused, admin, applied, condition, hang_up, installation, item, permissions,
 )
@@ -121,7 +120,7 @@ async def test_claims_make_moderators_beside_guests_and_a_fresh_token_replaces_t
         assert (await guest.notice("filesharing"))["file"]["authorParticipantJid"] == ann.jid
 
         bob.token = token(context={"user": {"name": "Bob"}, "features": {"file-upload": True}})
-        cluster.kill(leader)
+        leader.kill()
         share(bob, "minutes")
         assert (await guest.notice("filesharing"))["file"]["fileId"] == "minutes"
         guest.token = token(context={"features": {"file-upload": True}})

@@ -10,7 +10,6 @@ from contextlib import suppress
 from pathlib import Path
 
 import pytest
-from own_cluster import demo  # noqa: F401
 
 from clients import Client
 from directories import BASE, SEARCHER, SECRET, Slapd, attempt, dn, group, online, opened, password, person, roster
@@ -50,7 +49,7 @@ def slapd(tmp_path: Path, free_ports: int, authority: Authority) -> Iterator[Sla
 def company(cluster: Cluster) -> Iterator[None]:
     yield
     with suppress(ValueError):
-        cluster.xmpp(cluster.nodes[0], "domain", "remove", cluster.domain)
+        cluster.nodes[0].xmpp("domain", "remove", cluster.domain)
     for user in admin(cluster, "list_users"):
         admin(cluster, "remove_user", name=user["name"])
 
@@ -64,7 +63,7 @@ def options(slapd: Slapd, authority: Authority, changes: dict[str, str | None], 
 
 async def connect(cluster: Cluster, *arguments: str) -> None:
     kept = [] if any(it.startswith("--passwords") for it in arguments) else ["--passwords"]
-    cluster.xmpp(cluster.nodes[0], "domain", "set", cluster.domain, "--replace", *arguments, *kept)
+    cluster.nodes[0].xmpp("domain", "set", cluster.domain, "--replace", *arguments, *kept)
     await applied(cluster)
 
 
@@ -77,7 +76,7 @@ async def compared(cluster: Cluster) -> None:
     leader, seen = cluster.leader(), set()
 
     def twice() -> bool:
-        seen.add(cluster.xmpp(leader, "domain", "list")[0]["directory"].get("compared"))
+        seen.add(leader.xmpp("domain", "list")[0]["directory"].get("compared"))
         return len(seen) > 2
 
     await eventually(twice, "the leader compares")
@@ -120,7 +119,7 @@ async def test_users_appear_with_their_colleagues_and_only_by_their_own_name(
     ]:
         assert await attempt(cluster, name, secret) == expected, (name, secret)
     assert set(disabled(cluster)) == {"ann", "bob", "cat", "u599", "bot", "dan", "a(b)", "u0"}
-    shown = "".join(it.read_text() for it in cluster.directory.glob("xmpp*.log")) + json.dumps(cluster.status(cluster.nodes[0]))
+    shown = cluster.logs() + json.dumps(cluster.nodes[0].status())
     assert "authenticated" in shown and "password-of" not in shown and SECRET not in shown
 
 
@@ -146,7 +145,7 @@ async def test_who_leaves_is_disabled_and_who_returns_finds_its_messages(
         pass
 
     slapd.change(f"dn: cn=staff,ou=groups,{BASE}\nchangetype: delete\n")
-    await eventually(lambda: cluster.metric(cluster.leader(), "xmpp_directory_failing"), "the leader finds nobody")
+    await eventually(lambda: cluster.leader().metric("xmpp_directory_failing"), "the leader finds nobody")
     assert disabled(cluster) == {"ann": None, "bob": None, "cat": "directory", "u599": None}
     await ann.fence(ann.jid, cluster.domain)
 
@@ -159,7 +158,7 @@ async def test_a_user_of_the_directory_exports_no_old_keys_and_a_password_ends_i
     await connect(cluster, *options(slapd, authority, {"--ldap-sync-seconds": "0"}), "--passwords=false")
     assert await attempt(cluster, "dan", at=cluster.nodes[0]) == "success"
     for name, has_keys in [("bot", True), ("dan", False)]:
-        cluster.xmpp(cluster.nodes[0], "data", "export", "--user", name, str(tmp_path / f"{name}.xml"))
+        cluster.nodes[0].xmpp("data", "export", "--user", name, str(tmp_path / f"{name}.xml"))
         assert ("stored-key" in (tmp_path / f"{name}.xml").read_text()) == has_keys
     admin(cluster, "put_user", name="dan", password="another", replace=True)
     assert "directory" not in admin(cluster, "show_user", name="dan")
@@ -175,7 +174,7 @@ async def test_a_server_that_lacks_many_entries_disables_nobody(
     await eventually(lambda: len(admin(cluster, "list_users")) == 24, "the members of groups are added")
     gone = "".join(f"member: {dn(name)}\n" for name in CROWD[:20])
     slapd.change(f"dn: cn=staff,ou=groups,{BASE}\nchangetype: modify\ndelete: member\n{gone}")
-    await eventually(lambda: "20 users are missing" in json.dumps(cluster.xmpp(cluster.leader(), "domain", "list")), "the leader doubts")
+    await eventually(lambda: "20 users are missing" in json.dumps(cluster.leader().xmpp("domain", "list")), "the leader doubts")
     assert not any(disabled(cluster).values())
 
 
@@ -208,7 +207,7 @@ async def test_an_outage_under_load_ends_no_session_and_locks_nobody_out(
         slapd.kill() if fault == "killed" else slapd.process.send_signal(signal.SIGSTOP)
         # Far more failures of one name than the throttle allows.
         await eventually(lambda: outcomes["temporary-auth-failure"] >= (120 if fault == "killed" else 12), "log-ins fail")
-        assert [cluster.metric(node, "xmpp_directory_failing") for node in nodes] == [1, 1, 1]
+        assert [node.metric("xmpp_directory_failing") for node in nodes] == [1, 1, 1]
         await ann.fence(ann.jid, cluster.domain)
         slapd.start() if fault == "killed" else slapd.process.send_signal(signal.SIGCONT)
         assert [await attempt(cluster, "u0", at=node) for node in nodes] == ["success"] * 3
@@ -219,7 +218,7 @@ async def test_an_outage_under_load_ends_no_session_and_locks_nobody_out(
             await load
     await compared(cluster)
     assert set(outcomes) == {"success", "temporary-auth-failure"} and not any(disabled(cluster).values())
-    await eventually(lambda: not any(cluster.metric(node, "xmpp_directory_failing") for node in nodes), "the fault is over")
+    await eventually(lambda: not any(node.metric("xmpp_directory_failing") for node in nodes), "the fault is over")
     await ann.fence(ann.jid, cluster.domain)
 
 

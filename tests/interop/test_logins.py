@@ -12,13 +12,13 @@ import pytest
 
 from clients import Client
 from directories import SECRET, Hook, Issuer, attempt, online, opened, outcome, password, roster
-from hand import final
-from harness import SASL, Authority, ClientStream, Cluster, Harness, SingleNode, encoded, eventually
+from harness import SASL, Authority, Cluster, Harness, Node, Stream, encoded, eventually
+from stream import final
 from meeting import admin, applied
 from polling import Session
 
 
-async def bearer(node: SingleNode, token: str) -> tuple[str, str]:
+async def bearer(node: Node, token: str) -> tuple[str, str]:
     """How a log-in by OAUTHBEARER ends, with the address that it gets or with the reason."""
     stream, _ = await opened(node)
     stream.auth("OAUTHBEARER", f"n,,\1auth=Bearer {token}\1\1")
@@ -174,10 +174,10 @@ async def test_imported_users_are_offered_what_they_have_keys_for(harness: Harne
 async def test_a_disabled_user_cannot_come_back_by_resumption_or_bosh(cluster: Cluster) -> None:
     first, second, _ = cluster.nodes
     jid = cluster.user("tybalt", "right")
-    stream = await ClientStream.user(cluster, first, jid, "right")
+    stream = await Stream.user(first, jid, "right")
     previd = await stream.enable()
-    early = await ClientStream.proved(cluster, second, jid, "right")
-    cluster.xmpp(first, "user", "disable", "tybalt")
+    early = await Stream.proved(second, jid, "right")
+    first.xmpp("user", "disable", "tybalt")
     assert await stream.error() == "not-authorized"
     early.send(f"<resume xmlns='urn:xmpp:sm:3' previd='{previd}' h='0'/>")
     assert (await early.take()).tag.split("}")[1] in ("failed", "error")
@@ -191,5 +191,5 @@ async def test_a_disabled_user_cannot_come_back_by_resumption_or_bosh(cluster: C
     proof = encoded(final("right", "n=tybalt,r=x", challenge.body[0].text, b"n,,"))
     assert "<account-disabled/>" in (await session.post(session.next(f"<response xmlns='{SASL}'>{proof}</response>"))).text
 
-    cluster.xmpp(first, "user", "enable", "tybalt")
+    first.xmpp("user", "enable", "tybalt")
     assert outcome(await stream.scram("tybalt", "right")) == "success"

@@ -6,12 +6,11 @@ import signal
 import time
 import urllib.request
 from contextlib import asynccontextmanager, contextmanager
-from pathlib import Path
 
 import pytest
 
 from clients import Client
-from cluster import CEILING, eventually
+from harness import CEILING, TOLERANT, eventually
 from stream import Stream, stanza_error
 from web import ask, log_in, of_node
 
@@ -23,6 +22,7 @@ OF_FAULTS = {"xmpp_disk_hangs", "xmpp_disk_pending_seconds", "xmpp_state_differs
 OF_CAPACITY = {"xmpp_capacity_days_left", "xmpp_capacity_pressure"}
 #: What the names of samples have behind that of their metric.
 ENDINGS = ("", "_total", "_bucket", "_count", "_sum", "_info")
+CLUSTER_SETTINGS = [TOLERANT, 'timing.barrier_timeout = "3s"']
 #: A node takes a snapshot after so many bytes of log (`limits.snapshot_log_bytes`).
 SNAPSHOT = 8 << 20
 BIG = "x" * (64 << 10)
@@ -59,7 +59,7 @@ class Seen:
 @contextmanager
 def damaged(cluster, node):
     """The node's certificate cannot be read for a while."""
-    path = Path(cluster.ca).parent / f"{node.name}.crt"
+    path = node.directory / "peer.crt"
     good = path.read_bytes()
     path.write_bytes(b"?")
     try:
@@ -87,10 +87,10 @@ async def test_every_metric_moves(cluster):
     _, (node, other) = await cluster.whole()
     seen = Seen(cluster)
     sender, recipient, mute, absent = (cluster.bridge() for _ in range(4))
-    # A component that takes what comes and answers no ping is found to do so after `timing.barrier_timeout` (10 s).
-    await Stream.component(cluster, other, mute, obedient=False)
-    stream = await Stream.component(cluster, node, sender)
-    target = await Stream.component(cluster, other, recipient)
+    # A component that takes what comes and answers no ping is found to do so after `timing.barrier_timeout`.
+    await Stream.component(other, mute, obedient=False)
+    stream = await Stream.component(node, sender)
+    target = await Stream.component(other, recipient)
     to = f"from='{sender.jid}' to="
 
     # Delivered; enough of it for a snapshot. A window of stanzas is answered before the next is sent.
@@ -109,7 +109,7 @@ async def test_every_metric_moves(cluster):
     for _ in range(2):
         stanza_error(await stream.next())
     # Queued for somebody who is not there any more.
-    gone = await Stream.component(cluster, other, absent)
+    gone = await Stream.component(other, absent)
     gone.abort()
     await seen.until("xmpp_streams_closed")
     stream.send(f"<message {to}'{absent.jid}'><body>waits</body></message>")
@@ -118,15 +118,15 @@ async def test_every_metric_moves(cluster):
     cluster.remove(absent)
     stanza_error(await stream.next())
     # Faster than it may be: three stanzas where one is allowed a second.
-    cluster.xmpp(node, "callbridge", "limit", sender.name, "--stanzas-per-second", "1")
+    node.xmpp("callbridge", "limit", sender.name, "--stanzas-per-second", "1")
     for _ in range(3):
         stream.send(f"<message {to}'nobody.{cluster.domain}'/>")
     await seen.until("xmpp_paced")
-    cluster.xmpp(node, "callbridge", "limit", sender.name)
+    node.xmpp("callbridge", "limit", sender.name)
     for _ in range(3):
         stanza_error(await stream.next())
     # A bridge that several may serve.
-    shared = await Stream.component(cluster, other, cluster.bridge(shared=True))
+    shared = await Stream.component(other, cluster.bridge(shared=True))
     await seen.until("xmpp_bridge_connections")
     shared.abort()
     # A user who is away, and then there.
@@ -151,10 +151,10 @@ async def test_every_metric_moves(cluster):
         os.kill(node.pid, signal.SIGHUP)
         await seen.until("xmpp_reload_failures")
     # A room with somebody in it.
-    cluster.xmpp(node, "room", "serve")
+    node.xmpp("room", "serve")
     stream.send(f"<presence {to}'hall@conference.{cluster.domain}/a'><x xmlns='http://jabber.org/protocol/muc'/></presence>")
     await seen.until("xmpp_rooms", "xmpp_room_occupants")
-    cluster.xmpp(node, "room", "serve", "--off", "--yes")
+    node.xmpp("room", "serve", "--off", "--yes")
     deadline = time.monotonic() + 15
     while "xmpp_bridges_unconfirmed" not in seen.moved and time.monotonic() < deadline:
         await stream.fence(sender.jid, cluster.domain)

@@ -13,7 +13,7 @@ import belongings
 import former_servers
 from belongings import ANN, BOB, DAN, fill, seen
 from former_servers import DOMAIN, PASSWORD, ROOMS, Client, Former, Site, site_of
-from harness import Harness, SingleNode, need
+from harness import Harness, Node, need
 from mariadb import mariadb
 from postgres import postgres
 
@@ -21,20 +21,20 @@ SCHEMAS = Path("/usr/share/ejabberd/sql")
 Seen = dict[str, object]
 
 
-def data(node: SingleNode, *arguments: object, given: bytes = b"") -> tuple[int, dict]:
+def data(node: Node, *arguments: object, given: bytes = b"") -> tuple[int, dict]:
     """The exit code of `xmpp data`, and its report or its error."""
-    command = [node.binaries / "xmpp", "--socket", node.directory / "data/admin.sock", "-o", "json", "data", *arguments]
+    command = [node.binaries / "xmpp", "--socket", node.socket, "-o", "json", "data", *arguments]
     done = subprocess.run(command, input=given, capture_output=True, timeout=100)
     return done.returncode, json.loads(done.stdout or done.stderr)
 
 
-def prepare(node: SingleNode) -> Site:
+def prepare(node: Node) -> Site:
     node.xmpp("room", "serve")
     node.xmpp("chat", "enable")
     return site_of(node.client_direct[1], node.ca)
 
 
-def arrive(node: SingleNode, *source: object, lacking: tuple[str, ...] = ()) -> None:
+def arrive(node: Node, *source: object, lacking: tuple[str, ...] = ()) -> None:
     """Imports twice. `lacking` has a part of each reason for which something is left out."""
     for _ in range(2):
         code, report = data(node, "import", *source)

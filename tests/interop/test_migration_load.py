@@ -10,7 +10,6 @@ import pytest
 
 from harness import Cluster, eventually
 from move_at_scale import measure, write
-from own_cluster import demo  # noqa: F401
 
 USERS, MESSAGES = 300, 30_000
 
@@ -20,12 +19,12 @@ USERS, MESSAGES = 300, 30_000
 @pytest.mark.ceiling(400)
 async def test_an_import_survives_deaths_and_adds_nothing_twice(cluster: Cluster, tmp_path: Path) -> None:
     leader, (asked, other) = await cluster.whole()
-    cluster.xmpp(asked, "chat", "enable")
+    asked.xmpp("chat", "enable")
     write(tmp_path / "source", USERS, MESSAGES)
     xmpp = [cluster.binaries / "xmpp", "--socket", asked.socket, "-o", "json", "data"]
 
     async def reaches(users: int) -> None:
-        await eventually(lambda: len(cluster.xmpp(cluster.node(other.name), "user", "list")) >= users, f"{users} users", within=120)
+        await eventually(lambda: len(other.xmpp("user", "list")) >= users, f"{users} users", within=120)
 
     with subprocess.Popen([*xmpp, "import", tmp_path / "source"]) as broken:
         await reaches(10)
@@ -34,7 +33,8 @@ async def test_an_import_survives_deaths_and_adds_nothing_twice(cluster: Cluster
         for users, victim in (100, leader), (200, asked):
             await reaches(users)
             assert running.poll() is None, "the import is still under way"
-            cluster.kill(cluster.node(victim.name))
+            victim.kill()
+            await asyncio.to_thread(cluster.revive)
         report = json.loads(await asyncio.to_thread(running.stdout.read))
     assert running.returncode == 0, report
     await cluster.whole()

@@ -2,13 +2,12 @@
 
 import asyncio
 
-from cluster import Bridge, eventually
-from lone import lone
+from harness import eventually
 from stream import ACCEPT, CLOSED, LOST, Stream, body, stanza_id
 
 
 async def newcomer(cluster, node, bridge):
-    stream = await Stream.connect(cluster, node)
+    stream = await Stream.connect(node)
     await stream.open(bridge.jid)
     stream.send(f"<handshake>{stream.digest(bridge.secret)}</handshake>")
     return stream
@@ -16,12 +15,12 @@ async def newcomer(cluster, node, bridge):
 
 def evictions(cluster):
     """How often a leader has taken a name from a holder that did not answer its probe."""
-    return sum(log.read_text().count("its name goes to the newcomer") for log in cluster.directory.glob("xmpp*.log"))
+    return cluster.logs().count("its name goes to the newcomer")
 
 
 async def test_a_second_stream_of_a_living_name_is_refused_on_every_node(cluster):
     bridge = cluster.bridge()
-    holder = await Stream.component(cluster, cluster.nodes[0], bridge)
+    holder = await Stream.component(cluster.nodes[0], bridge)
     for node in cluster.nodes:
         second = await newcomer(cluster, node, bridge)
         assert await second.error() == "conflict"
@@ -30,9 +29,9 @@ async def test_a_second_stream_of_a_living_name_is_refused_on_every_node(cluster
 
 async def test_a_name_whose_holder_is_deaf_goes_to_the_newcomer(cluster):
     bridge, other = cluster.bridge(), cluster.bridge()
-    holder = await Stream.component(cluster, cluster.nodes[0], bridge)
+    holder = await Stream.component(cluster.nodes[0], bridge)
     await holder.deafen()
-    sender = await Stream.component(cluster, cluster.nodes[1], other)
+    sender = await Stream.component(cluster.nodes[1], other)
     for number in range(10):
         sender.send(f"<message from='{other.jid}' to='{bridge.jid}'><body>{number}</body></message>")
     await sender.fence(other.jid, cluster.domain)
@@ -46,17 +45,17 @@ async def test_a_name_whose_holder_is_deaf_goes_to_the_newcomer(cluster):
     assert await holder.error() == "conflict"
 
 
-async def test_a_component_that_hangs_finds_what_it_had_not_read(cluster, tmp_path, free_ports):
+async def test_a_component_that_hangs_finds_what_it_had_not_read(harness):
     timing = '[timing]\nbarrier_timeout = "1s"'
-    async with lone(tmp_path, cluster.binaries, free_ports, component=timing) as node:
-        hung, mute, other = (Bridge(name, f"{name}.{node.domain}", node.bridge(name)) for name in ("cb1", "cb2", "cb3"))
+    async with harness.node(component=timing) as node:
+        hung, mute, other = (node.bridge(name) for name in ("cb1", "cb2", "cb3"))
 
         def seen(bridge):
             return next(found for found in node.xmpp("status")["bridges"] if found["name"] == bridge.name)
 
-        first = await Stream.component(node, node, hung)
-        await Stream.component(node, node, mute, obedient=False)
-        sender = await Stream.component(node, node, other)
+        first = await Stream.component(node, hung)
+        await Stream.component(node, mute, obedient=False)
+        sender = await Stream.component(node, other)
         sender.send(f"<message from='{other.jid}' to='{hung.jid}'><body>read</body></message>")
         assert body(await first.next()) == "read"
         await eventually(lambda: seen(hung)["queue"]["stanzas"] == 0, "it answers")
@@ -66,14 +65,14 @@ async def test_a_component_that_hangs_finds_what_it_had_not_read(cluster, tmp_pa
         await eventually(lambda: seen(mute)["unconfirmed"], "one that never answered is not waited for")
         assert not seen(hung)["unconfirmed"] and seen(hung)["queue"]["stanzas"] == 1
         first.abort()
-        second = await Stream.component(node, node, hung)
+        second = await Stream.component(node, hung)
         assert body(await second.next()) == "waits"
 
 
 async def test_a_repeat_comes_first_in_order_and_under_its_identity(cluster):
     bridge, other = cluster.bridge(), cluster.bridge()
-    sender = await Stream.component(cluster, cluster.nodes[1], other)
-    first = await Stream.component(cluster, cluster.nodes[0], bridge, obedient=False)
+    sender = await Stream.component(cluster.nodes[1], other)
+    first = await Stream.component(cluster.nodes[0], bridge, obedient=False)
     for number in range(100):
         sender.send(f"<message from='{other.jid}' to='{bridge.jid}'><body>{number}</body></message>")
     identities, question = {}, None
@@ -91,7 +90,7 @@ async def test_a_repeat_comes_first_in_order_and_under_its_identity(cluster):
     first.abort()
     for number in range(100, 110):
         sender.send(f"<message from='{other.jid}' to='{bridge.jid}'><body>{number}</body></message>")
-    second = await Stream.component(cluster, cluster.nodes[2], bridge)
+    second = await Stream.component(cluster.nodes[2], bridge)
     repeats = [await second.next() for _ in range(unconfirmed + 10)]
     assert [body(message) for message in repeats] == [str(number) for number in range(100 - unconfirmed, 110)]
     for message in repeats[:unconfirmed]:
@@ -102,16 +101,16 @@ async def test_a_repeat_comes_first_in_order_and_under_its_identity(cluster):
 
 
 def queued(cluster, bridge):
-    bridges = cluster.status(cluster.nodes[0])["bridges"]
+    bridges = cluster.nodes[0].status()["bridges"]
     return next(found for found in bridges if found["name"] == bridge.name)["queue"]["stanzas"]
 
 
 async def test_a_name_that_moves_ten_times_under_messages_loses_none(cluster):
     bridge, other = cluster.bridge(), cluster.bridge()
-    sender = await Stream.component(cluster, cluster.nodes[0], other)
+    sender = await Stream.component(cluster.nodes[0], other)
     seen, sent = {}, 0
     for turn in range(10):
-        stream = await Stream.component(cluster, cluster.nodes[turn % 3], bridge)
+        stream = await Stream.component(cluster.nodes[turn % 3], bridge)
         for _ in range(30):
             sender.send(f"<message from='{other.jid}' to='{bridge.jid}'><body>{sent}</body></message>")
             sent += 1
@@ -125,7 +124,7 @@ async def test_a_name_that_moves_ten_times_under_messages_loses_none(cluster):
         for number, message in zip(numbers, messages):
             identity = stanza_id(message, cluster.domain)
             assert seen.setdefault(number, identity) == identity
-    stream = await Stream.component(cluster, cluster.nodes[0], bridge)
+    stream = await Stream.component(cluster.nodes[0], bridge)
     while len(seen) < sent:
         message = await stream.next()
         seen.setdefault(int(body(message)), stanza_id(message, cluster.domain))
@@ -136,7 +135,7 @@ async def test_a_name_that_moves_ten_times_under_messages_loses_none(cluster):
 async def test_an_orderly_end_frees_the_name_at_once(cluster):
     bridge, before = cluster.bridge(), evictions(cluster)
     for turn in range(12):
-        stream = await Stream.component(cluster, cluster.nodes[turn % 3], bridge)
+        stream = await Stream.component(cluster.nodes[turn % 3], bridge)
         stream.send("</stream:stream>")
         assert await stream.rest() == []
     assert evictions(cluster) == before, "no newcomer had to wait for a probe to time out"
@@ -145,7 +144,7 @@ async def test_an_orderly_end_frees_the_name_at_once(cluster):
 async def test_a_lost_connection_frees_the_name_at_once(cluster):
     bridge, before = cluster.bridge(), evictions(cluster)
     for turn in range(12):
-        stream = await Stream.component(cluster, cluster.nodes[turn % 3], bridge)
+        stream = await Stream.component(cluster.nodes[turn % 3], bridge)
         stream.abort()
     assert evictions(cluster) == before, "no newcomer had to wait for a probe to time out"
 
@@ -153,22 +152,22 @@ async def test_a_lost_connection_frees_the_name_at_once(cluster):
 async def test_both_secrets_open_the_name_during_a_rotation(cluster):
     bridge = cluster.bridge()
     node = cluster.nodes[0]
-    new = cluster.xmpp(node, "callbridge", "rotate", bridge.name)["secrets"][-1]["secret"]
+    new = node.xmpp("callbridge", "rotate", bridge.name)["secrets"][-1]["secret"]
     assert new != bridge.secret
     for secret in (bridge.secret, new):
-        stream = await Stream.connect(cluster, cluster.nodes[1])
+        stream = await Stream.connect(cluster.nodes[1])
         await stream.open(bridge.jid)
         await stream.handshake(secret)
         stream.send("</stream:stream>")
         await stream.rest()
-    cluster.xmpp(node, "callbridge", "retire", bridge.name)
+    node.xmpp("callbridge", "retire", bridge.name)
     stream = await newcomer(cluster, cluster.nodes[1], bridge)
     assert await stream.error() == "not-authorized"
 
 
 async def test_two_newcomers_at_once_are_one_stream(cluster):
     bridge = cluster.bridge()
-    streams = [await Stream.connect(cluster, cluster.nodes[turn % 3]) for turn in range(6)]
+    streams = [await Stream.connect(cluster.nodes[turn % 3]) for turn in range(6)]
     for stream in streams:
         await stream.open(bridge.jid)
     for stream in streams:

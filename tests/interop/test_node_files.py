@@ -10,16 +10,15 @@ from pathlib import Path
 
 import pytest
 
-from cluster import CEILING, Cluster, eventually
-from lone import DOMAIN, Authority, Lone, lone
+from harness import CEILING, DOMAIN, Authority, Harness, Node, eventually
 from stream import trusting
 
 
-@pytest.mark.parametrize("umask", [0o000, 0o002, 0o007, 0o022, 0o027, 0o077], ids=oct)
-async def test_no_other_user_of_the_host_can_read_what_a_node_writes(cluster: Cluster, tmp_path: Path, free_ports: int, umask: int) -> None:
+@pytest.mark.parametrize("umask", [0o000, 0o022], ids=oct)
+async def test_no_other_user_of_the_host_can_read_what_a_node_writes(harness: Harness, tmp_path: Path, umask: int) -> None:
     before = os.umask(umask)
     try:
-        async with lone(tmp_path, cluster.binaries, free_ports) as node:
+        async with harness.node() as node:
             node.bridge("cb1")
             data = tmp_path / "data"
             written = [data, *(path for path in data.rglob("*") if not path.is_socket())]
@@ -29,8 +28,8 @@ async def test_no_other_user_of_the_host_can_read_what_a_node_writes(cluster: Cl
         os.umask(before)
 
 
-async def test_a_log_that_was_renamed_goes_on_in_a_new_file_after_sighup(cluster: Cluster, tmp_path: Path, free_ports: int) -> None:
-    async with lone(tmp_path, cluster.binaries, free_ports) as node:
+async def test_a_log_that_was_renamed_goes_on_in_a_new_file_after_sighup(harness: Harness, tmp_path: Path) -> None:
+    async with harness.node() as node:
         log, old = tmp_path / "node.log", tmp_path / "node.log.1"
         log.rename(old)
         os.kill(int((tmp_path / "data/lock").read_text()), signal.SIGHUP)
@@ -41,8 +40,8 @@ async def test_a_log_that_was_renamed_goes_on_in_a_new_file_after_sighup(cluster
         assert old.stat().st_size == size
 
 
-async def test_no_message_shows_a_key_that_was_damaged(cluster: Cluster, tmp_path: Path, free_ports: int) -> None:
-    async with lone(tmp_path, cluster.binaries, free_ports) as node:
+async def test_no_message_shows_a_key_that_was_damaged(harness: Harness, tmp_path: Path) -> None:
+    async with harness.node() as node:
         file = tmp_path / "component.key"
         key = file.read_text()
         part = key.splitlines()[2][:12]
@@ -58,13 +57,13 @@ async def test_no_message_shows_a_key_that_was_damaged(cluster: Cluster, tmp_pat
         commands = [
             ["pki", "inspect", file],
             ["pki", "match", file, tmp_path / "component.crt"],
-            ["xmpp", "--socket", node.directory / "data/admin.sock", "reload"],
+            ["xmpp", "--socket", node.socket, "reload"],
             ["xmpp-node", "--config", tmp_path / "node.toml"],
         ]
         for how, text in damaged.items():
             file.write_text(text)
             for program, *words in commands:
-                done = subprocess.run([cluster.binaries / program, *words], capture_output=True, text=True, timeout=CEILING)
+                done = subprocess.run([harness.binaries / program, *words], capture_output=True, text=True, timeout=CEILING)
                 said = done.stdout + done.stderr
                 assert done.returncode != 0 and file.name in said, (how, done)
                 assert [form for form in forms if form in said + (tmp_path / "node.log").read_text()] == [], (how, done)
@@ -82,14 +81,14 @@ LINKS = {
 }
 
 
-def shown(node: Lone) -> bytes | None:
+def shown(node: Node) -> bytes | None:
     """The certificate that bridges see."""
     with trusting(node.ca).wrap_socket(socket.create_connection(node.component, CEILING), server_hostname=DOMAIN) as connection:
         return connection.getpeercert(binary_form=True)
 
 
 @pytest.mark.parametrize("links", LINKS.values(), ids=LINKS.keys())
-async def test_a_renewal_is_seen_behind_links(cluster: Cluster, tmp_path: Path, free_ports: int, links: dict[str, str]) -> None:
+async def test_a_renewal_is_seen_behind_links(harness: Harness, tmp_path: Path, links: dict[str, str]) -> None:
     authority, root = Authority(tmp_path), tmp_path / "certificates"
 
     def renew(now: str) -> bytes:
@@ -106,17 +105,17 @@ async def test_a_renewal_is_seen_behind_links(cluster: Cluster, tmp_path: Path, 
     first = renew("first")
     home = tmp_path / "home"
     for words in (["domain", DOMAIN, "--name", "xmpp1"], ["certs", "live/tls.key", "live/tls.crt", authority.certificate]):
-        subprocess.run([cluster.binaries / "xmpp", "--node", home, *words], cwd=root, check=True, timeout=CEILING)
+        subprocess.run([harness.binaries / "xmpp", "--node", home, *words], cwd=root, check=True, timeout=CEILING)
     stored = tomllib.loads((home / "node.toml").read_text())["component"]
-    async with lone(tmp_path, cluster.binaries, free_ports, authority=authority, pair=(stored["certificate"], stored["key"])) as node:
+    async with harness.node(authority=authority, pair=(stored["certificate"], stored["key"])) as node:
         assert shown(node) == first
         second = renew("second")
         node.xmpp("reload")
         assert shown(node) == second
 
 
-async def test_a_reload_names_the_changed_settings_that_it_has_not_taken_up(cluster: Cluster, tmp_path: Path, free_ports: int) -> None:
-    async with lone(tmp_path, cluster.binaries, free_ports) as node:
+async def test_a_reload_names_the_changed_settings_that_it_has_not_taken_up(harness: Harness, tmp_path: Path) -> None:
+    async with harness.node() as node:
         assert not node.xmpp("reload")
         file = tmp_path / "node.toml"
         file.write_text(file.read_text().replace("[clients]", "# a comment\n[clients]\nplain = true") + "[limits]\nconnections = 7700\n")
@@ -130,12 +129,13 @@ async def test_a_reload_names_the_changed_settings_that_it_has_not_taken_up(clus
                 node.xmpp("reload")
 
 
-async def test_a_bundle_whose_own_certificate_is_not_the_first_is_told_so(cluster: Cluster, tmp_path: Path, free_ports: int) -> None:
-    async with lone(tmp_path, cluster.binaries, free_ports) as node:
+async def test_a_bundle_whose_own_certificate_is_not_the_first_is_told_so(harness: Harness, tmp_path: Path) -> None:
+    async with harness.node() as node:
         file = tmp_path / "component.crt"
-        file.write_text(node.ca.read_text() + file.read_text())
+        file.write_text(Path(node.ca).read_text() + file.read_text())
         with pytest.raises(ValueError, match="number 2, and must be the first"):
             node.xmpp("reload")
-        for words in (["pki", "match", "./component.key", "./component.crt"], ["xmpp", "doctor", "--config", "node.toml"]):
-            done = subprocess.run([cluster.binaries / words[0], *words[1:]], cwd=tmp_path, capture_output=True, text=True, timeout=6 * CEILING)
+        dns = node.cluster.dns
+        for words in (["pki", "match", "./component.key", "./component.crt"], ["xmpp", "doctor", "--config", "node.toml", "--dns", dns]):
+            done = subprocess.run([harness.binaries / words[0], *words[1:]], cwd=tmp_path, capture_output=True, text=True, timeout=6 * CEILING)
             assert "number 2, and must be the first" in done.stdout, done

@@ -25,7 +25,6 @@ from slixmpp_omemo import XEP_0384
 from clients import Client
 from front import Front
 from harness import CEILING, Cluster, eventually
-from own_cluster import demo  # noqa: F401
 from test_converse import PASSWORD, SITE, Person, package  # noqa: F401
 from uploads import Web
 from web import LOOPBACK_ONLY, browser
@@ -154,7 +153,7 @@ class Chat(Person):
 @pytest.mark.judge("Converse.js and slixmpp-omemo")
 async def test_strangers_exchange_secrets_and_pictures_while_a_node_dies(cluster: Cluster, package: Path) -> None:  # noqa: F811
     leader, (second, _) = await cluster.whole()
-    cluster.xmpp(second, "chat", "enable", "--upload-url", "https://{}:{}".format(*second.websocket))
+    second.xmpp("chat", "enable", "--upload-url", "https://{}:{}".format(*second.websocket))
     ann, bob = (cluster.user(name, PASSWORD) for name in ("ann", "bob"))
     web, bot = Web(cluster), await Bot(cluster, bob, PASSWORD, leader).start()
     await bot.plugin["xep_0384"].get_session_manager()
@@ -189,7 +188,7 @@ async def test_strangers_exchange_secrets_and_pictures_while_a_node_dies(cluster
 
         assert fronts[0].at == leader.name
         frames.clear()
-        cluster.kill(leader)
+        leader.kill()
         await eventually(lambda: bot.resumptions == 1, "bob is back", within=PATIENCE)
         # Converse.js asks the archive after it has resumed, and cannot decrypt a message that comes on both ways at once.
         await eventually(lambda: re.search("<resumed .*<fin ", "".join(frames), re.DOTALL), "ann has caught up", within=PATIENCE)

@@ -19,7 +19,7 @@ from collections import Counter
 import pytest
 from lxml import html
 
-from cluster import CEILING, eventually
+from harness import CEILING, eventually
 from components import Component
 from web import ask, log_in, of_node
 
@@ -188,7 +188,7 @@ class Samples:
     def take(self, phase):
         """One sample of each node. A sample counts if all stood still; under traffic, if all did but what traffic moves.
 
-        A node that the machine does not let run for 300 ms is not ready, and is so again at once: what changed and changed
+        A node that the machine does not let run for `timing.silence` is not ready, and is so again at once: what changed and changed
         back within a sample looks like a disagreement. A true one is there when it is looked at again.
         """
         for node in self.nodes:
@@ -260,9 +260,8 @@ async def test_no_reader_of_a_node_contradicts_another_while_a_leader_dies(clust
             await eventually(away, "both others find the leader gone")
             await samples.enough("without its leader")
         finally:
-            cluster.kill(leader)
-        await samples.enough("while it comes back", kinds=("under traffic",))
-        await cluster.whole()
+            leader.kill()
+        await asyncio.gather(samples.enough("while it comes back", kinds=("under traffic",)), cluster.whole())
         await samples.enough("whole again")
         samples.rest = False
         heard = len(flows[1].messages)

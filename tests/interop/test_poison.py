@@ -5,7 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from harness import CEILING, ClientStream, client_stream, eventually
+from harness import CEILING, Stream, eventually
 from test_invitations import DOMAIN, Site, site
 
 __all__ = ["site"]
@@ -26,9 +26,9 @@ def found(site: Site) -> None:
     site.do(1, "user", "import", "-", given=f"eve:{PASSWORD}\nbob:{PASSWORD}\n")
 
 
-async def log_in(site: Site, n: int, name: str) -> ClientStream:
-    server = SimpleNamespace(ca=site.home(1) / "domain-ca.crt", domain=DOMAIN)
-    return await client_stream(server, name, PASSWORD, at=SimpleNamespace(client_direct=site.at(n, 5221)))
+async def log_in(site: Site, n: int, name: str) -> Stream:
+    server = SimpleNamespace(ca=site.home(1) / "domain-ca.crt", domain=DOMAIN, client_direct=site.at(n, 5221))
+    return await Stream.user(server, name, PASSWORD)
 
 
 async def poison(site: Site, fault: str, nodes: tuple[int, ...]) -> tuple[int, str, str]:

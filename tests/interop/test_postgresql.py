@@ -2,67 +2,43 @@
 
 import asyncio
 import os
-import shutil
 import signal
 import subprocess
-import tempfile
 from collections.abc import Awaitable, Iterator
-from contextlib import ExitStack, contextmanager
-from pathlib import Path
+from contextlib import ExitStack
 
 import pytest
-from harness import ClientStream, eventually, wait_until
-from hosts import Host
+from harness import Node, Stream, eventually, wait_until
 from postgres import Postgres, postgres
-from test_embedded_store import MAM, RSM, Nodes, aside, say
+from test_embedded_store import MAM, RSM, StoreCluster, aside, configured, say
 
 pytestmark = pytest.mark.harms
 
 
-@contextmanager
-def started(net: str, count: int) -> Iterator[Nodes]:
-    """Three empty nodes, of which so many run."""
-    directory = Path(tempfile.mkdtemp(prefix="store-", dir="/tmp"))
-    with ExitStack() as stack:
-        stack.callback(shutil.rmtree, directory, ignore_errors=True)
-        made = Nodes(directory, net)
-        stack.callback(made.end)
-        for host in made.hosts:
-            made.configure(host)
-        for host in made.hosts[:count]:
-            made.start(host)
-        yield made
+@pytest.fixture(scope="module")
+def cluster() -> Iterator[StoreCluster]:
+    with configured() as made:
+        yield made.form("original")
 
 
 @pytest.fixture(scope="module")
-def nodes() -> Iterator[Nodes]:
-    with started("127.0.4", 3) as made:
-        first, *rest = made.hosts
-        made.xmpp(first, "cluster initialize --id original")
-        for host in rest:
-            made.join(host, first)
-        made.leader()
-        yield made
-
-
-@pytest.fixture(scope="module")
-def server(nodes: Nodes) -> Iterator[Postgres]:
-    with postgres(5290 + nodes.offset) as made:
+def server(cluster: StoreCluster) -> Iterator[Postgres]:
+    with postgres(cluster.port + 10) as made:
         made.create("chat")
         yield made
 
 
-def move(nodes: Nodes, server: Postgres | None, database: str = "chat", at: Host | None = None) -> None:
+def move(cluster: StoreCluster, server: Postgres | None, database: str = "chat", at: Node | None = None) -> None:
     fields = {"postgresql": server.url(database), "ca": server.authority.certificate.read_text()} if server else {}
-    nodes.ask(at or nodes.hosts[0], "move_store", fields)
+    (at or cluster.nodes[0]).ask("move_store", fields)
 
 
-def arrive(nodes: Nodes, backend: str, hosts: list[Host] | None = None) -> None:
+def arrive(cluster: StoreCluster, backend: str, hosts: list[Node] | None = None) -> None:
     """Waits until the move is over, and the former database is empty."""
 
     def is_there() -> bool:
-        for host in hosts or nodes.hosts:
-            store = nodes.status(host)["store"]
+        for host in hosts or cluster.nodes:
+            store = host.status()["store"]
             assert (store["backend"], store["state"]) == (backend, "complete") and not {"moving", "cause"} & set(store), store
             assert (host.directory / "data/store/store.sqlite").exists() == (backend == "sqlite")
         return True
@@ -70,20 +46,20 @@ def arrive(nodes: Nodes, backend: str, hosts: list[Host] | None = None) -> None:
     wait_until(is_there, f"the store is in {backend}", 60)
 
 
-def accept_gap(nodes: Nodes, host: Host) -> str:
+def accept_gap(cluster: StoreCluster, host: Node) -> str:
     """It is refused until the other members have told this one that they lack the records too."""
-    return wait_until(lambda: nodes.xmpp(host, "store accept-gap --yes"), "the gap is accepted", 30)
+    return wait_until(lambda: host.printed("store accept-gap --yes"), "the gap is accepted", 30)
 
 
-async def use(nodes: Nodes, server: Postgres | None) -> list[str]:
+async def use(cluster: StoreCluster, server: Postgres | None) -> list[str]:
     """Has the store in this database, whichever test ran before, and returns two new users."""
-    await aside(move, nodes, server)
-    nodes.ask(nodes.hosts[0], "set_chat", {})
-    await aside(arrive, nodes, "postgresql" if server else "sqlite")
-    return nodes.users()
+    await aside(move, cluster, server)
+    cluster.nodes[0].ask("set_chat", {})
+    await aside(arrive, cluster, "postgresql" if server else "sqlite")
+    return cluster.users()
 
 
-async def rows(stream: ClientStream) -> list[tuple[str, str]]:
+async def rows(stream: Stream) -> list[tuple[str, str]]:
     """The ids and bodies of a whole archive."""
     found = []
     while True:
@@ -97,12 +73,12 @@ async def rows(stream: ClientStream) -> list[tuple[str, str]]:
             return found
 
 
-async def has_everywhere(nodes: Nodes, user: str, bodies: list[str]) -> None:
-    for host in nodes.hosts:
-        assert [body for _, body in await rows(await nodes.login(user, host))] == bodies, host.name
+async def has_everywhere(cluster: StoreCluster, user: str, bodies: list[str]) -> None:
+    for host in cluster.nodes:
+        assert [body for _, body in await rows(await cluster.login(user, host))] == bodies, host.name
 
 
-async def talk(stream: ClientStream, to: str, sent: list[str], during: Awaitable[object]) -> None:
+async def talk(stream: Stream, to: str, sent: list[str], during: Awaitable[object]) -> None:
     """Sends messages until the work is done."""
     work = asyncio.ensure_future(during)
     while not work.done():
@@ -116,9 +92,9 @@ def stored(server: Postgres, text: str) -> int:
     return int(server.sql(f"SELECT count(*) FROM xmpp_rows WHERE position('{text}' IN data) > 0", "chat"))
 
 
-async def test_a_server_is_checked_and_a_cluster_without_a_store_begins_there(nodes: Nodes, server: Postgres) -> None:
-    host, ca, url = nodes.hosts[1], server.authority.certificate.read_text(), server.url("chat")
-    by_address, foreign = server.url("chat", "127.0.0.1"), nodes.ca.read_text()
+async def test_a_server_is_checked_and_a_cluster_without_a_store_begins_there(cluster: StoreCluster, server: Postgres) -> None:
+    host, ca, url = cluster.nodes[1], server.authority.certificate.read_text(), server.url("chat")
+    by_address, foreign = server.url("chat", "127.0.0.1"), cluster.authority.certificate.read_text()
     for given, authority, why in [
         (url.replace("hunter2", "hunter2x"), None, "password authentication failed"),
         (server.url("absent"), None, "does not exist"),
@@ -130,28 +106,30 @@ async def test_a_server_is_checked_and_a_cluster_without_a_store_begins_there(no
         (by_address, ca, "not valid for name"),
         ("mysql://xmpp:hunter2@localhost/chat", None, "must be a URL"),
     ]:
-        with pytest.raises(AssertionError, match=why) as refusal:
-            nodes.ask(host, "move_store", {"postgresql": given, "ca": authority})
+        with pytest.raises(ValueError, match=why) as refusal:
+            host.ask("move_store", {"postgresql": given, "ca": authority})
         assert "hunter2" not in str(refusal.value)
-    assert "store" not in nodes.status(host)
+    assert "store" not in host.status()
 
-    nodes.ask(host, "move_store", {"postgresql": f"{by_address}?sslmode=verify-ca&channel_binding=require", "ca": ca})
-    await aside(arrive, nodes, "postgresql")
-    ann, bob = await use(nodes, server)
-    sender, readers = await nodes.login(ann, host), [await nodes.login(bob, it) for it in nodes.hosts]
+    host.ask("move_store", {"postgresql": f"{by_address}?sslmode=verify-ca&channel_binding=require", "ca": ca})
+    await aside(arrive, cluster, "postgresql")
+    ann, bob = await use(cluster, server)
+    sender, readers = await cluster.login(ann, host), [await cluster.login(bob, it) for it in cluster.nodes]
     for number in range(9):
         await say(sender, bob, [f"word{number}"])
         assert len(await rows(readers[number % 3])) == number + 1
     assert server.sql("SELECT bool_and(ssl) FROM pg_stat_ssl JOIN pg_stat_activity USING (pid) WHERE usename = 'xmpp'") == "t"
     assert stored(server, "word") == 18
-    nodes.ask(host, "remove_user", {"name": ann})
+    host.ask("remove_user", {"name": ann})
     await eventually(lambda: stored(server, "word") == 9, "the rows of a user are deleted")
-    assert not [path for path in nodes.directory.rglob("*") if path.is_file() and b"hunter2" in path.read_bytes()]
+    assert not [path for path in cluster.directory.rglob("*") if path.is_file() and b"hunter2" in path.read_bytes()]
 
 
-async def test_nothing_is_lost_or_doubled_if_the_server_fails_between_a_commit_and_the_trim(nodes: Nodes, server: Postgres) -> None:
-    ann, bob = await use(nodes, server)
-    sender, sent = await nodes.login(ann, nodes.hosts[0]), ["kept", "undone"]
+async def test_nothing_is_lost_or_doubled_if_the_server_fails_between_a_commit_and_the_trim(
+    cluster: StoreCluster, server: Postgres
+) -> None:
+    ann, bob = await use(cluster, server)
+    sender, sent = await cluster.login(ann, cluster.nodes[0]), ["kept", "undone"]
     await say(sender, bob, sent)
     await eventually(lambda: stored(server, "undone") == 2, "the messages are committed")
     # As a standby would that has missed the last commit, the server comes back without it. The password is another one too.
@@ -164,175 +142,174 @@ async def test_nothing_is_lost_or_doubled_if_the_server_fails_between_a_commit_a
     await aside(server.crash)
     await say(sender, bob, ["meanwhile"])
     await aside(server.start)
-    leader = (await aside(nodes.leader))[0]
-    await eventually(lambda: "password authentication failed" in nodes.status(leader)["store"]["cause"], "the cause is named")
-    assert nodes.state(leader) == "failed"
-    await aside(move, nodes, server)
-    await has_everywhere(nodes, bob, [*sent, "meanwhile"])
+    leader = (await aside(cluster.settled))[0]
+    await eventually(lambda: "password authentication failed" in leader.status()["store"]["cause"], "the cause is named")
+    assert cluster.state(leader) == "failed"
+    await aside(move, cluster, server)
+    await has_everywhere(cluster, bob, [*sent, "meanwhile"])
 
 
-async def restored_is_equal(nodes: Nodes, server: Postgres | None, users: list[str]) -> None:
+async def restored_is_equal(cluster: StoreCluster, server: Postgres | None, users: list[str]) -> None:
     """Makes a backup under traffic. Some rows of the users must have left the journal."""
     ann, bob = users
-    key, file = nodes.directory / f"{ann}.key", nodes.directory / "backup"
-    recipient = nodes.xmpp(nodes.hosts[0], f"backup key {key}").strip()
-    before = await rows(await nodes.login(bob, nodes.hosts[0]))
-    follower = (await aside(nodes.leader))[-1]
-    await talk(await nodes.login(ann, follower), bob, [], aside(nodes.xmpp, follower, f"backup --recipient {recipient} {file}"))
-    after = await rows(await nodes.login(bob, nodes.hosts[0]))
-    shown = nodes.xmpp(follower, f"backup show {file} --identity {key}")
+    key, file = cluster.directory / f"{ann}.key", cluster.directory / "backup"
+    recipient = cluster.nodes[0].printed(f"backup key {key}").strip()
+    before = await rows(await cluster.login(bob, cluster.nodes[0]))
+    follower = (await aside(cluster.settled))[-1]
+    await talk(await cluster.login(ann, follower), bob, [], aside(follower.printed, f"backup --recipient {recipient} {file}"))
+    after = await rows(await cluster.login(bob, cluster.nodes[0]))
+    shown = follower.printed(f"backup show {file} --identity {key}")
     assert "Store  : all rows" in shown and ("never into that database" in shown) == bool(server), shown
 
-    with ExitStack() as stack:
-        twin = await aside(stack.enter_context, started("127.0.5", 2))
-        first, second, _ = twin.hosts
-        cut = nodes.directory / "cut"
+    with configured(2) as twin:
+        first, second = twin.nodes
+        for host in first, second:
+            await aside(host.start)
+        cut = cluster.directory / "cut"
         cut.write_bytes(file.read_bytes()[:-100])
-        with pytest.raises(AssertionError, match="cut off"):
-            await aside(twin.xmpp, first, f"restore {cut} --identity {key}")
+        with pytest.raises(ValueError, match="cut off"):
+            await aside(first.printed, f"restore {cut} --identity {key}")
         assert not list((first.directory / "data").rglob("store.sqlite"))
-        await aside(twin.xmpp, first, f"restore {file} --identity {key}")
+        await aside(first.printed, f"restore {file} --identity {key}")
         await say(await twin.login(ann, first), bob, ["only in the twin"])
-        await aside(twin.join, second, first)
+        await aside(second.join, first)
         await aside(arrive, twin, "sqlite", [first, second])
         for host in first, second:
             *found, (_, last) = await rows(await twin.login(bob, host))
             assert len(found) >= len(before) and found == after[: len(found)] and last == "only in the twin"
         if server:
-            with pytest.raises(AssertionError, match="has the store of another cluster, original"):
+            with pytest.raises(ValueError, match="has the store of another cluster, original"):
                 move(twin, server)
             assert stored(server, "twin") == 0
 
 
-async def test_the_store_moves_back_to_sqlite_and_keeps_it_when_the_log_is_applied_again(nodes: Nodes, server: Postgres) -> None:
-    ann, bob = await use(nodes, server)
-    sender, sent = await nodes.login(ann, nodes.hosts[1]), []
-    await talk(sender, bob, sent, aside(nodes.xmpp, nodes.hosts[0], "store move sqlite"))
-    await aside(arrive, nodes, "sqlite")
+async def test_the_store_moves_back_to_sqlite_and_keeps_it_when_the_log_is_applied_again(cluster: StoreCluster, server: Postgres) -> None:
+    ann, bob = await use(cluster, server)
+    sender, sent = await cluster.login(ann, cluster.nodes[1]), []
+    await talk(sender, bob, sent, aside(cluster.nodes[0].printed, "store move sqlite"))
+    await aside(arrive, cluster, "sqlite")
     assert server.sql("SELECT count(*) FROM xmpp_rows", "chat") == "0"
-    await aside(nodes.settle)
-    for host in nodes.hosts:
-        nodes.kill(host)
-    for host in nodes.hosts:
-        await aside(nodes.start, host)
-    await aside(nodes.leader)
-    await has_everywhere(nodes, bob, sent)
+    await aside(cluster.drain)
+    for host in cluster.nodes:
+        host.kill()
+    for host in cluster.nodes:
+        await aside(host.start)
+    await aside(cluster.settled)
+    await has_everywhere(cluster, bob, sent)
 
 
-async def test_a_move_under_traffic_outlasts_its_target_and_its_leader_and_a_backup_has_the_rows(nodes: Nodes, server: Postgres) -> None:
-    ann, bob = await use(nodes, None)
-    leader, *others = await aside(nodes.leader)
-    sender, sent = await nodes.login(ann, others[0]), [f"old {number} {'y' * 4000}" for number in range(150)]
+async def test_a_move_under_traffic_outlasts_its_target_and_its_leader_and_a_backup_has_the_rows(
+    cluster: StoreCluster, server: Postgres
+) -> None:
+    ann, bob = await use(cluster, None)
+    leader, *others = await aside(cluster.settled)
+    sender, sent = await cluster.login(ann, others[0]), [f"old {number} {'y' * 4000}" for number in range(150)]
     await say(sender, bob, sent)
-    await aside(nodes.settle)
-    before = await rows(await nodes.login(bob, leader))
+    await aside(cluster.drain)
+    before = await rows(await cluster.login(bob, leader))
 
     def disturbed() -> None:
         # The second batch of rows fails, so the move stays in its middle.
         stop = "ALTER TABLE xmpp_rows ADD CONSTRAINT stop CHECK (position('old 120 ' IN data) = 0)"
-        move(nodes, server, "chat")
-        arrive(nodes, "postgresql")
-        move(nodes, None)
-        arrive(nodes, "sqlite")
+        move(cluster, server, "chat")
+        arrive(cluster, "postgresql")
+        move(cluster, None)
+        arrive(cluster, "sqlite")
         server.sql(stop, "chat")
-        move(nodes, server)
-        wait_until(lambda: "the move waits" in nodes.status(leader)["store"]["cause"] and stored(server, "old") > 0, "the move waits")
+        move(cluster, server)
+        wait_until(lambda: "the move waits" in leader.status()["store"]["cause"] and stored(server, "old") > 0, "the move waits")
         server.crash()
-        nodes.kill(leader)
+        leader.kill()
         server.start()
         server.sql("ALTER TABLE xmpp_rows DROP CONSTRAINT stop", "chat")
-        arrive(nodes, "postgresql", others)
-        nodes.start(leader)
-        arrive(nodes, "postgresql")
+        arrive(cluster, "postgresql", others)
+        leader.start()
+        arrive(cluster, "postgresql")
 
     await talk(sender, bob, sent, aside(disturbed))
-    await has_everywhere(nodes, bob, sent)
-    assert (await rows(await nodes.login(bob, leader)))[: len(before)] == before
-    await restored_is_equal(nodes, server, [ann, bob])
+    await has_everywhere(cluster, bob, sent)
+    assert (await rows(await cluster.login(bob, leader)))[: len(before)] == before
+    await restored_is_equal(cluster, server, [ann, bob])
+
+
+async def test_a_backup_of_sqlite_has_the_rows(cluster: StoreCluster) -> None:
+    ann, bob = await use(cluster, None)
+    await say(await cluster.login(ann, cluster.nodes[0]), bob, [f"{number} {'y' * 4000}" for number in range(150)])
+    await aside(cluster.drain)
+    await restored_is_equal(cluster, None, [ann, bob])
 
 
 @pytest.mark.slow
-async def test_a_backup_of_sqlite_has_the_rows(nodes: Nodes) -> None:
-    ann, bob = await use(nodes, None)
-    await say(await nodes.login(ann, nodes.hosts[0]), bob, [f"{number} {'y' * 4000}" for number in range(150)])
-    await aside(nodes.settle)
-    await restored_is_equal(nodes, None, [ann, bob])
-
-
-@pytest.mark.slow
-async def test_a_silent_server_is_named_and_stops_no_message(nodes: Nodes, server: Postgres) -> None:
-    ann, bob = await use(nodes, server)
+async def test_a_silent_server_is_named_and_stops_no_message(cluster: StoreCluster, server: Postgres) -> None:
+    ann, bob = await use(cluster, server)
     main = (server.directory / "data/postmaster.pid").read_text().split()[0]
     children = subprocess.run(["pgrep", "--parent", main], capture_output=True, text=True, check=True).stdout.split()
-    sender, sent = await nodes.login(ann, nodes.hosts[0]), []
+    sender, sent = await cluster.login(ann, cluster.nodes[0]), []
     with ExitStack() as stack:
         for process in map(int, [main, *children]):
             os.kill(process, signal.SIGSTOP)
             stack.callback(os.kill, process, signal.SIGCONT)
 
         def is_named() -> bool:
-            return all("no answer within" in nodes.status(host)["store"]["cause"] for host in nodes.hosts)
+            return all("no answer within" in host.status()["store"]["cause"] for host in cluster.nodes)
 
         await talk(sender, bob, sent, eventually(is_named, "each node names the server", 40))
-    await aside(arrive, nodes, "postgresql")
-    await has_everywhere(nodes, bob, sent)
+    await aside(arrive, cluster, "postgresql")
+    await has_everywhere(cluster, bob, sent)
 
 
-@pytest.mark.slow
-async def test_a_server_that_has_lost_rows_has_a_gap_and_gives_no_backup(nodes: Nodes, server: Postgres) -> None:
-    ann, bob = await use(nodes, server)
-    sender = await nodes.login(ann, nodes.hosts[0])
+async def test_a_server_that_has_lost_rows_has_a_gap_and_gives_no_backup(cluster: StoreCluster, server: Postgres) -> None:
+    ann, bob = await use(cluster, server)
+    sender = await cluster.login(ann, cluster.nodes[0])
     await say(sender, bob, ["lost"])
-    await eventually(lambda: not [it for it in nodes.status(nodes.hosts[0])["budgets"] if it["name"] == "store" and it["used"]], "trim", 30)
+    await eventually(lambda: not [it for it in cluster.nodes[0].status()["budgets"] if it["name"] == "store" and it["used"]], "trim", 30)
     server.sql("DROP TABLE xmpp_store, xmpp_rows, xmpp_erasures", "chat")
     await say(sender, bob, ["waits"])
-    await eventually(lambda: all(nodes.state(host) == "gap" for host in nodes.hosts), "the gap is named", 30)
-    follower = (await aside(nodes.leader))[-1]
-    recipient = nodes.xmpp(follower, f"backup key {nodes.directory}/gap.key").strip()
-    with pytest.raises(AssertionError, match="has lost the records"):
-        nodes.xmpp(follower, f"backup --recipient {recipient} {nodes.directory}/gap")
-    await aside(accept_gap, nodes, follower)
-    await aside(arrive, nodes, "postgresql")
-    await has_everywhere(nodes, bob, ["waits"])
+    await eventually(lambda: all(cluster.state(host) == "gap" for host in cluster.nodes), "the gap is named", 30)
+    follower = (await aside(cluster.settled))[-1]
+    recipient = follower.printed(f"backup key {cluster.directory}/gap.key").strip()
+    with pytest.raises(ValueError, match="has lost the records"):
+        follower.printed(f"backup --recipient {recipient} {cluster.directory}/gap")
+    await aside(accept_gap, cluster, follower)
+    await aside(arrive, cluster, "postgresql")
+    await has_everywhere(cluster, bob, ["waits"])
 
 
-@pytest.mark.slow
-async def test_the_store_moves_between_servers_and_away_from_one_that_is_lost(nodes: Nodes, server: Postgres) -> None:
-    ann, bob = await use(nodes, server)
-    await say(await nodes.login(ann, nodes.hosts[0]), bob, ["moved"])
-    await eventually(lambda: not [it for it in nodes.status(nodes.hosts[0])["budgets"] if it["name"] == "store" and it["used"]], "trim", 30)
+async def test_the_store_moves_between_servers_and_away_from_one_that_is_lost(cluster: StoreCluster, server: Postgres) -> None:
+    ann, bob = await use(cluster, server)
+    await say(await cluster.login(ann, cluster.nodes[0]), bob, ["moved"])
+    await eventually(lambda: not [it for it in cluster.nodes[0].status()["budgets"] if it["name"] == "store" and it["used"]], "trim", 30)
     server.create("second")
-    await aside(move, nodes, server, "second")
-    await aside(arrive, nodes, "postgresql")
+    await aside(move, cluster, server, "second")
+    await aside(arrive, cluster, "postgresql")
     assert stored(server, "moved") == 0
-    await has_everywhere(nodes, bob, ["moved"])
+    await has_everywhere(cluster, bob, ["moved"])
 
     server.sql("DROP DATABASE second (FORCE)")
-    await say(await nodes.login(ann, nodes.hosts[0]), bob, ["waits"])
-    await aside(move, nodes, None)
-    await eventually(lambda: all(nodes.state(host) == "failed" for host in nodes.hosts), "the server has failed", 30)
-    await aside(accept_gap, nodes, nodes.hosts[0])
-    await eventually(lambda: all(nodes.status(it)["store"]["backend"] == "sqlite" for it in nodes.hosts), "the move is over", 60)
-    await has_everywhere(nodes, bob, ["waits"])
+    await say(await cluster.login(ann, cluster.nodes[0]), bob, ["waits"])
+    await aside(move, cluster, None)
+    await eventually(lambda: all(cluster.state(host) == "failed" for host in cluster.nodes), "the server has failed", 30)
+    await aside(accept_gap, cluster, cluster.nodes[0])
+    await eventually(lambda: all(it.status()["store"]["backend"] == "sqlite" for it in cluster.nodes), "the move is over", 60)
+    await has_everywhere(cluster, bob, ["waits"])
     server.create("second")
-    await aside(arrive, nodes, "sqlite")
+    await aside(arrive, cluster, "sqlite")
 
 
-@pytest.mark.slow
-async def test_a_survivor_that_knows_less_than_the_server_reuses_no_row(nodes: Nodes, server: Postgres) -> None:
-    ann, bob = await use(nodes, server)
-    *lost, survivor = await aside(nodes.leader)
-    await say(await nodes.login(ann, survivor), bob, ["before"])
-    await aside(nodes.stop, survivor)
-    await say(await nodes.login(ann, lost[0]), bob, ["unknown"])
+async def test_a_survivor_that_knows_less_than_the_server_reuses_no_row(cluster: StoreCluster, server: Postgres) -> None:
+    ann, bob = await use(cluster, server)
+    *lost, survivor = await aside(cluster.settled)
+    await say(await cluster.login(ann, survivor), bob, ["before"])
+    await aside(survivor.stop)
+    await say(await cluster.login(ann, lost[0]), bob, ["unknown"])
     await eventually(lambda: stored(server, "unknown") == 2, "the server has more")
     for host in reversed(lost):
-        await aside(nodes.stop, host)
-    await aside(nodes.start, survivor)
-    await aside(nodes.xmpp, survivor, "cluster recover --yes")
-    await say(await nodes.login(ann, survivor), bob, ["after"])
+        await aside(host.stop)
+    await aside(survivor.start)
+    await aside(survivor.printed, "cluster recover --yes")
+    await say(await cluster.login(ann, survivor), bob, ["after"])
     for host in lost:
-        nodes.forget(host)
-        await aside(nodes.start, host)
-        await aside(nodes.join, host, survivor)
-    await has_everywhere(nodes, bob, ["before", "after"])
+        host.forget()
+        await aside(host.start)
+        await aside(host.join, survivor)
+    await has_everywhere(cluster, bob, ["before", "after"])

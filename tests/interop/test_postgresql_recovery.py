@@ -7,81 +7,79 @@ from collections.abc import Iterator
 import pytest
 from harness import eventually, wait_until
 from postgres import Postgres, postgres
-from test_embedded_store import Nodes, aside, ask, say
-from test_postgresql import accept_gap, arrive, move, rows, started, stored
+from test_embedded_store import StoreCluster, aside, ask, configured, say
+from test_postgresql import accept_gap, arrive, move, rows, stored
 
 pytestmark = pytest.mark.harms
 
 
 @pytest.fixture
-def node() -> Iterator[Nodes]:
-    with started("127.0.4", 1) as made:
-        del made.hosts[1:]
-        made.xmpp(made.hosts[0], "cluster initialize")
-        yield made
+def cluster() -> Iterator[StoreCluster]:
+    with configured(1) as made:
+        yield made.form()
 
 
 @pytest.fixture
-def server(node: Nodes) -> Iterator[Postgres]:
-    with postgres(5290 + node.offset) as made:
+def server(cluster: StoreCluster) -> Iterator[Postgres]:
+    with postgres(cluster.port + 10) as made:
         made.create("chat")
         yield made
 
 
-def begin(node: Nodes, url: str) -> list[str]:
+def begin(cluster: StoreCluster, url: str) -> list[str]:
     """Begins chat in this database, and returns two users."""
-    node.ask(node.hosts[0], "move_store", {"postgresql": url})
-    node.ask(node.hosts[0], "set_chat", {})
-    arrive(node, "postgresql")
-    return node.users()
+    cluster.nodes[0].ask("move_store", {"postgresql": url})
+    cluster.nodes[0].ask("set_chat", {})
+    arrive(cluster, "postgresql")
+    return cluster.users()
 
 
 def load(server: Postgres, dump: str, database: str) -> None:
     server.run("psql", "--no-psqlrc", "--set=ON_ERROR_STOP=1", "--dbname", database, "--file", dump)
 
 
-async def history(node: Nodes, user: str) -> list[str]:
-    return [body for _, body in await rows(await node.login(user, node.hosts[0]))]
+async def history(cluster: StoreCluster, user: str) -> list[str]:
+    return [body for _, body in await rows(await cluster.login(user, cluster.nodes[0]))]
 
 
-async def test_a_whole_dump_loses_nothing_and_an_older_one_elsewhere_has_a_gap(node: Nodes, server: Postgres) -> None:
-    (host,), (ann, eve) = node.hosts, await aside(begin, node, server.url("chat"))
-    await say(await node.login(eve, host), eve, ["private"])
-    await say(await node.login(ann, host), ann, ["old"])
+async def test_a_whole_dump_loses_nothing_and_an_older_one_elsewhere_has_a_gap(cluster: StoreCluster, server: Postgres) -> None:
+    (host,), (ann, eve) = cluster.nodes, await aside(begin, cluster, server.url("chat"))
+    await say(await cluster.login(eve, host), eve, ["private"])
+    await say(await cluster.login(ann, host), ann, ["old"])
     await eventually(lambda: stored(server, "old"), "the rows are committed")
     server.run("pg_dump", "--file=older.sql", "chat")
-    node.ask(host, "remove_user", {"name": eve})
-    await say(await node.login(ann, host), ann, ["new"])
-    await aside(node.settle)
+    host.ask("remove_user", {"name": eve})
+    await say(await cluster.login(ann, host), ann, ["new"])
+    await aside(cluster.drain)
     server.run("pg_dump", "--file=whole.sql", "chat")
 
     server.sql("DROP DATABASE chat (FORCE)")
     server.create("chat")
-    await say(await node.login(ann, host), ann, ["meanwhile"])
-    await eventually(lambda: node.state(host) == "gap", "the empty database is noticed", 30)
+    await say(await cluster.login(ann, host), ann, ["meanwhile"])
+    await eventually(lambda: cluster.state(host) == "gap", "the empty database is noticed", 30)
     # The operator repeats this request whenever it starts.
-    await aside(move, node, server)
+    await aside(move, cluster, server)
     load(server, "whole.sql", "chat")
-    await aside(arrive, node, "postgresql")
-    assert await history(node, ann) == ["old", "new", "meanwhile"]
+    await aside(arrive, cluster, "postgresql")
+    assert await history(cluster, ann) == ["old", "new", "meanwhile"]
 
     # The URL may even change before the dump is loaded.
-    await aside(node.settle)
+    await aside(cluster.drain)
     server.sql("ALTER DATABASE chat ALLOW_CONNECTIONS false")
     server.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = 'chat'")
     server.create("restored")
-    await aside(move, node, server, "restored")
-    await eventually(lambda: node.state(host) == "failed", "the server is lost", 30)
+    await aside(move, cluster, server, "restored")
+    await eventually(lambda: cluster.state(host) == "failed", "the server is lost", 30)
     load(server, "older.sql", "restored")
-    await eventually(lambda: node.state(host) == "gap", "the copy is taken", 30)
-    assert "moderated" in await aside(accept_gap, node, host)
-    await aside(arrive, node, "postgresql")
-    assert await history(node, ann) == ["old"]
+    await eventually(lambda: cluster.state(host) == "gap", "the copy is taken", 30)
+    assert "moderated" in await aside(accept_gap, cluster, host)
+    await aside(arrive, cluster, "postgresql")
+    assert await history(cluster, ann) == ["old"]
     private = "SELECT count(*) FROM xmpp_rows WHERE position('private' IN data) > 0"
     await eventually(lambda: server.sql(private, "restored") == "0", "the removed user is erased again")
 
 
-async def test_certificates_as_the_manual_of_postgresql_makes_them(node: Nodes, server: Postgres) -> None:
+async def test_certificates_as_the_manual_of_postgresql_makes_them(cluster: StoreCluster, server: Postgres) -> None:
     def openssl(line: str) -> None:
         subprocess.run(["openssl", *line.split()], cwd=server.directory, check=True, capture_output=True)
 
@@ -112,43 +110,40 @@ async def test_certificates_as_the_manual_of_postgresql_makes_them(node: Nodes, 
         for name, parameters, ca, refusal in cases:
             fields = {"postgresql": server.url("chat", name) + parameters, "ca": ca and (server.directory / f"{ca}.crt").read_text()}
             if refusal is None:
-                node.ask(node.hosts[0], "move_store", fields)
+                cluster.nodes[0].ask("move_store", fields)
             else:
-                with pytest.raises(AssertionError, match=refusal):
-                    node.ask(node.hosts[0], "move_store", fields)
+                with pytest.raises(ValueError, match=refusal):
+                    cluster.nodes[0].ask("move_store", fields)
 
 
-@pytest.mark.slow
-async def test_a_database_that_was_not_copied_keeps_its_rows_and_can_return(node: Nodes, server: Postgres) -> None:
-    (host,), (ann, _) = node.hosts, await aside(begin, node, server.url("chat"))
-    await say(await node.login(ann, host), ann, ["only copy"])
-    await aside(node.settle)
+async def test_a_database_that_was_not_copied_keeps_its_rows_and_can_return(cluster: StoreCluster, server: Postgres) -> None:
+    (host,), (ann, _) = cluster.nodes, await aside(begin, cluster, server.url("chat"))
+    await say(await cluster.login(ann, host), ann, ["only copy"])
+    await aside(cluster.drain)
     server.crash()
-    await aside(move, node, None)
-    assert "not emptied" in await aside(accept_gap, node, host)
+    await aside(move, cluster, None)
+    assert "not emptied" in await aside(accept_gap, cluster, host)
     server.start()
-    await aside(arrive, node, "sqlite")
-    await say(await node.login(ann, host), ann, ["meanwhile"])
-    assert await history(node, ann) == ["meanwhile"] and stored(server, "only copy")
-    await aside(node.settle)
-    await aside(move, node, server)
-    await aside(arrive, node, "postgresql")
-    assert await history(node, ann) == ["only copy", "meanwhile"]
+    await aside(arrive, cluster, "sqlite")
+    await say(await cluster.login(ann, host), ann, ["meanwhile"])
+    assert await history(cluster, ann) == ["meanwhile"] and stored(server, "only copy")
+    await aside(cluster.drain)
+    await aside(move, cluster, server)
+    await aside(arrive, cluster, "postgresql")
+    assert await history(cluster, ann) == ["only copy", "meanwhile"]
 
 
-@pytest.mark.slow
-async def test_another_schema_of_the_same_database_gets_a_copy(node: Nodes, server: Postgres) -> None:
-    (host,), (ann, _) = node.hosts, await aside(begin, node, server.url("chat"))
-    await say(await node.login(ann, host), ann, ["moved"])
-    await aside(node.settle)
+async def test_another_schema_of_the_same_database_gets_a_copy(cluster: StoreCluster, server: Postgres) -> None:
+    (host,), (ann, _) = cluster.nodes, await aside(begin, cluster, server.url("chat"))
+    await say(await cluster.login(ann, host), ann, ["moved"])
+    await aside(cluster.drain)
     server.sql("CREATE SCHEMA other AUTHORIZATION xmpp", "chat")
-    node.ask(host, "move_store", {"postgresql": server.url("chat") + "?options=-csearch_path%3Dother"})
-    await aside(arrive, node, "postgresql")
-    assert await history(node, ann) == ["moved"] and not stored(server, "moved")
+    host.ask("move_store", {"postgresql": server.url("chat") + "?options=-csearch_path%3Dother"})
+    await aside(arrive, cluster, "postgresql")
+    assert await history(cluster, ann) == ["moved"] and not stored(server, "moved")
 
 
-@pytest.mark.slow
-async def test_a_former_primary_gives_no_partial_history(node: Nodes, server: Postgres) -> None:
+async def test_a_former_primary_gives_no_partial_history(cluster: StoreCluster, server: Postgres) -> None:
     with postgres(server.port + 1) as standby:
         standby.crash()
         settings = (standby.directory / "data/postgresql.auto.conf").read_text()
@@ -158,25 +153,25 @@ async def test_a_former_primary_gives_no_partial_history(node: Nodes, server: Po
             file.write(settings)
         standby.start()
         url = server.url("chat").replace("/chat", f",localhost:{standby.port}/chat")
-        (host,), (ann, _) = node.hosts, await aside(begin, node, url)
-        await say(await node.login(ann, host), ann, ["before"])
+        (host,), (ann, _) = cluster.nodes, await aside(begin, cluster, url)
+        await say(await cluster.login(ann, host), ann, ["before"])
         await eventually(lambda: stored(standby, "before"), "the standby has the row")
 
         # The standby lags by a message, which the journal still has.
         standby.crash()
-        await say(await node.login(ann, host), ann, ["lagged"])
+        await say(await cluster.login(ann, host), ann, ["lagged"])
         await eventually(lambda: stored(server, "lagged"), "the primary has the row")
         server.crash()
         standby.start()
         standby.run("pg_ctl", "promote")
-        await say(await node.login(ann, host), ann, ["after"])
-        await aside(node.settle)
+        await say(await cluster.login(ann, host), ann, ["after"])
+        await aside(cluster.drain)
 
         standby.crash()
         server.start()
-        await aside(wait_until, lambda: "another host may have them" in node.status(host)["store"]["cause"], "the gap is named", 30)
-        ask(client := await node.login(ann, host))
+        await aside(wait_until, lambda: "another host may have them" in host.status()["store"]["cause"], "the gap is named", 30)
+        ask(client := await cluster.login(ann, host))
         assert (await client.next(20)).get("type") == "error"
         standby.start()
-        await aside(arrive, node, "postgresql")
-        assert await history(node, ann) == ["before", "lagged", "after"]
+        await aside(arrive, cluster, "postgresql")
+        assert await history(cluster, ann) == ["before", "lagged", "after"]

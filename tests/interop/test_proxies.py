@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 import foreign
-from cluster import CEILING, Cluster, eventually
+from harness import CEILING, Cluster, eventually
 from stream import trusting
 from test_websocket import logged_in, reads_on, strophe, url  # noqa: F401
 
@@ -27,7 +27,7 @@ def documented(language: str, cluster: Cluster, port: int) -> str:
     (text,) = re.findall(f"```{language}\n(.*?)```", PAGE.read_text(), re.DOTALL)
     for node in cluster.nodes:
         text = text.replace(f"{node.name}.example.test:5443", "%s:%d" % node.websocket)
-    text = text.replace("/etc/ssl/xmpp-ca.crt", cluster.ca).replace("/etc/ssl/web.", f"{Path(cluster.ca).parent}/component.")
+    text = text.replace("/etc/ssl/xmpp-ca.crt", cluster.ca).replace("/etc/ssl/web.", f"{cluster.nodes[0].directory}/component.")
     return text.replace("listen 443", f"listen 127.0.0.1:{port}")
 
 

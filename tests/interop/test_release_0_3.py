@@ -14,10 +14,9 @@ import pytest
 from belongings import page
 from conftest import binaries
 from former_servers import DOMAIN, ROOMS, Client
-from harness import wait_until
-from hosts import Host
+from harness import Node, wait_until
 from postgres import postgres
-from release_0_3 import COMMIT, DATABASE_PORT, LEVEL, ROOT, ChatNodes, chat_nodes, released_programs, restore_dump
+from release_0_3 import COMMIT, DATABASE_PORT, LEVEL, ROOT, ChatCluster, chat_cluster, released_programs, restore_dump
 
 from chat.rooms import enter  # isort: skip
 from wire import Unexpected  # isort: skip
@@ -41,42 +40,42 @@ def assert_kept(released: object, now: object, path: str = "") -> None:
         assert now == released, path
 
 
-def assert_whole(nodes: ChatNodes, backend: str) -> None:
-    host, expected = nodes.hosts[0], json.loads((DATA / backend / "expected.json").read_text())
-    nodes.wait_for_store(host)
-    assert_kept(expected["seen"], nodes.seen(host, expected["file"]))
+def assert_whole(cluster: ChatCluster, backend: str) -> None:
+    host, expected = cluster.nodes[0], json.loads((DATA / backend / "expected.json").read_text())
+    cluster.wait_for_store(host)
+    assert_kept(expected["seen"], cluster.seen(host, expected["file"]))
 
 
 def test_a_released_directory_opens_whole(backend: str) -> None:
     with ExitStack() as stack:
         if backend == "postgresql":
             restore_dump(stack.enter_context(postgres(DATABASE_PORT)), DATA / backend / "dump.sql.gz")
-        nodes = stack.enter_context(chat_nodes(binaries()))
-        host = nodes.hosts[0]
+        cluster = stack.enter_context(chat_cluster(binaries()))
+        host = cluster.nodes[0]
         subprocess.run(["tar", "--no-same-owner", "-xzf", DATA / backend / "node.tar.gz", "-C", host.directory], check=True)
-        nodes.start(host)
-        assert_whole(nodes, backend)
-        status = nodes.status(host)
+        host.start()
+        assert_whole(cluster, backend)
+        status = host.status()
         assert (status["level"]["current"], status["store"]["backend"]) == (LEVEL, backend)
 
 
 def test_a_released_backup_is_restored_whole(backend: str) -> None:
-    with chat_nodes(binaries()) as nodes:
-        nodes.start(nodes.hosts[0])
-        nodes.xmpp(nodes.hosts[0], f"restore {DATA / backend / 'xmpp.backup'} --identity {DATA / backend / 'key'}")
-        assert_whole(nodes, backend)
+    with chat_cluster(binaries()) as cluster:
+        cluster.nodes[0].start()
+        cluster.nodes[0].printed(f"restore {DATA / backend / 'xmpp.backup'} --identity {DATA / backend / 'key'}")
+        assert_whole(cluster, backend)
 
 
 class Traffic:
     """A user sends numbered messages to another user and to a room, and moves to the next node when its connection ends."""
 
-    def __init__(self, nodes: ChatNodes) -> None:
-        self.nodes, self.numbers, self.runs = nodes, count(), False
+    def __init__(self, cluster: ChatCluster) -> None:
+        self.cluster, self.numbers, self.runs = cluster, count(), False
         #: The numbers whose two messages a node has accepted. Others were on their way when a connection ended.
         self.accepted: list[int] = []
 
-    def send(self, host: Host) -> None:
-        writer = Client(self.nodes.site(host), WRITER)
+    def send(self, host: Node) -> None:
+        writer = Client(self.cluster.site(host), WRITER)
         with closing(writer.socket):
             enter(writer, HALL, "writer")
             while self.runs:
@@ -94,7 +93,7 @@ class Traffic:
             if not self.runs:
                 return
             with suppress(OSError, Unexpected):
-                self.send(self.nodes.hosts[turn % 3])
+                self.send(self.cluster.nodes[turn % 3])
             time.sleep(0.1)
 
     @contextmanager
@@ -113,8 +112,8 @@ class Traffic:
         wait_until(lambda: self.sending.done() or len(self.accepted) >= wanted, "messages are accepted", 60)
         assert not self.sending.done(), self.sending.exception()
 
-    def assert_archived(self, host: Host) -> None:
-        reader = Client(self.nodes.site(host), READER)
+    def assert_archived(self, host: Node) -> None:
+        reader = Client(self.cluster.site(host), READER)
         for archive in "", HALL:
             numbers, after = [], ""
             while results := page(reader, paging=f"<max>100</max>{after}", of=archive).results:
@@ -125,21 +124,21 @@ class Traffic:
         reader.end()
 
 
-def leads(nodes: ChatNodes, host: Host) -> bool:
+def leads(cluster: ChatCluster, host: Node) -> bool:
     """If it does not, asks for that."""
-    if not (is_leader := nodes.status(host)["role"] == "leader"):
-        nodes.xmpp(host, f"cluster transfer-leader --to {host.name}")
+    if not (is_leader := host.status()["role"] == "leader"):
+        host.printed(f"cluster transfer-leader --to {host.name}")
     return is_leader
 
 
-def roll(nodes: ChatNodes, traffic: Traffic, programs: Path) -> None:
+def roll(cluster: ChatCluster, traffic: Traffic, programs: Path) -> None:
     """Each node leads after it was replaced, so that each release leads the other. One is killed instead of stopped."""
-    for host in nodes.hosts:
+    for host in cluster.nodes:
         traffic.goes_on()
-        (nodes.kill if host is nodes.hosts[1] else nodes.stop)(host)
-        nodes.start(host, programs / "xmpp-node")
-        nodes.leader()
-        wait_until(lambda: leads(nodes, host), f"{host.name} leads")
+        (host.kill if host is cluster.nodes[1] else host.stop)()
+        host.start(programs / "xmpp-node")
+        cluster.settled()
+        wait_until(lambda: leads(cluster, host), f"{host.name} leads")
     traffic.goes_on()
 
 
@@ -147,61 +146,58 @@ def test_a_cluster_upgrades_under_traffic_goes_back_and_raises_its_level(backend
     old, new = released_programs(), binaries()
     with ExitStack() as stack:
         # The released `xmpp` asks all nodes, so its commands must keep working too.
-        nodes = stack.enter_context(chat_nodes(old))
-        server = stack.enter_context(postgres(5290 + nodes.offset)) if backend == "postgresql" else None
-        first, traffic = nodes.hosts[0], Traffic(nodes)
-        for host in nodes.hosts:
-            nodes.start(host)
-            nodes.xmpp(first, "cluster initialize") if host is first else nodes.join(host, first)
-        nodes.leader()
-        nodes.enable_chat(server)
-        file = nodes.fill()
+        cluster = stack.enter_context(chat_cluster(old))
+        server = stack.enter_context(postgres(cluster.port + 10)) if backend == "postgresql" else None
+        first, traffic = cluster.nodes[0], Traffic(cluster)
+        cluster.form()
+        cluster.enable_chat(server)
+        file = cluster.fill()
         for name in "writer", "reader":
-            nodes.add_user(name)
-        nodes.xmpp(first, "room create hall")
-        before = nodes.seen(first, file)
+            cluster.add_user(name)
+        first.printed("room create hall")
+        before = cluster.seen(first, file)
 
         def change_settings() -> None:
             """The commands of this build must store nothing that the release cannot read."""
             for command in ["chat enable --archive-days 36500", "domain set other.example.test --resources 7", "room serve"]:
-                done = first.run(new / "xmpp", "--socket", first.directory / "admin.sock", *command.split())
+                done = first.run(new / "xmpp", "--socket", first.socket, *command.split())
                 assert done.returncode == 0, done
 
-        def assert_nothing_is_lost(level: int, reader: Host) -> None:
+        def assert_nothing_is_lost(level: int, reader: Node) -> None:
             def agree() -> bool:
-                statuses = [nodes.status(host) for host in nodes.hosts]
+                statuses = [host.status() for host in cluster.nodes]
                 assert {it["level"]["current"] for it in statuses} == {level}
                 return len({(it["applied"], it["digest"]) for it in statuses}) == 1
 
             wait_until(agree, "the members have the same state")
-            for host in nodes.hosts:
-                nodes.wait_for_store(host)
+            for host in cluster.nodes:
+                cluster.wait_for_store(host)
                 traffic.assert_archived(host)
-            now = nodes.seen(reader, file)
+            now = cluster.seen(reader, file)
             # The traffic changes the users' waiting messages, and `change_settings` a domain.
             assert_kept({name: value for name, value in before.items() if name not in ("user list", "domain list")}, now)
 
         with traffic.running():
-            roll(nodes, traffic, new)
+            roll(cluster, traffic, new)
             change_settings()
             # The release has to start from snapshots of this build.
-            nodes.write_snapshots(nodes.hosts)
-            roll(nodes, traffic, old)
-        assert_nothing_is_lost(LEVEL, nodes.hosts[1])
+            cluster.write_snapshots(cluster.nodes)
+            roll(cluster, traffic, old)
+        assert_nothing_is_lost(LEVEL, cluster.nodes[1])
 
         with traffic.running():
-            roll(nodes, traffic, new)
-            newest = nodes.status(first)["level"]["supported"]
+            roll(cluster, traffic, new)
+            newest = first.status()["level"]["supported"]
             assert newest > LEVEL
-            wait_until(lambda: nodes.xmpp(first, "cluster level raise --yes"), "the level rises")
+            wait_until(lambda: first.printed("cluster level raise --yes"), "the level rises")
             traffic.goes_on()
-        assert_nothing_is_lost(newest, nodes.hosts[2])
+        assert_nothing_is_lost(newest, cluster.nodes[2])
 
         # From now on the release refuses the data, and leaves it intact.
-        nodes.write_snapshots([first])
-        nodes.kill(first)
+        cluster.write_snapshots([first])
+        first.kill()
         refused = first.run(old / "xmpp-node", "--config", first.directory / "node.toml")
         assert refused.returncode != 0 and "newer release" in refused.stderr, refused
-        nodes.start(first, new / "xmpp-node")
-        nodes.wait_for_store(first)
+        first.start(new / "xmpp-node")
+        cluster.wait_for_store(first)
         traffic.assert_archived(first)

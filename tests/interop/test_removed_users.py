@@ -2,12 +2,12 @@
 
 from xml.etree.ElementTree import tostring
 
-from harness import ClientStream, Harness, client_stream, eventually
+from harness import Harness, Stream, eventually
 
 PUBSUB = "http://jabber.org/protocol/pubsub"
 
 
-async def answer(stream: ClientStream, attributes: str, payload: str) -> str:
+async def answer(stream: Stream, attributes: str, payload: str) -> str:
     stream.send(f"<iq id='asked' {attributes}>{payload}</iq>")
     while (reply := await stream.next()).get("id") != "asked":
         pass
@@ -21,7 +21,7 @@ async def test_private_storage_leaves_the_log_of_a_cluster_without_a_store(harne
             return any(b"wherefore" in it.read_bytes() for it in (node.directory / "data").rglob("*") if it.is_file())
 
         node.user("ann", "secret")
-        ann = await client_stream(node, f"ann@{node.domain}", "secret")
+        ann = await Stream.user(node, f"ann@{node.domain}", "secret")
         await answer(ann, "type='set'", "<query xmlns='jabber:iq:private'><n xmlns='urn:notes'>wherefore</n></query>")
         assert is_stored()
         node.xmpp("user", "remove", "ann")
@@ -32,7 +32,7 @@ async def test_a_new_user_inherits_neither_roster_groups_nor_a_pre_approval(harn
     async with harness.node() as node:
         node.xmpp("chat", "enable")
         node.user("ann", "secret")
-        ann, bob = await client_stream(node, f"ann@{node.domain}", "secret"), f"bob@{node.domain}"
+        ann, bob = await Stream.user(node, f"ann@{node.domain}", "secret"), f"bob@{node.domain}"
         await answer(ann, "type='set'", f"<query xmlns='jabber:iq:roster'><item jid='{bob}'><group>Family</group></item></query>")
         ann.send(f"<presence to='{bob}' type='subscribed'/>")
         fields = {"FORM_TYPE": f"{PUBSUB}#publish-options", "pubsub#access_model": "roster", "pubsub#roster_groups_allowed": "Family"}
@@ -42,7 +42,7 @@ async def test_a_new_user_inherits_neither_roster_groups_nor_a_pre_approval(harn
         await answer(ann, "type='set'", f"<pubsub xmlns='{PUBSUB}'>{publish}{options}</pubsub>")
         for is_first in (True, False):
             node.user("bob", "secret")
-            reader = await client_stream(node, bob, "secret")
+            reader = await Stream.user(node, bob, "secret")
             items = await answer(reader, f"type='get' to='ann@{node.domain}'", f"<pubsub xmlns='{PUBSUB}'><items node='n'/></pubsub>")
             roster = await answer(ann, "type='get'", "<query xmlns='jabber:iq:roster'/>")
             assert ("wherefore" in items, "approved" in roster, bob in roster) == (is_first, is_first, True)

@@ -3,7 +3,7 @@
 import pytest
 from slixmpp.exceptions import IqError, PresenceError
 
-from cluster import Cluster, eventually
+from harness import Cluster, eventually
 from test_rooms import PASSWORD, Occupant, end, occupants
 
 pytestmark = pytest.mark.judge("slixmpp")
@@ -74,7 +74,7 @@ async def test_who_reads_nothing_gets_333_and_the_end_of_all_rooms_gives_332(clu
     room = f"hall@{rooms}"
     ann, bob = await occupants(cluster, room, ["ann", "bob"])
     # Anybody but an owner of all rooms would be slowed down.
-    cluster.xmpp(cluster.nodes[0], "room", "serve", "--owner", ann.boundjid.bare)
+    cluster.nodes[0].xmpp("room", "serve", "--owner", ann.boundjid.bare)
     bob.transport.pause_reading()
     for number in range(130):  # more than the 24 MiB that rooms may queue
         ann.send_raw(f"<message to='{room}' type='groupchat'><body>{'x' * 200_000}</body></message>")
@@ -82,7 +82,7 @@ async def test_who_reads_nothing_gets_333_and_the_end_of_all_rooms_gives_332(clu
     await told(ann, "bob", 333)
     bob.transport.resume_reading()
     await told(bob, "bob", 110, 333)
-    cluster.xmpp(cluster.nodes[1], "room", "serve", "--off", "--yes")
+    cluster.nodes[1].xmpp("room", "serve", "--off", "--yes")
     await told(ann, "ann", 110, 332)
     await end(ann, bob)
 

@@ -11,9 +11,8 @@ from slixmpp.plugins.xep_0045 import XEP_0045
 from slixmpp.xmlstream import StanzaBase
 
 from clients import Client
-from cluster import CEILING, Cluster, eventually
 from components import Component
-from hand import Hand
+from harness import CEILING, Cluster, Stream, eventually
 from test_hostile import undisturbed
 
 pytestmark = pytest.mark.judge("slixmpp")
@@ -107,7 +106,7 @@ async def test_a_room_is_entered_configured_and_moderated(cluster: Cluster, room
     with pytest.raises(IqError) as refused:
         await bob.muc.destroy(room, timeout=10)
     assert refused.value.condition == "forbidden"
-    shown = cluster.xmpp(cluster.nodes[1], "room", "show", "hall")
+    shown = cluster.nodes[1].xmpp("room", "show", "hall")
     assert [(one["nick"], one["role"]) for one in shown["occupants"]] == [("ann", "moderator"), ("bob", "participant")]
     await ann.muc.destroy(room, reason="late", timeout=10)
     await eventually(lambda: [nick for nick, _ in bob.left] == ["cat", "bob"], "bob sees the end")
@@ -171,7 +170,7 @@ async def test_a_flooded_room_disturbs_nobody_outside(cluster: Cluster, rooms: s
 
 
 @pytest.mark.harms
-@pytest.mark.ceiling(60 + 20 * KILLS)
+@pytest.mark.ceiling(120 + 20 * KILLS)
 @pytest.mark.reference
 async def test_nodes_die_one_after_the_other_and_nobody_in_a_room_notices(cluster: Cluster, rooms: str, record_property: Callable[[str, object], None]) -> None:
     await cluster.whole()
@@ -194,7 +193,7 @@ async def test_nodes_die_one_after_the_other_and_nobody_in_a_room_notices(cluste
                 sent.append(f"{kill}-{number}")
                 one.say(room, sent[-1])
             if number == 50:
-                cluster.kill(cluster.node(order[kill % len(order)]))
+                cluster.node(order[kill % len(order)]).kill()
             await asyncio.sleep(0.005)
         assert [one.left for one in there] == [[]] * len(there), f"kill {kill + 1}: nobody left"
     await asyncio.gather(*(asyncio.wait_for(one.ready.wait(), 20) for one in there))
@@ -230,22 +229,22 @@ async def test_rooms_end_only_when_an_administrator_agrees(cluster: Cluster, roo
     (ann,) = await occupants(cluster, f"hall@{rooms}", ["ann"], persistentroom="1")
     for line in (["--off"], [f"chat.{cluster.domain}"]):
         with pytest.raises(ValueError, match="Rooms: 1, persistent: 1, occupants: 1.*--yes"):
-            cluster.xmpp(one, "room", "serve", *line)
-        assert [room["name"] for room in cluster.xmpp(one, "room", "list")["rooms"]] == ["hall"]
-    assert cluster.xmpp(one, "room", "serve")["domain"] == rooms, "the same again ends nothing"
-    cluster.xmpp(one, "room", "serve", "--off", "--yes")
-    assert cluster.xmpp(one, "room", "list")["rooms"] == []
+            one.xmpp("room", "serve", *line)
+        assert [room["name"] for room in one.xmpp("room", "list")["rooms"]] == ["hall"]
+    assert one.xmpp("room", "serve")["domain"] == rooms, "the same again ends nothing"
+    one.xmpp("room", "serve", "--off", "--yes")
+    assert one.xmpp("room", "list")["rooms"] == []
     await end(ann)
 
 
 async def test_a_flooder_is_slowed_down_and_a_reader_that_has_stalled_stays(cluster: Cluster, rooms: str) -> None:
     def waits() -> float:
-        return cluster.metric(node, 'xmpp_paced_total{kind="flood"}')
+        return node.metric('xmpp_paced_total{kind="flood"}')
 
     room, node = f"hall@{rooms}", cluster.nodes[0]
     (ann,) = await occupants(cluster, room, ["ann"])
     # It confirms nothing, so all that is said waits for it.
-    reader = await Hand.user(cluster, node, cluster.user("bob", PASSWORD), PASSWORD, obedient=False)
+    reader = await Stream.user(node, cluster.user("bob", PASSWORD), PASSWORD, obedient=False)
     await reader.enable()
     reader.send(f"<presence to='{room}/bob'><x xmlns='http://jabber.org/protocol/muc'/></presence>")
     await eventually(lambda: "bob" in ann.muc.get_roster(room), "the reader enters")

@@ -20,11 +20,10 @@ from pathlib import Path
 
 import pytest
 
-from cluster import CEILING
 from conftest import binaries
 from diagnosis import MACHINE, read
-from hosts import ROOT, eventually, network
-from lone import Authority
+from hosts import ROOT, network
+from harness import CEILING, Authority, wait_until
 
 DOMAIN = "example.test"
 NAMES = ["xmpp1", "xmpp2", "xmpp3"]
@@ -242,14 +241,14 @@ def test_three_bridges_register_and_each_node_tells_the_state_in_the_known_shape
     with ExitStack() as stack:
         bridges = [deployment.callbridge(stack, name, deployment.secrets[name]) for name in BRIDGES]
         for status in bridges:
-            told = eventually(lambda: (now := status())["state"] == "Registered" and now, "the bridge is registered")
+            told = wait_until(lambda: (now := status())["state"] == "Registered" and now, "the bridge is registered")
             assert re.fullmatch(rf"connected to xmpp\d\.{re.escape(DOMAIN)} \(secure\) for .*", told["line"]), told
 
         def attached():
             return all(bridge["attached"] for bridge in deployment.status(deployment.hosts[0])["bridges"])
 
-        eventually(attached, "the node sees all three")
-        leader = eventually(lambda: agree(deployment), "all agree")
+        wait_until(attached, "the node sees all three")
+        leader = wait_until(lambda: agree(deployment), "all agree")
         # It stops; another leads, the bridges go on, and it comes back.
         gone = next(host for host in deployment.hosts if host.address == leader)
         deployment.become(gone, "disable")
@@ -259,17 +258,17 @@ def test_three_bridges_register_and_each_node_tells_the_state_in_the_known_shape
             names = {(deployment.status(host)["leader"] or {}).get("name") for host in rest}
             return len(names) == 1 and not names & {None, gone.name}
 
-        eventually(another_leads, "another node leads")
+        wait_until(another_leads, "another node leads")
         for status in bridges:
-            eventually(lambda: status()["state"] == "Registered" and gone.name not in status()["server"], "registered elsewhere")
+            wait_until(lambda: status()["state"] == "Registered" and gone.name not in status()["server"], "registered elsewhere")
         silent = deployment.try_xmpp(gone, "cluster status")
         assert silent.returncode == 3 and "xmpp enable" in silent.stderr, silent
         deployment.become(gone, "enable")
-        eventually(lambda: agree(deployment), "all agree again")
+        wait_until(lambda: agree(deployment), "all agree again")
 
 
 def test_a_node_that_is_reset_while_it_is_a_member_joins_again_and_is_no_ghost(deployment):
-    leader = eventually(lambda: agree(deployment), "all agree")
+    leader = wait_until(lambda: agree(deployment), "all agree")
     lost = next(host for host in deployment.hosts if host.address != leader)
     old = deployment.status(lost)["id"]
     refused = deployment.try_xmpp(lost, "reset --yes")
@@ -282,7 +281,7 @@ def test_a_node_that_is_reset_while_it_is_a_member_joins_again_and_is_no_ghost(d
     for name, secret in deployment.secrets.items():
         deployment.xmpp(lost, f"callbridge add-secret {name}", given=secret + "\n")
     deployment.become(lost, "disable", "cluster enable", "enable", f"cluster join {leader}")
-    eventually(lambda: agree(deployment), "all agree, and list three")
+    wait_until(lambda: agree(deployment), "all agree, and list three")
     for host in deployment.hosts:
         status = deployment.status(host)
         members = [(peer["name"], peer["id"]) for peer in status["peers"]] + [(status["name"], status["id"])]
@@ -296,10 +295,10 @@ def test_a_name_without_records_is_told_as_a_dns_error_and_mended_by_records(dep
     with ExitStack() as stack:
         status = deployment.callbridge(stack, "cb1", deployment.secrets["cb1"])
         failed = rf"failed to connect to {re.escape(DOMAIN)} due to DNS error \(\d+ seconds? ago\)"
-        eventually(lambda: re.fullmatch(failed, status()["line"]), "the error is told")
+        wait_until(lambda: re.fullmatch(failed, status()["line"]), "the error is told")
         assert deployment.bridge(deployment.hosts[0], "cb1")["attached"] is None
         deployment.records()
-        eventually(lambda: status()["state"] == "Registered", "it is mended")
+        wait_until(lambda: status()["state"] == "Registered", "it is mended")
 
 
 def test_a_wrong_secret_is_told_at_both_ends_and_mended_by_the_right_one(deployment):
@@ -307,18 +306,18 @@ def test_a_wrong_secret_is_told_at_both_ends_and_mended_by_the_right_one(deploym
         # That of another bridge: taken over by mistake.
         status = deployment.callbridge(stack, "cb2", deployment.secrets["cb3"])
         failed = rf"failed to connect to xmpp\d\.{re.escape(DOMAIN)} due to authentication failure \(\d+ seconds? ago\)"
-        eventually(lambda: re.fullmatch(failed, status()["line"]), "the bridge tells it")
+        wait_until(lambda: re.fullmatch(failed, status()["line"]), "the bridge tells it")
 
         def told():
             lines = [line for host in deployment.hosts for line in deployment.xmpp(host, "status").splitlines()]
             return any(f"cb2.{DOMAIN}" in line and "authentication failure: its secret is wrong" in line for line in lines)
 
-        eventually(told, "a node tells it")
+        wait_until(told, "a node tells it")
         # The file is read for each attempt.
         (deployment.directory / "cb2.secret").write_text(deployment.secrets["cb2"])
-        eventually(lambda: status()["state"] == "Registered", "it is mended")
+        wait_until(lambda: status()["state"] == "Registered", "it is mended")
         # Also where it was refused and did not come back to.
-        eventually(lambda: not told(), "no node tells it any more")
+        wait_until(lambda: not told(), "no node tells it any more")
 
 
 MANAGED = [
@@ -480,14 +479,14 @@ def test_a_lone_node_that_is_not_taken_in_has_all_that_it_had(deployment, tmp_pa
 
 
 def test_a_member_is_taken_out_and_joins_again(deployment):
-    leader = eventually(lambda: agree(deployment), "all agree")
+    leader = wait_until(lambda: agree(deployment), "all agree")
     out = next(host for host in deployment.hosts if host.address != leader)
     old = deployment.status(out)["id"]
     deployment.become(out, "cluster remove")
     left = deployment.status(next(host for host in deployment.hosts if host.address == leader))["peers"]
     assert len(left) == 1 and old not in [peer["id"] for peer in left], left
     deployment.become(out, f"cluster join {leader}")
-    eventually(lambda: agree(deployment), "all agree, and list three")
+    wait_until(lambda: agree(deployment), "all agree, and list three")
 
 
 def diagnosis(deployment, host):
@@ -499,7 +498,7 @@ def diagnosis(deployment, host):
 
 
 def test_a_certificate_that_the_others_were_not_given_is_found_and_mended_as_printed(deployment):
-    leader = eventually(lambda: agree(deployment), "all agree")
+    leader = wait_until(lambda: agree(deployment), "all agree")
     for host in [*deployment.hosts, deployment.others]:
         assert diagnosis(deployment, host) == [], host.name
     renewed = next(host for host in deployment.hosts if host.address != leader)
@@ -517,7 +516,7 @@ def test_a_certificate_that_the_others_were_not_given_is_found_and_mended_as_pri
 
     for host in deployment.hosts:
         if host is not renewed:
-            fix = eventually(lambda: refused(host), "the refusal is told with its reason")
+            fix = wait_until(lambda: refused(host), "the refusal is told with its reason")
             bundle = Path(fix.split(" to ")[-1].split(";")[0])
             assert fix.startswith(f"on {host.name}: append the certificate of {renewed.name}"), fix
             assert bundle == host.directory / "cluster.cer" and "xmpp reload" in fix
@@ -525,8 +524,8 @@ def test_a_certificate_that_the_others_were_not_given_is_found_and_mended_as_pri
         with (host.directory / "cluster.cer").open("ab") as bundle:
             bundle.write(certificate)
         deployment.xmpp(host, "reload")
-    eventually(lambda: agree(deployment), "all agree, and list three")
-    eventually(lambda: diagnosis(deployment, renewed) == [], "nothing is wrong any more")
+    wait_until(lambda: agree(deployment), "all agree, and list three")
+    wait_until(lambda: diagnosis(deployment, renewed) == [], "nothing is wrong any more")
 
 
 def test_other_forms_tell_the_same(deployment):

@@ -8,7 +8,7 @@ from dataclasses import replace
 
 import pytest
 
-from cluster import eventually
+from harness import eventually
 from components import Component
 from stream import Ended, Stream
 
@@ -44,7 +44,7 @@ async def replicas_of(cluster, bridge, nodes):
 
 def connections(cluster, bridge):
     """The nodes where the bridge has streams, as the first node that answers sees it."""
-    status = next(b for b in cluster.status(cluster.nodes[0])["bridges"] if b["jid"] == bridge.jid)
+    status = next(b for b in cluster.nodes[0].status()["bridges"] if b["jid"] == bridge.jid)
     assert status["shared"]
     return [c["attached"]["node"] for c in status["connections"] if c["attached"]]
 
@@ -80,7 +80,7 @@ async def test_replicas_of_a_bridge_keep_conversations_in_order_while_the_leader
     for turn in range(ROUNDS):
         if turn == HURT_AFTER:
             await eventually(lambda: len(common) > (HURT_AFTER - 1) * CONVERSATIONS, "some are read")
-            cluster.kill(leader)
+            leader.kill()
         for conversation in range(CONVERSATIONS):
             sender.send_message(
                 mto=f"line@{bridge.jid}", mfrom=f"u{conversation}@{sender.boundjid}", mbody=str(turn)
@@ -99,8 +99,8 @@ async def test_replicas_of_a_bridge_keep_conversations_in_order_while_the_leader
 
     # The one that lost its node is back at another one, and takes part again.
     await asyncio.wait_for(replicas[0].bound.wait(), 10)
-    await eventually(lambda: len(connections(cluster, bridge)) == 3, "all three are there")
     await cluster.whole()
+    await eventually(lambda: len(connections(cluster, bridge)) == 3, "all three are there")
     read = len(replicas[0].messages)
     for conversation in range(CONVERSATIONS):
         sender.send_message(
@@ -126,7 +126,7 @@ async def test_replicas_change_their_secret_and_become_one_while_they_are_spoken
         turns += 1
 
     speak()
-    rotated = await asyncio.to_thread(cluster.xmpp, leader, "callbridge", "rotate", old.name)
+    rotated = await asyncio.to_thread(leader.xmpp, "callbridge", "rotate", old.name)
     new = replace(old, secret=rotated["secrets"][-1]["secret"])
     for who, replica in enumerate(replicas):
         speak()
@@ -135,8 +135,8 @@ async def test_replicas_change_their_secret_and_become_one_while_they_are_spoken
         successor.messages = Journal(who, common)
         replicas[who] = await successor.start()
     speak()
-    await asyncio.to_thread(cluster.xmpp, leader, "callbridge", "retire", old.name)
-    refused = await Stream.connect(cluster, followers[0], source="127.0.79.1")
+    await asyncio.to_thread(leader.xmpp, "callbridge", "retire", old.name)
+    refused = await Stream.connect(followers[0], source="127.0.79.1")
     await refused.open(old.jid)
     with pytest.raises(Ended, match="not-authorized"):
         await refused.handshake(old.secret)
@@ -147,7 +147,7 @@ async def test_replicas_change_their_secret_and_become_one_while_they_are_spoken
         replica.closing = True
         replica.add_event_handler("stream_error", lambda error: conflicts.append(error["condition"]))
     speak()
-    await asyncio.to_thread(cluster.xmpp, leader, "callbridge", "share", old.name, "--off")
+    await asyncio.to_thread(leader.xmpp, "callbridge", "share", old.name, "--off")
     speak()
     await eventually(lambda: conflicts == ["conflict"] * 2, "one is left")
     every = CONVERSATIONS * turns

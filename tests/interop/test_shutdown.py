@@ -6,7 +6,7 @@ import urllib.request
 
 import pytest
 
-from cluster import CEILING, eventually
+from harness import CEILING, eventually
 from stream import CLOSED, Stream, body, condition_of
 
 pytestmark = pytest.mark.harms
@@ -17,16 +17,16 @@ async def test_a_node_that_stops_says_so_and_loses_nothing(cluster, role):
     leader, followers = await cluster.whole()
     victim, other = (leader, followers[0]) if role == "leader" else (followers[0], followers[1])
     here, there = cluster.bridge(), cluster.bridge()
-    stream = await Stream.component(cluster, victim, here)
-    witness = await Stream.component(cluster, other, there)
-    unproved = await Stream.connect(cluster, victim)
+    stream = await Stream.component(victim, here)
+    witness = await Stream.component(other, there)
+    unproved = await Stream.connect(victim)
     await unproved.open(here.jid)
     for number in range(100):
         witness.send(f"<message from='{there.jid}' to='{here.jid}'><body>{number}</body></message>")
         stream.send(f"<message from='{here.jid}' to='{there.jid}'><body>{number}</body></message>")
     # What the node has read before it is told to stop is accepted.
     before = await stream.fence(here.jid, cluster.domain)
-    cluster.stop(victim)
+    victim.terminate()
     assert await unproved.error() == "system-shutdown"
     messages = list(before)
     while not (element := await stream.take()).tag.endswith("}error"):
@@ -35,7 +35,7 @@ async def test_a_node_that_stops_says_so_and_loses_nothing(cluster, role):
     assert await stream.take() is CLOSED
     stream.abort()
     # The rest, and what was not confirmed, comes to its next stream.
-    again = await Stream.component(cluster, other, here)
+    again = await Stream.component(other, here)
     heard = {int(body(element)) for element in messages if element.tag.endswith("}message")}
     while len(heard) < 100:
         # The answer to the ping above may be repeated too.
@@ -50,8 +50,8 @@ async def test_a_node_that_stops_says_so_and_loses_nothing(cluster, role):
 async def test_a_node_without_majority_accepts_nothing_and_sends_its_peers_elsewhere(cluster):
     leader, (one, two) = await cluster.whole()
     here, there = cluster.bridge(), cluster.bridge()
-    stream = await Stream.component(cluster, one, here)
-    elsewhere = await Stream.component(cluster, two, there)
+    stream = await Stream.component(one, here)
+    elsewhere = await Stream.component(two, there)
     await elsewhere.fence(there.jid, cluster.domain)
     before = (await eventually(cluster.ledger, "the ledger before"))["accepted"]
     ready = "http://%s:%d/readyz" % one.metrics
@@ -64,7 +64,7 @@ async def test_a_node_without_majority_accepts_nothing_and_sends_its_peers_elsew
         return False
 
     loop = asyncio.get_running_loop()
-    with cluster.frozen(leader), cluster.frozen(two):
+    with leader.frozen(), two.frozen():
         began = loop.time()
         stream.send(f"<message id='held' from='{here.jid}' to='{there.jid}'><body>held</body></message>")
         await eventually(refused, "/readyz fails")
@@ -73,12 +73,12 @@ async def test_a_node_without_majority_accepts_nothing_and_sends_its_peers_elsew
         # `timing.quorum_grace` is 5 s: an election is over long before, an operator is not kept waiting long after.
         assert 4 < held < 9, f"closed after {held:.1f} s"
         # A newcomer is told right behind the header.
-        late = await Stream.connect(cluster, one)
+        late = await Stream.connect(one)
         await late.open(here.jid)
         assert await late.error() == "system-shutdown"
     await cluster.whole()
     # Nobody was told that the message was accepted. If it was in the log of the one node, it may be now; never twice.
     after = (await eventually(cluster.ledger, "the ledger after"))["accepted"]
     assert after - before in (0, 1)
-    returned = await Stream.component(cluster, one, here)
+    returned = await Stream.component(one, here)
     await returned.fence(here.jid, cluster.domain)

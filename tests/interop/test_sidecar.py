@@ -13,9 +13,8 @@ from contextlib import contextmanager
 import pytest
 from slixmpp.exceptions import IqError, IqTimeout
 
-from cluster import CEILING, eventually
 from components import Component
-from hand import Hand
+from harness import CEILING, eventually
 from stream import Stream, stanza_error
 
 pytestmark = [
@@ -93,7 +92,7 @@ async def test_a_bridge_takes_whatever_a_node_takes(cluster, tmp_path):
     secret.write_text(bridge.secret)
     command = [cluster.binaries / "callbridge", "--name", bridge.name, "--domain", cluster.domain]
     command += ["--secret-file", secret, "--ca", cluster.ca, "--dns", cluster.dns]
-    client = await Hand.user(cluster, node, cluster.user("romeo", "correct horse"), "correct horse")
+    client = await Stream.user(node, cluster.user("romeo", "correct horse"), "correct horse")
 
     async def answers(number, more="", content=""):
         ping = f"<ping xmlns='urn:xmpp:ping'>{content}</ping>"
@@ -137,7 +136,7 @@ async def test_a_sender_that_is_no_address_costs_one_stanza_behind_the_side_car_
 
 
 def attached(cluster, node, bridge):
-    return next(found for found in cluster.status(node)["bridges"] if found["name"] == bridge.name)["attached"]
+    return next(found for found in node.status()["bridges"] if found["name"] == bridge.name)["attached"]
 
 
 async def test_biboumi_is_reached_through_the_cluster_and_outlives_its_leader(cluster, gateway):
@@ -157,7 +156,7 @@ async def test_biboumi_is_reached_through_the_cluster_and_outlives_its_leader(cl
             asyncio.ensure_future(asker.plugin["xep_0199"].send_ping(bridge.jid, ifrom=asker.boundjid, timeout=10))
             for _ in range(50)
         ]
-        cluster.kill(cluster.node(name))
+        cluster.node(name).kill()
         # The asker is a plain component: what it wrote to the node that dies may be lost, unless its node lives.
         answers = await asyncio.gather(*questions, return_exceptions=True)
         if asker.streams == 1:

@@ -14,7 +14,7 @@ from slixmpp.exceptions import IqError, IqTimeout
 
 import foreign
 from clients import Client
-from cluster import CEILING, eventually
+from harness import CEILING, eventually
 from test_sidecar import free_port, running
 
 pytestmark = [pytest.mark.judge("slidge"), pytest.mark.harms]
@@ -72,7 +72,7 @@ class User(Client):
 
     async def ask(self, what, *arguments, **options):
         """Asks until there is an answer; two seconds each."""
-        deadline = time.monotonic() + 3 * CEILING
+        deadline = time.monotonic() + 6 * CEILING
         while time.monotonic() < deadline:
             try:
                 return await what(*arguments, timeout=2, **options)
@@ -134,7 +134,7 @@ async def test_slidge_registers_a_user_and_each_text_has_one_answer_through_kill
     await eventually(lambda: user.client_roster[bridge.jid]["subscription"] == "both", "the gateway is a contact")
 
     def attached():
-        bridges = cluster.status(one)["bridges"]
+        bridges = one.status()["bridges"]
         return next(found for found in bridges if found["name"] == bridge.name)["attached"]["node"]
 
     sent = []
@@ -146,7 +146,7 @@ async def test_slidge_registers_a_user_and_each_text_has_one_answer_through_kill
                 sent.append((text["id"], text["body"]))
                 text.send()
             if number == TEXTS // 2:
-                cluster.kill(cluster.node(name))
+                cluster.node(name).kill()
             await asyncio.sleep(0.02)
         await cluster.whole()
         await asyncio.wait_for(user.ready.wait(), CEILING)

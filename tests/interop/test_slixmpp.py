@@ -5,7 +5,7 @@ import asyncio
 import pytest
 from slixmpp.exceptions import IqError
 
-from cluster import eventually
+from harness import eventually
 from components import Component, heard
 
 pytestmark = pytest.mark.judge("slixmpp")
@@ -79,7 +79,7 @@ async def test_a_component_without_ping_confirms_what_it_reads_by_its_errors(clu
     await heard(second, 1)
 
     def confirmed():
-        bridges = {bridge["jid"]: bridge for bridge in cluster.status(cluster.nodes[0])["bridges"]}
+        bridges = {bridge["jid"]: bridge for bridge in cluster.nodes[0].status()["bridges"]}
         bridge = bridges[str(second.boundjid)]
         return bridge["queue"]["stanzas"] == 0 and not bridge["unconfirmed"]
 

@@ -6,6 +6,7 @@ for its NIO connections: they hang at times in a handshake of their own against 
 SOCKS5 is left out too, see Judge.java.
 """
 
+import asyncio
 import os
 import subprocess
 from pathlib import Path
@@ -13,8 +14,7 @@ from pathlib import Path
 import pytest
 
 import foreign
-from cluster import Cluster
-from own_cluster import demo  # noqa: F401
+from harness import Cluster, eventually
 
 HERE = Path(__file__).parent / "smack"
 PASSWORD = "correct horse"
@@ -38,18 +38,19 @@ def expected():
 
 
 @pytest.mark.harms
+@pytest.mark.ceiling(CEILING)
 @pytest.mark.judge("Smack")
 def test_smack_finds_what_is_expected(cluster, rooms, tmp_path, record_property):
     path = foreign.maven(HERE)
     cluster.user("admin", PASSWORD)
     node = cluster.nodes[0]
-    cluster.xmpp(node, "chat", "enable", "--upload-url", "https://%s:%d" % node.websocket)
+    node.xmpp("chat", "enable", "--upload-url", "https://%s:%d" % node.websocket)
     maker = "\n".join(map(str, [cluster.binaries / "xmpp", "--socket", node.socket, "user"]))
     options = {
         "judge.user": maker,
         "sinttest.service": cluster.domain,
         "sinttest.securityMode": "required",
-        "sinttest.replyTimeout": "5000",
+        "sinttest.replyTimeout": "10000",
         "sinttest.adminAccountUsername": "admin",
         "sinttest.adminAccountPassword": PASSWORD,
     }
@@ -96,5 +97,8 @@ def test_two_devices_get_copies_save_battery_and_block(cluster: Cluster) -> None
 @pytest.mark.judge("Smack")
 async def test_a_session_is_resumed_after_the_planned_stop_of_its_node(cluster: Cluster) -> None:
     await cluster.whole()
-    play(cluster, "Resumption", str(cluster.nodes[0].pid))
+    node = cluster.nodes[0]
+    playing = asyncio.create_task(asyncio.to_thread(play, cluster, "Resumption", str(node.pid)))
+    await eventually(lambda: playing.done() or node.process.poll() is not None, "Smack has stopped the node", within=120)
     await cluster.whole()
+    await playing

@@ -63,7 +63,7 @@ CASES = {
 async def test_a_stanza_that_cannot_be_delivered_is_answered_by_one_error(cluster, case):
     stanza, (condition, kind) = CASES[case]
     bridge, absent = cluster.bridge(), cluster.bridge()
-    stream = await Stream.component(cluster, cluster.nodes[1], bridge)
+    stream = await Stream.component(cluster.nodes[1], bridge)
     stanza = stanza.replace("{jid}", bridge.jid).replace("{absent}", absent.jid)
     stream.send(stanza)
     answer = await stream.next()
@@ -77,7 +77,7 @@ async def test_a_stanza_that_cannot_be_delivered_is_answered_by_one_error(cluste
 
 async def test_a_request_without_id_is_a_bad_request(cluster):
     bridge = cluster.bridge()
-    stream = await Stream.component(cluster, cluster.nodes[0], bridge)
+    stream = await Stream.component(cluster.nodes[0], bridge)
     stream.send(f"<iq type='get' from='{bridge.jid}' to='example.test'>{QUERY}</iq>")
     answer = await stream.next()
     assert stanza_error(answer) == ("bad-request", "modify")
@@ -87,7 +87,7 @@ async def test_a_request_without_id_is_a_bad_request(cluster):
 @pytest.mark.parametrize("to", ["@example.test", "a@b@c", "example.test/", "a b@example.test", "a..test", ""])
 async def test_a_recipient_that_is_no_address_is_a_stanza_error(cluster, to):
     bridge = cluster.bridge()
-    stream = await Stream.component(cluster, cluster.nodes[0], bridge)
+    stream = await Stream.component(cluster.nodes[0], bridge)
     stream.send(f"<message id='1' from='{bridge.jid}' to='{to}'/>")
     answer = await stream.next()
     assert stanza_error(answer) == ("jid-malformed", "modify")
@@ -97,7 +97,7 @@ async def test_a_recipient_that_is_no_address_is_a_stanza_error(cluster, to):
 
 async def test_a_sender_that_is_no_address_costs_its_gateway_one_stanza(cluster):
     bridge = cluster.bridge()
-    stream = await Stream.component(cluster, cluster.nodes[0], bridge)
+    stream = await Stream.component(cluster.nodes[0], bridge)
     for nick in ("Ana&#x200b;", "&#x202e;anA", "Ana&#9;", "&#xe000;", "&#xfe0f;", "🤔" * 300):
         stream.send(f"<message id='1' from='room@{bridge.jid}/{nick}' to='{bridge.jid}'/>")
         answer = await stream.next()
@@ -115,7 +115,7 @@ async def test_a_sender_that_is_no_address_costs_its_gateway_one_stanza(cluster)
 
 async def test_an_error_and_a_result_are_never_answered(cluster):
     bridge, absent = cluster.bridge(), cluster.bridge()
-    stream = await Stream.component(cluster, cluster.nodes[1], bridge)
+    stream = await Stream.component(cluster.nodes[1], bridge)
     error = "<error type='cancel'><item-not-found xmlns='urn:ietf:params:xml:ns:xmpp-stanzas'/></error>"
     for to in (absent.jid, "elsewhere.test", "example.test", "@"):
         for stanza in (
@@ -133,8 +133,8 @@ async def test_an_error_and_a_result_are_never_answered(cluster):
 
 async def test_errors_and_results_are_delivered(cluster):
     one, two = cluster.bridge(), cluster.bridge()
-    sender = await Stream.component(cluster, cluster.nodes[0], one)
-    recipient = await Stream.component(cluster, cluster.nodes[1], two)
+    sender = await Stream.component(cluster.nodes[0], one)
+    recipient = await Stream.component(cluster.nodes[1], two)
     error = "<error type='cancel'><item-not-found xmlns='urn:ietf:params:xml:ns:xmpp-stanzas'/></error>"
     sender.send(f"<iq type='result' id='a' from='{one.jid}' to='{two.jid}'/>")
     sender.send(f"<iq type='error' id='b' from='{one.jid}' to='{two.jid}'>{error}</iq>")
@@ -144,7 +144,7 @@ async def test_errors_and_results_are_delivered(cluster):
 
 async def test_the_server_answers_ping_and_discovery(cluster):
     bridge, absent = cluster.bridge(), cluster.bridge()
-    stream = await Stream.component(cluster, cluster.nodes[2], bridge)
+    stream = await Stream.component(cluster.nodes[2], bridge)
 
     async def ask(namespace, name):
         identity = f"{name}-{namespace}"
@@ -168,8 +168,8 @@ async def test_the_server_answers_ping_and_discovery(cluster):
 
 async def test_a_claimed_stanza_id_of_ours_is_dropped_and_a_foreign_one_is_kept(cluster):
     one, two = cluster.bridge(), cluster.bridge()
-    sender = await Stream.component(cluster, cluster.nodes[0], one)
-    recipient = await Stream.component(cluster, cluster.nodes[1], two)
+    sender = await Stream.component(cluster.nodes[0], one)
+    recipient = await Stream.component(cluster.nodes[1], two)
     forged = "".join(
         f"<stanza-id xmlns='urn:xmpp:sid:0' id='{identity}' by='{by}'/>"
         for identity, by in [("forged", "example.test"), ("forged", "EXAMPLE.test"), ("kept", "elsewhere.test")]

@@ -8,7 +8,7 @@ import subprocess
 import pytest
 
 from clients import Client
-from cluster import CEILING, eventually
+from harness import CEILING, eventually
 from stream import trusting
 
 HEADER = "<stream:stream xmlns='jabber:client' xmlns:stream='http://etherx.jabber.org/streams' to='{}' version='1.0'>"

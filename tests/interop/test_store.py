@@ -24,7 +24,7 @@ from urllib.parse import parse_qs, quote, unquote, urlsplit
 
 import pytest
 
-from harness import CEILING, Authority, Cluster, Harness, add_bridge, component_stream, need, wait_until
+from harness import CEILING, Authority, Cluster, Harness, Stream, need, wait_until
 
 KEY, SECRET, BUCKET = "xmpp", "correct-horse", "backups"
 
@@ -231,8 +231,7 @@ def test_a_web_identity_is_exchanged_for_keys(cluster: Cluster, seal: str, tmp_p
 async def test_a_large_backup_goes_in_parts_and_age_opens_it(harness: Harness, seal: str, tmp_path: Path) -> None:
     need("age")
     async with harness.node() as node:
-        node.socket = tmp_path / "data/admin.sock"
-        sender = await component_stream(node, add_bridge(node, "cb"))
+        sender = await Stream.component(node, node.bridge("cb"))
         for name in ("ann", "bob", "cat"):
             to = node.user(name, "correct horse")
             for _ in range(120):

@@ -9,7 +9,7 @@ import socket
 
 import pytest
 
-from cluster import CEILING, eventually
+from harness import CEILING, eventually
 from stream import ACCEPT, PING, STREAMS, Stream, header, trusting
 
 NAME = "it.example.test"
@@ -46,7 +46,7 @@ HEADERS = {
 @pytest.mark.parametrize("case", HEADERS)
 async def test_a_header_with_a_fault_is_answered_by_a_header_and_the_error(cluster, case):
     data, condition = HEADERS[case]
-    stream = await Stream.connect(cluster, cluster.nodes[0])
+    stream = await Stream.connect(cluster.nodes[0])
     stream.send(data)
     assert await stream.error() == condition
     answer = stream.header.result()
@@ -59,7 +59,7 @@ async def test_a_wrong_secret_and_an_unknown_name_are_told_alike(cluster):
     bridge = cluster.bridge()
     answers = []
     for name, secret in [(bridge.name, "wrong"), (bridge.name, ""), ("nobody", bridge.secret)]:
-        stream = await Stream.connect(cluster, cluster.nodes[1])
+        stream = await Stream.connect(cluster.nodes[1])
         attributes = await stream.open(f"{name}.{cluster.domain}")
         stream.send(f"<handshake>{stream.digest(secret)}</handshake>")
         assert attributes.pop("from") == f"{name}.{cluster.domain}"
@@ -70,7 +70,7 @@ async def test_a_wrong_secret_and_an_unknown_name_are_told_alike(cluster):
 
 async def test_the_secret_of_another_bridge_opens_nothing(cluster):
     mine, other = cluster.bridge(), cluster.bridge()
-    stream = await Stream.connect(cluster, cluster.nodes[0])
+    stream = await Stream.connect(cluster.nodes[0])
     await stream.open(other.jid)
     stream.send(f"<handshake>{stream.digest(mine.secret)}</handshake>")
     assert await stream.error() == "not-authorized"
@@ -87,8 +87,8 @@ async def test_the_secret_of_another_bridge_opens_nothing(cluster):
 )
 async def test_what_comes_before_the_handshake_is_not_authorized_and_has_no_effect(cluster, early):
     bridge, other = cluster.bridge(), cluster.bridge()
-    witness = await Stream.component(cluster, cluster.nodes[1], other)
-    stream = await Stream.connect(cluster, cluster.nodes[0])
+    witness = await Stream.component(cluster.nodes[1], other)
+    stream = await Stream.connect(cluster.nodes[0])
     await stream.open(bridge.jid)
     digest = stream.digest(bridge.secret)
     handshake = f"<handshake>{digest}</handshake>"
@@ -101,7 +101,7 @@ async def test_what_comes_before_the_handshake_is_not_authorized_and_has_no_effe
 async def test_stream_ids_are_unpredictable_and_unique(cluster):
     ids = []
     for turn in range(30):
-        stream = await Stream.connect(cluster, cluster.nodes[turn % 3])
+        stream = await Stream.connect(cluster.nodes[turn % 3])
         ids.append((await stream.open(NAME))["id"])
         stream.abort()
     assert len(set(ids)) == len(ids)
@@ -113,7 +113,7 @@ async def test_stream_ids_are_unpredictable_and_unique(cluster):
 
 async def test_an_upper_case_handshake_and_a_bare_name_are_accepted(cluster):
     bridge = cluster.bridge()
-    stream = await Stream.connect(cluster, cluster.nodes[0])
+    stream = await Stream.connect(cluster.nodes[0])
     assert (await stream.open(bridge.name))["from"] == bridge.jid
     stream.send(f"<handshake>{stream.digest(bridge.secret).upper()}</handshake>")
     assert (await stream.next()).tag == f"{{{ACCEPT}}}handshake"
@@ -170,18 +170,18 @@ ESTABLISHED = {
 async def test_a_fault_on_an_established_stream_ends_it_with_its_error(cluster, case):
     data, condition = ESTABLISHED[case]
     bridge = cluster.bridge()
-    stream = await Stream.component(cluster, cluster.nodes[1], bridge)
+    stream = await Stream.component(cluster.nodes[1], bridge)
     data = data.replace("{jid}", bridge.jid)
     stream.send(data.encode("utf-8", "surrogateescape"))
     assert await stream.error() == condition
     # The name is free for the next stream at once.
-    again = await Stream.component(cluster, cluster.nodes[2], bridge)
+    again = await Stream.component(cluster.nodes[2], bridge)
     await again.fence(bridge.jid, cluster.domain)
 
 
 async def test_what_is_only_unusual_is_taken(cluster):
     bridge = cluster.bridge()
-    stream = await Stream.component(cluster, cluster.nodes[1], bridge)
+    stream = await Stream.component(cluster.nodes[1], bridge)
     deep = "<a>" * 60 + "</a>" * 60
     bodies = ["<![CDATA[<&>]]>", "&lt;&amp;&gt;&apos;&quot;&#65;", "ü€😀", "a" * 9000, "a" * 260_000]
     for number, content in enumerate(bodies):
@@ -197,7 +197,7 @@ async def test_what_is_only_unusual_is_taken(cluster):
 
 async def test_the_stream_may_come_byte_by_byte(cluster):
     bridge = cluster.bridge()
-    stream = await Stream.connect(cluster, cluster.nodes[0])
+    stream = await Stream.connect(cluster.nodes[0])
     for byte in header(bridge.jid).encode():
         stream.send(bytes([byte]))
         await stream.drain()
@@ -211,8 +211,8 @@ async def test_the_stream_may_come_byte_by_byte(cluster):
 
 async def test_an_orderly_end_is_answered_after_all_was_accepted(cluster):
     sender, recipient = cluster.bridge(), cluster.bridge()
-    target = await Stream.component(cluster, cluster.nodes[2], recipient)
-    stream = await Stream.component(cluster, cluster.nodes[0], sender)
+    target = await Stream.component(cluster.nodes[2], recipient)
+    stream = await Stream.component(cluster.nodes[0], sender)
     for number in range(500):
         stream.send(f"<message from='{sender.jid}' to='{recipient.jid}' id='{number}'/>")
     stream.send("</stream:stream>")
@@ -247,10 +247,10 @@ def test_the_connection_ends_with_close_notify(cluster):
 
 async def test_a_removed_bridge_loses_its_stream_and_its_name(cluster):
     bridge = cluster.bridge()
-    stream = await Stream.component(cluster, cluster.nodes[2], bridge)
+    stream = await Stream.component(cluster.nodes[2], bridge)
     cluster.remove(bridge)
     assert await stream.error() == "host-gone"
-    stream = await Stream.connect(cluster, cluster.nodes[2])
+    stream = await Stream.connect(cluster.nodes[2])
     await stream.open(bridge.jid)
     stream.send(f"<handshake>{stream.digest(bridge.secret)}</handshake>")
     assert await stream.error() == "not-authorized"
@@ -258,7 +258,7 @@ async def test_a_removed_bridge_loses_its_stream_and_its_name(cluster):
 
 @pytest.mark.parametrize("length, condition", [(60_000, "not-authorized"), (65_536, "policy-violation")])
 async def test_before_the_handshake_an_element_has_64_kib_at_most(cluster, length, condition):
-    stream = await Stream.connect(cluster, cluster.nodes[0])
+    stream = await Stream.connect(cluster.nodes[0])
     await stream.open(NAME)
     stream.send("<message>" + "a" * length + ("</message>" if length < 65_536 else ""))
     assert await stream.error() == condition

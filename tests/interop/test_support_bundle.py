@@ -9,8 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster import CEILING, eventually
-from hand import Hand
+from harness import CEILING, Stream, eventually
 
 PASSWORD = "correct horse battery staple"
 
@@ -60,25 +59,23 @@ async def test_a_bundle_holds_what_helps_and_no_secret(cluster, tmp_path):
     node = followers[0]
     bridge = cluster.bridge()
     cluster.user("juliet", PASSWORD)
-    manifest = cluster.manifest()
-    secrets = [entry["secret"].encode() for entry in manifest["bridges"]] + [bridge.secret.encode(), PASSWORD.encode()]
+    secrets = [cluster.bridge().secret.encode(), bridge.secret.encode(), PASSWORD.encode()]
+    certificate = cluster.administrator
     secrets += [part for key in private_keys(cluster.directory) for part in (key, key[-32:])]
     sealing = Path(node.socket).with_name("sealing.key")
     assert sealing.read_bytes() in secrets, "the sealing key is among what is searched for"
     # A configuration and a log that somebody wrote secrets into.
     config = tmp_path / "node.toml"
-    config.write_text(f"# secret of {bridge.name}: {bridge.secret}\n" + (cluster.directory / f"{node.name}.toml").read_text())
-    key = next(Path(cluster.directory).rglob(f"{node.name}.key")).read_text()
+    config.write_text(f"# secret of {bridge.name}: {bridge.secret}\n" + node.config.read_text())
+    key = (node.directory / "peer.key").read_text()
     log = tmp_path / "log"
     log.write_text(
-        (cluster.directory / f"{node.name}.log").read_text()
+        node.log.read_text()
         + f"secret={bridge.secret}\nSecret     : {bridge.secret}\n"
         + f'{{"password":"{PASSWORD}","x":1}}\n{key}\nsealing {sealing.read_bytes().hex()}\nthe last line\n'
     )
     file = tmp_path / "bundle.tar.gz"
-    pki = cluster.directory / "pki"
     others = [word for other in (leader, followers[1]) for word in ("--member", "%s:%d" % other.admin)]
-    certificate = ["--certificate", pki / "admin.crt", "--key", pki / "admin.key", "--ca", pki / "ca.crt"]
     said = bundle(cluster, node, "--file", file, "--config", config, "--log", log, *certificate, *others)
 
     assert file.stat().st_mode & 0o777 == 0o600
@@ -110,7 +107,7 @@ async def test_a_bundle_holds_what_helps_and_no_secret(cluster, tmp_path):
 async def test_what_people_write_to_each_other_is_in_no_bundle(cluster, tmp_path):
     node, private = cluster.nodes[0], b"meet me at the balcony at nine"
     juliet, romeo = (cluster.user(name, PASSWORD) for name in ("juliet", "romeo"))
-    stream = await Hand.user(cluster, node, romeo, PASSWORD)
+    stream = await Stream.user(node, romeo, PASSWORD)
     stream.send(f"<message type='chat' to='{juliet}'><body>{private.decode()}</body></message>")
     log = Path(node.socket).with_name("log")
 
@@ -134,7 +131,7 @@ async def test_a_node_that_is_down_has_a_bundle_too(cluster, tmp_path):
     file = tmp_path / "bundle.tar.gz"
     nowhere = tmp_path / "nowhere"
     command = [cluster.binaries / "xmpp", "--node", nowhere, "support-bundle", "--file", file]
-    command += ["--config", cluster.directory / f"{node.name}.toml", "--log", cluster.directory / f"{node.name}.log"]
+    command += ["--config", node.config, "--log", node.log]
     done = subprocess.run(command, capture_output=True, text=True, timeout=3 * CEILING)
     assert done.returncode == 1, done.stderr
     found = unpacked(file)
@@ -168,4 +165,4 @@ async def test_without_a_name_the_bundle_is_named_after_node_and_time(cluster, t
     said = json.loads(done.stdout)
     assert written.name == said["file"] and written.name.startswith(f"xmpp-support-{node.name}-")
     assert any(lack.startswith("configuration.toml") for lack in said["missing"])
-    await eventually(lambda: cluster.status(node)["ready"]["ok"], "the node goes on")
+    await eventually(lambda: node.status()["ready"]["ok"], "the node goes on")

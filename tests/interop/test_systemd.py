@@ -12,10 +12,10 @@ from pathlib import Path
 
 import pytest
 
+from authority import expiring
 from booted import MISSING, Booted
-from cluster import CEILING
 from conftest import binaries
-from hosts import eventually
+from harness import CEILING, wait_until
 
 SCRIPTS = Path(__file__).resolve().parents[2] / "scripts"
 UNIT = "xmpp-node@var-lib-xmpp.service"
@@ -71,7 +71,7 @@ def host(package):
 
 
 def boot(host):
-    eventually(host.switch_on(), "the host is up", within=3 * CEILING)
+    wait_until(host.switch_on(), "the host is up", within=3 * CEILING)
     do(host, "systemctl is-system-running --wait")
 
 
@@ -91,7 +91,7 @@ def leads(host):
 
 
 def test_systemd_runs_the_node_as_its_own_user(host):
-    eventually(lambda: leads(host), "it leads")
+    wait_until(lambda: leads(host), "it leads")
     assert shown(host, "ActiveState") == "active"
     pid = shown(host, "MainPID")
     assert do(host, f"stat --format=%U /proc/{pid}").strip() == "xmpp"
@@ -105,21 +105,21 @@ def test_systemd_runs_the_node_as_its_own_user(host):
 def test_a_node_that_dies_is_started_again(host):
     pid = shown(host, "MainPID")
     do(host, f"systemctl kill --signal=KILL {UNIT}")
-    eventually(lambda: shown(host, "MainPID") not in ("0", pid) and leads(host), "it is there again")
+    wait_until(lambda: shown(host, "MainPID") not in ("0", pid) and leads(host), "it is there again")
 
 
 def test_a_new_certificate_is_taken_without_a_restart(host):
     before, pid = json.loads(do(host, "xmpp status -o json"))["certificate"], shown(host, "MainPID")
     do(host, f"pki {CERTIFICATE} --force")
     do(host, f"systemctl reload {UNIT}")
-    eventually(lambda: json.loads(do(host, "xmpp status -o json"))["certificate"] != before, "it shows the new one")
+    wait_until(lambda: json.loads(do(host, "xmpp status -o json"))["certificate"] != before, "it shows the new one")
     assert shown(host, "MainPID") == pid
 
 
 def test_an_enabled_node_comes_back_with_the_host_and_a_disabled_one_does_not(host):
     host.cut()
     boot(host)
-    eventually(lambda: leads(host), "it is there again")
+    wait_until(lambda: leads(host), "it is there again")
     assert "Callbridge : cb1" in do(host, "xmpp callbridge list")
     assert do(host, "xmpp disable") == "Success: xmpp is disabled\n"
     host.cut()
@@ -127,7 +127,7 @@ def test_an_enabled_node_comes_back_with_the_host_and_a_disabled_one_does_not(ho
     assert shown(host, "ActiveState") == "inactive"
     assert host.run("xmpp", "status").returncode == 3
     do(host, "xmpp enable")
-    eventually(lambda: leads(host), "it is there again")
+    wait_until(lambda: leads(host), "it is there again")
 
 
 def test_what_keeps_the_service_from_starting_is_told(host):
@@ -145,7 +145,7 @@ def test_a_new_package_leaves_the_node_alone_until_somebody_restarts_it(host):
     assert "Restart one after the other" in do(host, f"{DPKG} --install /root/second.deb")
     assert shown(host, "MainPID") == pid
     do(host, f"systemctl restart {UNIT}")
-    eventually(lambda: leads(host), "the new program leads")
+    wait_until(lambda: leads(host), "the new program leads")
 
 
 def test_without_the_package_no_node_runs_and_its_data_stays(host):
@@ -154,7 +154,7 @@ def test_without_the_package_no_node_runs_and_its_data_stays(host):
     assert host.run("test", "-e", "/usr/bin/xmpp-node").returncode == 1
     do(host, f"{DPKG} --install /root/second.deb")
     do(host, "xmpp enable")
-    eventually(lambda: leads(host), "it is there again")
+    wait_until(lambda: leads(host), "it is there again")
     assert "Callbridge : cb1" in do(host, "xmpp callbridge list")
 
 
@@ -164,9 +164,9 @@ def test_one_command_makes_a_cluster_that_systemd_runs(host):
     assert (shown(host, "ActiveState"), shown(host, "UnitFileState")) == ("active", "enabled")
     # The node renews its certificate with no other system calls than the service allows.
     pid, own, ca = shown(host, "MainPID"), "/var/lib/xmpp/domain-node.crt", "/var/lib/xmpp/domain-ca"
-    do(host, "openssl req -new -key /var/lib/xmpp/domain-node.key -subj /CN=expired -out /root/expired.csr")
-    do(host, f"openssl x509 -req -in /root/expired.csr -CA {ca}.crt -CAkey {ca}.key -set_serial 1 -days -1 -out {own}")
+    expired = expiring(do(host, f"cat {own}").encode(), do(host, f"cat {ca}.key").encode(), -86400)
+    assert host.run("tee", own, given=expired.decode()).returncode == 0
     do(host, f"systemctl reload {UNIT}")
-    eventually(lambda: do(host, f"openssl x509 -in {own} -checkend 86400"), "it is renewed")
+    wait_until(lambda: do(host, f"openssl x509 -in {own} -checkend 86400"), "it is renewed")
     assert shown(host, "MainPID") == pid
     assert set(do(host, "find /var/lib/xmpp -printf %u\\n").split()) == {"xmpp"}

@@ -6,7 +6,7 @@ Streams are opened before the handshakes that must come in quick succession, so 
 import asyncio
 import itertools
 
-from cluster import eventually
+from harness import eventually
 from stream import Ended, Stream
 
 #: `limits.failed_handshakes`, `limits.failed_handshakes_per_bridge` by default.
@@ -18,7 +18,7 @@ BOUND, WRONG, TOO_EARLY = "bound", "not-authorized", "policy-violation"
 
 async def opened(cluster, node, name, source):
     """A stream that has all but proved its secret."""
-    stream = await Stream.connect(cluster, node, source=source)
+    stream = await Stream.connect(node, source=source)
     await stream.open(name)
     return stream
 
@@ -47,11 +47,11 @@ async def throttled(cluster, node, name):
 
 async def test_after_some_wrong_secrets_no_other_is_looked_at_for_a_while(cluster):
     node, bridge = cluster.nodes[1], cluster.bridge()
-    before = cluster.metric(node, "xmpp_handshakes_total")
+    before = node.metric("xmpp_handshakes_total")
     source, stream = await throttled(cluster, node, bridge.jid)
     # The right one neither, or guessing would go on unhindered.
     assert await outcome(stream, bridge.secret) == TOO_EARLY
-    assert cluster.metric(node, "xmpp_handshakes_total") == before + FAILURES + 1
+    assert node.metric("xmpp_handshakes_total") == before + FAILURES + 1
     # Until the wait is over: asking too early does not make it longer.
     while (result := await outcome(stream := await opened(cluster, node, bridge.jid, source), bridge.secret)) != BOUND:
         assert result == TOO_EARLY
@@ -107,7 +107,7 @@ async def test_a_bridge_that_was_there_before_comes_back_while_its_neighbours_tr
     first.abort()
 
     def gone():
-        (entry,) = [entry for entry in cluster.status(node)["bridges"] if entry["name"] == bridge.name]
+        (entry,) = [entry for entry in node.status()["bridges"] if entry["name"] == bridge.name]
         return entry["state"] == "detached"
 
     await eventually(gone, "the stream is gone")

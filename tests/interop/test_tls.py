@@ -4,7 +4,7 @@ import subprocess
 
 import pytest
 
-from cluster import CEILING
+from harness import CEILING
 
 
 def client(address, *options, send=b"", within=CEILING):
@@ -15,7 +15,7 @@ def client(address, *options, send=b"", within=CEILING):
 
 
 def pki(cluster, name):
-    return str(cluster.directory / "pki" / name)
+    return str(cluster.nodes[1].directory / name)
 
 
 @pytest.mark.parametrize("version", ["1_2", "1_3"])
@@ -81,7 +81,7 @@ def test_peer_and_admin_ports_open_to_no_other_certificate(cluster, tmp_path, po
 
 def test_peer_and_admin_ports_open_to_a_node(cluster):
     """The other half of the test above: the same client with the right certificate is let in."""
-    node = ["-cert", pki(cluster, "xmpp2.crt"), "-key", pki(cluster, "xmpp2.key")]
+    node = ["-cert", pki(cluster, "peer.crt"), "-key", pki(cluster, "peer.key")]
     content, text = client(cluster.nodes[0].peer, *node)
     assert content and "alert" not in text, text
     content, text = client(cluster.nodes[0].admin, "-ign_eof", *node, send=STATUS)
@@ -90,6 +90,6 @@ def test_peer_and_admin_ports_open_to_a_node(cluster):
 
 @pytest.mark.parametrize("port", ["peer", "admin"])
 def test_internal_ports_speak_tls_1_3_alone(cluster, port):
-    node = ["-cert", pki(cluster, "xmpp2.crt"), "-key", pki(cluster, "xmpp2.key")]
+    node = ["-cert", pki(cluster, "peer.crt"), "-key", pki(cluster, "peer.key")]
     content, text = client(getattr(cluster.nodes[0], port), "-tls1_2", *node)
     assert not content and "alert protocol version" in text, text

@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 
-from cluster import CEILING, address
+from harness import CEILING
 
 #: A resolver of xmpp-dns has no port but 53.
 RESOLVER = ("127.88.0.53", 53)
@@ -16,7 +16,7 @@ needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="a port below 1024 and
 
 
 class Forwarder(asyncio.DatagramProtocol):
-    """Hands each question to the demo's DNS and the answer back, since that is not at port 53."""
+    """Hands each question to the cluster's DNS and the answer back, since that is not at port 53."""
 
     def __init__(self, upstream):
         self.upstream = upstream
@@ -65,7 +65,8 @@ async def answer(*command, trusted=None):
 async def test_xmpp_dns_finds_every_node_and_connects_both_ways(cluster, tmp_path):
     (tmp_path / "resolv.conf").write_text(f"nameserver {RESOLVER[0]}\n")
     loop = asyncio.get_running_loop()
-    transport, _ = await loop.create_datagram_endpoint(lambda: Forwarder(address(cluster.dns)), local_addr=RESOLVER)
+    host, port = cluster.dns.split(":")
+    transport, _ = await loop.create_datagram_endpoint(lambda: Forwarder((host, int(port))), local_addr=RESOLVER)
     command = [*seeing({"/etc/resolv.conf": tmp_path / "resolv.conf"}), "xmpp-dns", "-c", "-4", "-v", "-t", "--no-color"]
     try:
         text = await answer(*command, "--timeout", "5", cluster.domain, trusted=cluster.ca)

@@ -15,10 +15,7 @@ from websockets.asyncio.client import connect
 from websockets.exceptions import InvalidStatus
 
 import diagnosis
-from harness import (
-    CEILING, SASL, Ended, Harness, SingleNode, add_bridge, client_header, client_stream, component_stream, dial_client, encoded,
-    eventually, need, trusting,
-)
+from harness import CEILING, SASL, Ended, Harness, Node, Stream, client_header, encoded, eventually, need, trusting
 
 PAGE = Path(__file__).resolve().parents[2] / "docs/proxies.md"
 #: Addresses on loopback: of the proxy, of a tab with an old password, and of its user's phone.
@@ -42,7 +39,7 @@ async def running(command: list[str | Path], port: int) -> AsyncIterator[None]:
             process.terminate()
 
 
-def nginx(node: SingleNode, port: int, scheme: str) -> list[str | Path]:
+def nginx(node: Node, port: int, scheme: str) -> list[str | Path]:
     """With the settings of the page, at `port + 9`."""
     (text,) = re.findall("```nginx\n(.*?)```", PAGE.read_text(), re.DOTALL)
     text = re.sub(r"xmpp.\.example\.test:5443", f"127.0.0.1:{port + (5 if scheme == 'https' else 6)}", text)
@@ -54,7 +51,7 @@ def nginx(node: SingleNode, port: int, scheme: str) -> list[str | Path]:
     return ["nginx", "-p", node.directory, "-c", "nginx.conf", "-e", "stderr"]
 
 
-async def browse(node: SingleNode, at: tuple[str, int], source: str, password: str, claims: str = "", tls: bool = True) -> str:
+async def browse(node: Node, at: tuple[str, int], source: str, password: str, claims: str = "", tls: bool = True) -> str:
     """What a browser at `source` is told when it logs in as ann. It `claims` to come from another address."""
     options = {"ssl": trusting(node.ca), "server_hostname": node.domain} if tls else {}
     url = "%s://%s:%d/xmpp-websocket" % ("wss" if tls else "ws", *at)
@@ -68,7 +65,7 @@ async def browse(node: SingleNode, at: tuple[str, int], source: str, password: s
         return await tab.recv()
 
 
-def refused(node: SingleNode) -> dict[str, dict]:
+def refused(node: Node) -> dict[str, dict]:
     return {one["cause"]: one for one in node.xmpp("status").get("client_refusals", [])}
 
 
@@ -117,18 +114,18 @@ async def test_behind_haproxy_each_port_limits_the_real_address(harness: Harness
         configuration.write_text(f"listen xmpp\n  mode tcp\n{binds}{times}  server one 127.0.0.1 source {PROXY} {version}\n")
         front = copy.copy(node)
         front.component, front.client, front.client_direct = ((PROXY, harness.port + at) for at in range(3))
-        jid, bridge = node.user("ann", PASSWORD), add_bridge(node, "cb")
+        jid, bridge = node.user("ann", PASSWORD), node.bridge("cb")
         async with running(["haproxy", "-db", "-f", configuration], harness.port):
             # All are open at once, and would exceed the limit if any two had the address of the proxy.
-            await component_stream(node, bridge, at=front, source="127.0.9.10")
-            await client_stream(node, jid, PASSWORD, at=front, source="127.0.9.11")
+            await Stream.component(front, bridge, source="127.0.9.10")
+            await Stream.user(front, jid, PASSWORD, source="127.0.9.11")
             reader, writer = await asyncio.open_connection(*front.client, local_addr=("127.0.9.12", 0))
             writer.write(client_header(node.domain).encode())
             await reader.readuntil(b"<starttls")
             assert "<success" in await browse(node, (PROXY, harness.port + 5), "127.0.9.13", PASSWORD)
             for source in ("127.0.9.11", "127.0.9.12"):
                 with pytest.raises(OSError):
-                    await dial_client(node, at=front, source=source)
+                    await Stream.dial(front, source=source)
                 assert refused(node)["limit"]["from"] == source
             writer.close()
 
@@ -136,7 +133,7 @@ async def test_behind_haproxy_each_port_limits_the_real_address(harness: Harness
 async def test_the_log_and_the_doctor_say_why_clients_stay_out(harness: Harness) -> None:
     async with harness.node(clients=settings(harness.port)) as node:
         for _ in range(20):
-            stream = await dial_client(node)
+            stream = await Stream.dial(node)
             stream.domain = "other.test"
             with pytest.raises(Ended):
                 await stream.begin()
@@ -147,7 +144,7 @@ async def test_the_log_and_the_doctor_say_why_clients_stay_out(harness: Harness)
         assert refused(node)["unknown_domain"]["count"] == 20
         lines = [line for line in (harness.directory / "node.log").read_text().splitlines() if "a connection is refused" in line]
         assert 0 < sum("other.test" in line for line in lines) < 20 and any("missing_tls" in line for line in lines), lines
-        report = diagnosis.run(harness.binaries, "--socket", harness.directory / "data/admin.sock", "doctor")
+        report = diagnosis.run(harness.binaries, "--socket", node.socket, "doctor", "--dns", node.cluster.dns)
         found = {one["object"]: (one["severity"], "other.test" in one["what"]) for one in report.refusals}
         assert found == {"cause unknown_domain": ("warning", True), "cause missing_tls": ("notice", False)}
 

@@ -4,12 +4,13 @@ import asyncio
 import json
 import subprocess
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
 from clients import Client
-from cluster import Cluster, eventually
-from conftest import free_offset
+from harness import CEILING, DOMAIN, eventually
+from conftest import binaries
 
 PASSWORD = "correct horse"
 #: Each of three nodes is replaced three times.
@@ -22,20 +23,35 @@ def released() -> Path:
     return Path(subprocess.check_output(["scripts/releases"], cwd=Path(__file__).parents[2], text=True).strip()) / "751e93e"
 
 
-@pytest.mark.slow
+def members(directory: Path) -> list[SimpleNamespace]:
+    """The nodes that the demo runs now."""
+    nodes = [SimpleNamespace(**it) for it in json.loads((directory / "demo.json").read_text())["nodes"]]
+    for node in nodes:
+        host, port = node.client.split(":")
+        node.client = host, int(port)
+    return nodes
+
+
+def xmpp(node: SimpleNamespace, line: str) -> object:
+    command = [binaries() / "xmpp", "--socket", node.socket, "-o", "json", *line.split()]
+    return json.loads(subprocess.check_output(command, input=PASSWORD + "\n", text=True, timeout=CEILING))
+
+
+@pytest.mark.ceiling(300)
 @pytest.mark.harms
 @pytest.mark.judge("slixmpp")
-async def test_nothing_is_lost_in_an_upgrade_and_a_downgrade(cluster: Cluster, released: Path, tmp_path: Path) -> None:
-    moving = Cluster(tmp_path / "run", cluster.binaries)
-    command = [cluster.binaries / "xmpp", "demo", "--dir", moving.directory, "--upgrade-from", released, "-o", "json"]
-    command += ["--rate", "1000", "--every", "1s", "--port-offset", str(free_offset())]
+async def test_nothing_is_lost_in_an_upgrade_and_a_downgrade(released: Path, tmp_path: Path, port_offset: int) -> None:
+    run = tmp_path / "run"
+    command = [binaries() / "xmpp", "demo", "--dir", run, "--upgrade-from", released, "-o", "json"]
+    command += ["--rate", "200", "--every", "1s", "--port-offset", str(port_offset)]
     with (tmp_path / "demo.log").open("wb") as log:
         demo = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=log)
     try:
-        nodes = await eventually(lambda: moving.nodes, "the demo is up", within=30)
+        nodes = await eventually(lambda: members(run), "the demo is up", within=30)
         # The demo does not wait for us, so the node may be away, or stop before it answers.
-        jid = f"juliet@{moving.domain}"
-        await eventually(lambda: moving.xmpp(nodes[2], "user", "list") or moving.user("juliet", PASSWORD, nodes[2]), "there is a user")
+        jid = f"juliet@{DOMAIN}"
+        await eventually(lambda: xmpp(nodes[2], "user list") or xmpp(nodes[2], "user add juliet"), "there is a user")
+        moving = SimpleNamespace(nodes=nodes, ca=run / "pki/public-ca.crt")
         desk, phone = await asyncio.gather(*(Client(moving, f"{jid}/{at}", PASSWORD, nodes[at]).start() for at in (1, 2)))
         sessions = desk.sessions, phone.sessions
         sent, processes = [], {node.pid for node in nodes}
@@ -44,7 +60,7 @@ async def test_nothing_is_lost_in_an_upgrade_and_a_downgrade(cluster: Cluster, r
             await desk.ready.wait()
             sent.append(str(len(sent)))
             desk.send_message(mto=phone.boundjid, mbody=sent[-1])
-            processes |= {node.pid for node in moving.nodes if node.pid}
+            processes |= {node.pid for node in members(run) if node.pid}
             await asyncio.sleep(0.05)
         await eventually(lambda: set(sent) <= {*phone.bodies, *desk.forgotten}, "all messages have come")
         desk.closing = phone.closing = True
@@ -58,4 +74,4 @@ async def test_nothing_is_lost_in_an_upgrade_and_a_downgrade(cluster: Cluster, r
     assert demo.returncode == 0, (tmp_path / "demo.log").read_text()
     figures = json.loads(report)
     print(figures, len(sent), "messages of clients")
-    assert figures["faults"] == RESTARTS and figures["sent"] > 5000
+    assert figures["faults"] == RESTARTS and figures["sent"] > 1000

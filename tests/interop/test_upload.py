@@ -15,7 +15,6 @@ from playwright.async_api import Route
 from clients import Client
 from harness import CEILING, Cluster, Harness, eventually, need
 from meeting import admin
-from own_cluster import demo  # noqa: F401
 from test_haproxy import HOST
 from test_haproxy import proxy as haproxy  # noqa: F401
 from test_proxies import nginx
@@ -43,9 +42,8 @@ async def test_slot_put_and_get_reach_three_nodes_and_the_second_dies_after_its_
     granted = await slot(await person(cluster, at=first), len(content))
     assert (await web.ask("GET", granted.get, third.websocket)).status == 404
     assert (await web.ask("PUT", granted.put, leader.websocket, content)).status == 201
-    cluster.kill(leader)
+    leader.kill()
     assert (await web.ask("GET", granted.get, third.websocket)).body == content
-    await eventually(lambda: cluster.node(leader.name).pid != leader.pid, "the node runs again")
     await cluster.whole()
     assert (await web.ask("GET", granted.get, leader.websocket)).body == content
 
@@ -56,11 +54,11 @@ async def test_a_put_at_a_node_that_falls_silent_is_repeated_at_another(cluster:
     first, second = os.urandom(4 * PART), os.urandom(4 * PART)
     granted = await slot(await person(cluster, at=other), len(first))
     connection, target = web.connect(granted.put, silent.websocket)
-    before = await eventually(lambda: [cluster.metric(silent, "xmpp_upload_received_bytes_total")], "it has the metric")
+    before = await eventually(lambda: [silent.metric("xmpp_upload_received_bytes_total")], "it has the metric")
     with closing(connection):
         await asyncio.to_thread(connection.request, "PUT", target, first[: 2 * PART], {"Content-Length": len(first)})
-        await eventually(lambda: cluster.metric(silent, "xmpp_upload_received_bytes_total") == before[0] + 2 * PART, "half is taken")
-        with cluster.frozen(silent):
+        await eventually(lambda: silent.metric("xmpp_upload_received_bytes_total") == before[0] + 2 * PART, "half is taken")
+        with silent.frozen():
             await eventually(lambda: web.ask_now("PUT", granted.put, other.websocket, second).status == 201, "another node takes it")
             assert (await web.ask("GET", granted.get, other.websocket)).body == second
             connection.send(first[2 * PART :])

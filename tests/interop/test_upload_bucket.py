@@ -13,9 +13,8 @@ import pytest
 
 import buckets
 from buckets import SECRET, Bucket
-from harness import Authority, Cluster, Harness, SingleNode, eventually
+from harness import Authority, Cluster, Harness, Node, eventually
 from meeting import Refused, admin
-from own_cluster import demo  # noqa: F401
 from test_upload import PAGE, PIXEL
 from uploads import Web, person, slot
 from web import LOOPBACK_ONLY, browser
@@ -40,7 +39,7 @@ def set_clock(harness: Harness, ahead: int) -> None:
 
 
 @asynccontextmanager
-async def node_with_clock(harness: Harness) -> AsyncIterator[tuple[SingleNode, str]]:
+async def node_with_clock(harness: Harness) -> AsyncIterator[tuple[Node, str]]:
     """A node whose clock `set_clock` moves, and the URL of its port for browsers."""
     library, at = harness.directory / "machine.so", f"127.0.0.1:{harness.port + 5}"
     subprocess.run(["cc", "-O1", "-shared", "-fPIC", "-o", library, Path(__file__).with_name("machine.c")], check=True)
@@ -76,11 +75,10 @@ async def test_clients_use_signed_urls_and_a_new_leader_deletes_the_files_of_a_u
     for _ in range(3):
         await web.upload(ann, b"more")
     bucket.is_down = True
-    cluster.xmpp(first, "user", "remove", cluster.users.pop(0))
-    cluster.kill(leader)
+    first.xmpp("user", "remove", cluster.added_users.pop(0))
+    leader.kill()
     await eventually(lambda: web.ask_now("GET", granted.get).status == 404, "the file is unknown")
     location = (await web.ask("GET", kept)).headers["location"]
-    await eventually(lambda: cluster.node(leader.name).pid != leader.pid, "the node runs again")
     await cluster.whole()
     bucket.is_down = False
     await eventually(lambda: bucket.has_only(path_of(location)), "only the file of the other user is left", within=40)

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from playwright.async_api import expect
 
-from cluster import CEILING, eventually
+from harness import CEILING, eventually
 from stream import Ended, Stream
 from web import LOOKS, NAME, PASSWORD, ask, browser, log_in, of_node, token
 
@@ -76,8 +76,8 @@ async def test_a_form_of_another_site_changes_nothing(cluster):
 async def test_who_may_log_in(cluster):
     node = cluster.nodes[1]
     file = Path(node.socket).parent / "web-passwords"
-    for account in cluster.xmpp(node, "web", "list"):
-        cluster.xmpp(node, "web", "remove", account["name"])
+    for account in node.xmpp("web", "list"):
+        node.xmpp("web", "remove", account["name"])
     async with browser(cluster) as visit:
         at = await visit("https://%s:%d" % node.web)
         page = await at.to("/status")
@@ -142,18 +142,18 @@ async def test_the_status_follows_what_happens_to_the_cluster(cluster):
         # The page was loaded once: what it shows from here on came by events.
         await page.evaluate("window.loaded = 'once'")
         others = f"^({node.name}|{other.name}) leads the cluster."
-        cluster.kill(leader)
+        leader.kill()
         await expect(headline).to_have_text(re.compile(others))
+        await cluster.whole()
         await expect(headline).to_have_text(re.compile(f"{others} All 3 members are here.$"), timeout=30_000)
-        leader = cluster.node(leader.name)
-        with cluster.frozen(leader):
+        with leader.frozen():
             await expect(headline).to_have_text(re.compile(f"{others} 2 of 3 members are here.$"))
             await expect(page.locator("#faults")).to_contain_text(f"{leader.name} does not answer {node.name}")
             await expect(page.locator("#who .cross")).to_have_count(1)
             await expect(page.locator("#members tr", has_text=leader.name)).to_contain_text("unreachable")
             await expect(page.locator("#traffic")).to_contain_text("Longest stretch without a leader")
             await at.shot("status-leader-lost")
-            with cluster.frozen(other):
+            with other.frozen():
                 await expect(headline).to_have_text("The cluster has failed. 1 of 3 members are here.")
                 await expect(failed).to_contain_text("1 of 2 votes needed are here")
                 await expect(failed).to_contain_text(re.compile(f"{other.name}, .*unreachable since"))
@@ -183,7 +183,7 @@ async def test_an_open_page_keeps_what_is_selected_and_says_when_it_is_old(clust
 
         # A machine that goes silent closes no connection.
         told = page.locator("#live")
-        with cluster.frozen(node):
+        with node.frozen():
             await expect(told).to_contain_text("Not live: no answer since", timeout=30_000)
             await expect(told).to_be_in_viewport()
             await at.shot("status-not-live")
@@ -230,9 +230,10 @@ async def test_a_page_whose_events_are_refused_is_loaded_once(cluster):
 @pytest.mark.judge("Chromium")
 async def test_bridges_that_are_there_and_that_are_refused(cluster):
     _, (node, _) = await cluster.whole()
-    refused = cluster.bridge()
+    refused, connected = cluster.bridge(), cluster.bridge()
+    await Stream.component(cluster.nodes[0], connected)
     with pytest.raises(Ended, match="not-authorized"):
-        await Stream.component(cluster, node, type(refused)(refused.name, refused.jid, "not its secret"))
+        await Stream.component(node, type(refused)(refused.name, refused.jid, "not its secret"))
     async with browser(cluster) as visit:
         at = await visit(of_node(cluster, node))
         page = await at.log_in()
@@ -241,7 +242,7 @@ async def test_bridges_that_are_there_and_that_are_refused(cluster):
         await expect(finding).to_contain_text("its secret is none of the bridge's")
         await expect(finding).to_contain_text(f"xmpp callbridge list --reveal shows for {refused.name}")
         assert refused.secret not in await page.content()
-        await expect(page.locator("#bridges tr", has_text="cb1")).to_contain_text("connected")
+        await expect(page.locator("#bridges tr", has_text=connected.jid)).to_contain_text("connected")
         picture = page.locator("#who svg")
         assert re.search(r"xmpp1 (leads|follows), \d+ bridge", await picture.get_attribute("aria-label"))
 
@@ -300,6 +301,7 @@ async def test_the_log_is_filtered_exported_and_cleared(cluster):
 
 
 @pytest.mark.judge("axe-core")
+@pytest.mark.ceiling(300)
 async def test_everybody_can_use_the_pages_on_a_desk_and_on_a_phone(cluster):
     await cluster.whole()
     base = of_node(cluster, cluster.nodes[2])

@@ -10,8 +10,8 @@ from urllib.parse import quote
 import pytest
 from playwright.async_api import Page, expect
 
-from admin_api import PASSWORD, call, exchange, populate
-from harness import CEILING, ClientStream, Cluster, Harness, SingleNode
+from admin_api import PASSWORD, call, populate
+from harness import CEILING, Cluster, Harness, Node, Stream
 from web import DESK, LOOKS, LOOPBACK_ONLY, PHONE, Visit, ask, browser, log_in, of_node, passwd, token
 
 MARKUP = "<img src=x onerror=alert(1)>\"'&amp;"
@@ -20,7 +20,7 @@ ODD = "a+b#c?d%41=.."
 ROOM = "hall@conference.example.test"
 
 
-def site(node: SingleNode, role: str | None = "admin") -> str:
+def site(node: Node, role: str | None = "admin") -> str:
     passwd(node.binaries, node.directory / "data", role=role)
     return "https://%s:%d" % node.web
 
@@ -48,9 +48,9 @@ async def reported(page: Page, text: str) -> None:
     await expect(page.locator("main img")).to_have_count(0)
 
 
-async def enter(node: SingleNode, jid: str, resource: str, nick: str) -> ClientStream:
+async def enter(node: Node, jid: str, resource: str, nick: str) -> Stream:
     """A client in the room. Its resource and nick are XML."""
-    stream = await ClientStream.user(node, node, jid, PASSWORD, resource)
+    stream = await Stream.user(node, jid, PASSWORD, resource)
     stream.send(f"<presence to='{ROOM}/{nick}'><x xmlns='http://jabber.org/protocol/muc'/></presence>")
     assert (await stream.next()).get("type") is None
     return stream
@@ -83,12 +83,12 @@ async def test_a_user_from_its_addition_to_its_removal(cluster: Cluster) -> None
         await faulty(page, "Shared groups", "16 shared groups")
         await send(page, "Save", {"Shared groups": f"Sales\n\n {MARKUP} "})
         await reported(page, "Name and groups are saved.")
-        user = cluster.xmpp(third, "user", "show", jid)
+        user = third.xmpp("user", "show", jid)
         assert (user["display_name"], user["groups"]) == (MARKUP, [MARKUP, "Sales"])
 
         name = jid.replace("=", "=3D")
-        desk = await ClientStream.user(cluster, second, name, PASSWORD, "desk")
-        phone = await ClientStream.user(cluster, third, name, PASSWORD, "&lt;b&gt; &amp;name=x")
+        desk = await Stream.user(second, name, PASSWORD, "desk")
+        phone = await Stream.user(third, name, PASSWORD, "&lt;b&gt; &amp;name=x")
         await follow(page, "Users")
         await send(page, "Search", {"Address, display name or group": "<IMG"})
         await expect(page.locator("tbody tr")).to_contain_text([f"2 at {second.name}, {third.name}"])
@@ -101,7 +101,7 @@ async def test_a_user_from_its_addition_to_its_removal(cluster: Cluster) -> None
 
         await follow(page, "Disable")
         await expect(page.get_by_role("heading", level=1)).to_have_text("Disable this user?")
-        assert "disabled" not in cluster.xmpp(first, "user", "show", jid)
+        assert "disabled" not in first.xmpp("user", "show", jid)
         await send(page, "Disable the user")
         await desk.error()
         await follow(page, "Enable")
@@ -110,9 +110,9 @@ async def test_a_user_from_its_addition_to_its_removal(cluster: Cluster) -> None
         await follow(page, "Remove")
         await send(page, "Remove the user")
         await reported(page, "The user is removed.")
-        assert cluster.xmpp(second, "user", "list", ODD) == []
+        assert second.xmpp("user", "list", ODD) == []
 
-    log = (cluster.directory / f"{first.name}.log").read_text()
+    log = first.log.read_text()
     done = re.findall(rf'admin request done request="(\w+)" caller=web:boss object="{re.escape(ODD)}', log)
     assert done[-7:] == ["put_user", "put_user", "set_user", "end_session", "disable_user", "enable_user", "remove_user"]
     assert PASSWORD not in log and "a first password" not in log
@@ -318,12 +318,12 @@ def listed(*command: object) -> int:
 async def test_100_000_users_keep_neither_a_page_nor_a_client_waiting(harness: Harness, record_property: Callable) -> None:
     async with harness.node(web=True, clients="users = 200000") as node:
         populate(node, [f"user{number:06}@{node.domain}" for number in range(100_000)])
-        client = await ClientStream.user(node, node, "user099999", PASSWORD)
-        socket = node.directory / "data/admin.sock"
+        client = await Stream.user(node, "user099999", PASSWORD)
+        socket = node.socket
         for name, work in {
             "search": lambda: len(call(node, "find_users", text="r099999")["users"]) == 1,
             "online": lambda: len(call(node, "find_users", only="online")["users"]) == 1,
-            "suggestion": lambda: "user099999" in exchange(node, "show_user", {"name": "user099999x"})[1]["fix"],
+            "suggestion": lambda: "user099999" in node.exchange("show_user", {"name": "user099999x"})[1]["fix"],
             "all at once": lambda: listed("curl", "-s", "--unix-socket", socket, "-d", "{}", "http://node/v1/list_users") == 100_000,
             "command": lambda: listed(node.binaries / "xmpp", "--socket", socket, "-o", "json", "user", "list") == 100_000,
         }.items():

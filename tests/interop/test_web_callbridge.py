@@ -8,7 +8,7 @@ from contextlib import contextmanager
 import pytest
 from playwright.async_api import expect
 
-from cluster import CEILING, eventually
+from harness import CEILING, eventually
 from test_sidecar import free_port, running
 from web import LOOKS, ask, browser, passwd
 
@@ -116,7 +116,7 @@ async def test_a_form_with_faults_and_then_without_makes_the_bridge_register(clu
             await fill(form, server=", ".join("%s:%d" % one.component for one in (node, other)))
             await expect(form.locator("#single")).to_have_count(0)
             await expect(page.locator("#headline")).to_contain_text("at %s:%d." % node.component)
-            cluster.kill(node)
+            node.kill()
             await expect(page.locator("#headline")).to_contain_text("at %s:%d." % other.component)
             await expect(page.locator("#warnings")).to_contain_text("connection lost")
     await cluster.whole()

@@ -10,7 +10,7 @@ from websockets.asyncio.client import ClientConnection, connect
 from websockets.frames import Frame, Opcode
 
 import foreign
-from cluster import CEILING, Cluster, Node, eventually
+from harness import CEILING, Cluster, Node, eventually
 from stream import trusting
 from test_anonymous import TEXTS
 from test_bots import BOTS, bot
@@ -76,7 +76,7 @@ async def test_bad_frames_end_the_connection(cluster: Cluster, frames: bytes, co
 async def test_who_sends_nothing_or_only_pings_and_never_reads_takes_no_memory_and_is_closed(cluster: Cluster) -> None:
     _, (node, _) = await cluster.whole()
     async with undisturbed(cluster, node):
-        before = cluster.resident(node)
+        before = node.resident()
         silent, deaf = [await dial(cluster, node.websocket) for _ in range(2)]
         deaf.transport.pause_reading()
         pings = frame(Opcode.PING, b"x" * 125) * 1000
@@ -85,7 +85,7 @@ async def test_who_sends_nothing_or_only_pings_and_never_reads_takes_no_memory_a
                 deaf.transport.write(pings)
                 await asyncio.wait([draining := asyncio.ensure_future(deaf.drain())], timeout=HANDSHAKE + CEILING + LATE)
                 assert draining.done(), "the node keeps the connection"
-                assert cluster.resident(node) < before + SLACK
+                assert node.resident() < before + SLACK
                 await draining
         await asyncio.wait_for(silent.wait_closed(), CEILING)
 
@@ -100,7 +100,7 @@ async def reads_on(cluster: Cluster, room: str, script: Path, urls: list[str], l
     """Asserts that strophe.js misses nothing in a room when its node is killed."""
 
     def logins(node: Node) -> int:
-        return (cluster.directory / f"{node.name}.log").read_text().count('user="ann"')
+        return node.log.read_text().count('user="ann"')
 
     before = {node.name: logins(node) for node in cluster.nodes}
     spec = {"jid": cluster.user("ann", PASSWORD), "password": PASSWORD, "urls": urls, "room": room}
@@ -113,7 +113,7 @@ async def reads_on(cluster: Cluster, room: str, script: Path, urls: list[str], l
             bob.say(room, text)
             if text == "20":
                 await eventually(lambda: run.said("heard"), "texts come")
-                cluster.kill(victim)
+                victim.kill()
         await eventually(lambda: TEXTS[-1] in run.said("heard") and ("ann", "back") in bob.said, "both go on", within=2 * CEILING)
         assert run.said("heard") == TEXTS and len(run.said("entered")) == 1 and bob.left == []
     await bob.end()

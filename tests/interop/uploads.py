@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from email.message import Message
 from xml.sax.saxutils import quoteattr
 
-from harness import CEILING, ClientStream, Server, client_stream, trusting
+from harness import CEILING, Node, Server, Stream, trusting
 
 NS = "urn:xmpp:http:upload:0"
 PASSWORD = "correct horse"
@@ -58,7 +58,7 @@ class Web:
     async def ask(self, method: str, url: str, at: Address | None = None, body: Iterable | None = None, **headers: str) -> Answer:
         return await asyncio.to_thread(self.ask_now, method, url, at, body, **headers)
 
-    async def upload(self, stream: ClientStream, content: bytes, name: str = "a.bin", kind: str = "", at: Address | None = None) -> str:
+    async def upload(self, stream: Stream, content: bytes, name: str = "a.bin", kind: str = "", at: Address | None = None) -> str:
         """The URL of a new file."""
         granted = await slot(stream, len(content), name, kind)
         answer = await self.ask("PUT", granted.put, at, content, **{"Content-Type": kind} if kind else {})
@@ -66,11 +66,11 @@ class Web:
         return granted.get
 
 
-async def person(server: Server, name: str = "ann", **where: object) -> ClientStream:
-    return await client_stream(server, server.user(name, PASSWORD), PASSWORD, **where)
+async def person(server: Server, name: str = "ann", at: Node | None = None, **options: object) -> Stream:
+    return await Stream.user(at or server.nodes[0], server.user(name, PASSWORD), PASSWORD, **options)
 
 
-async def slot(stream: ClientStream, size: int, name: str = "a.bin", kind: str = "") -> Slot:
+async def slot(stream: Stream, size: int, name: str = "a.bin", kind: str = "") -> Slot:
     declared, identity = f" content-type={quoteattr(kind)}" if kind else "", os.urandom(4).hex()
     request = f"<request xmlns='{NS}' filename={quoteattr(name)} size='{size}'{declared}/>"
     stream.send(f"<iq type='get' id='{identity}' to='upload.{stream.domain}'>{request}</iq>")

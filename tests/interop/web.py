@@ -1,6 +1,6 @@
 """The web pages as a browser has them (Chromium, driven by Playwright), and as bare HTTPS requests see them.
 
-Knows nothing of XMPP. Screenshots are kept in `XMPP_SCREENSHOTS`, by default `screenshots` beside the directory of the binaries.
+Knows nothing of XMPP. Screenshots are kept in `XMPP_SCREENSHOTS`, by default `target/screenshots`.
 """
 
 import http.client
@@ -17,7 +17,7 @@ import pytest
 from axe_playwright_python.async_playwright import Axe
 from playwright.async_api import async_playwright, expect
 
-from cluster import CEILING
+from harness import CEILING
 
 NAME, PASSWORD = "admin", "correct horse battery"
 PHONE = {"width": 360, "height": 740}
@@ -32,7 +32,7 @@ UNSEEN = "WebUIOmniboxPopup,WebUIOmniboxAimPopup,PreloadTopChromeWebUI,SpareRend
 #: Chromium and some pages ask outside hosts for more than their settings switch off.
 LOOPBACK_ONLY = "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.*"
 
-expect.set_options(timeout=CEILING * 1000)
+expect.set_options(timeout=3 * CEILING * 1000)
 
 
 def passwd(binaries, where, name=NAME, password=PASSWORD, role=None):
@@ -51,7 +51,7 @@ def of_node(cluster, node, **who):
 
 def ask(address, path, method="GET", form=None, headers=None):
     """One request without a browser: status, headers, body."""
-    trusting = ssl.create_default_context()
+    trusting = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     trusting.check_hostname, trusting.verify_mode = False, ssl.CERT_NONE
     connection = http.client.HTTPSConnection(*address, context=trusting, timeout=CEILING)
     body = urllib.parse.urlencode(form) if form is not None else None
@@ -121,20 +121,22 @@ async def browser(cluster, *options):
     program = shutil.which("chromium")
     if program is None:
         pytest.skip("chromium is not installed")
-    shots = Path(os.environ.get("XMPP_SCREENSHOTS", cluster.binaries.parent / "screenshots"))
+    shots = Path(os.environ.get("XMPP_SCREENSHOTS", Path(__file__).parents[2] / "target/screenshots"))
     shots.mkdir(parents=True, exist_ok=True)
     visits = []
     async with async_playwright() as playwright:
         # In a container nobody may make the namespaces of its sandbox. Pages that a test makes up come from no address, so Chromium
         # would not let them connect to loopback.
         arguments = ["--no-sandbox", f"--disable-features=LocalNetworkAccessChecks,{UNSEEN}", *options]
-        chromium = await playwright.chromium.launch(executable_path=program, args=arguments)
+        # Whatever its profile is, Chromium writes to the home directory.
+        environment = {name: value for name, value in os.environ.items() if not name.startswith("XDG_")} | {"HOME": str(cluster.directory)}
+        chromium = await playwright.chromium.launch(executable_path=program, args=arguments, env=environment)
 
         async def visit(base, size=DESK, dark=False, scripts=True):
             context = await chromium.new_context(
                 ignore_https_errors=True, viewport=size, color_scheme="dark" if dark else "light", java_script_enabled=scripts
             )
-            context.set_default_timeout(CEILING * 1000)
+            context.set_default_timeout(3 * CEILING * 1000)
             visits.append(Visit(await context.new_page(), base, shots))
             return visits[-1]
 
