@@ -4,7 +4,10 @@
 //!
 //! Length: its tables have each rule of the resource.
 
+use std::sync::LazyLock;
+
 use kube::CustomResourceExt as _;
+use kube::core::cel::{CompiledSchema, ValidationErrors, Validator, compile_schema};
 use serde_json::{Value, json};
 
 use super::*;
@@ -14,14 +17,16 @@ fn minimal() -> Value {
     serde_saphyr::from_str(text).expect("an example")
 }
 
-fn schema() -> Value {
+static SCHEMA: LazyLock<Value> = LazyLock::new(|| {
     let crd = serde_json::to_value(XmppCluster::crd()).expect("plain data");
     crd["spec"]["versions"][0]["schema"]["openAPIV3Schema"].clone()
-}
+});
+
+static RULES: LazyLock<CompiledSchema> = LazyLock::new(|| compile_schema(&SCHEMA));
 
 #[test]
 fn the_status_that_the_api_server_makes_up_is_valid_and_is_known_as_such() {
-    let schema = &schema()["properties"]["status"];
+    let schema = &SCHEMA["properties"]["status"];
     let mut faults = Vec::new();
     check(schema, &schema["default"], "status", &mut faults);
     assert_eq!(faults, Vec::<String>::new());
@@ -34,21 +39,22 @@ fn the_status_that_the_api_server_makes_up_is_valid_and_is_known_as_such() {
 /// Everything wrong with a resource: bounds and patterns first, then rules.
 fn faults(resource: &Value, old: Option<&Value>) -> Vec<String> {
     let mut faults = Vec::new();
-    check(&schema(), resource, "", &mut faults);
+    check(&SCHEMA, resource, "", &mut faults);
     if !faults.is_empty() {
         return faults;
     }
-    let read = |value: &Value| -> Result<XmppCluster, String> {
-        serde_json::from_value(value.clone()).map_err(|error| error.to_string())
+    let read = |value: &Value| -> Result<Value, String> {
+        let resource = serde_json::from_value::<XmppCluster>(value.clone());
+        Ok(json!(resource.map_err(|error| error.to_string())?))
     };
     let found = match (read(resource), old.map(read)) {
         (Err(error), _) | (_, Some(Err(error))) => return vec![error],
-        (Ok(new), None) => new.validate_cel(),
-        (Ok(new), Some(Ok(old))) => new.validate_cel_update(&old),
+        (Ok(new), None) => Validator::new().validate_compiled(&RULES, &new, None),
+        (Ok(new), Some(Ok(old))) => Validator::new().validate_compiled(&RULES, &new, Some(&old)),
     };
     let found = found
         .err()
-        .map(kube::core::cel::ValidationErrors::into_vec)
+        .map(ValidationErrors::into_vec)
         .unwrap_or_default();
     found.iter().map(ToString::to_string).collect()
 }
@@ -198,7 +204,7 @@ fn every_example_is_valid() {
 fn the_full_example_has_every_field() {
     let text = include_str!("../../../deploy/examples/full.yaml");
     let full: Value = serde_saphyr::from_str(text).expect("YAML");
-    for field in schema()["properties"]["spec"]["properties"]
+    for field in SCHEMA["properties"]["spec"]["properties"]
         .as_object()
         .expect("fields")
         .keys()
@@ -575,6 +581,6 @@ fn everything_in_the_spec_is_bounded() {
         }
     }
     let mut found = Vec::new();
-    unbounded(&schema()["properties"]["spec"], "spec", &mut found);
+    unbounded(&SCHEMA["properties"]["spec"], "spec", &mut found);
     assert_eq!(found, [""; 0]);
 }

@@ -148,6 +148,8 @@ fn lists_of_bookmarks_are_merged_and_none_removes_anything() {
 #[test]
 fn a_full_group_costs_a_user_none_of_its_other_groups() {
     let mut chat = Chat::new();
+    // They would compare all users after each command.
+    chat.harness.twins = None;
     for number in 0..=MEMBERS {
         let user = jid(&format!("u{number}@example.test"));
         let new = NewUser {
