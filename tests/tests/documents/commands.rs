@@ -15,11 +15,12 @@ use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, ensure};
+use rustix::process::{Pid, Signal, kill_process, kill_process_group};
 use xmpp_demo::manifest::Manifest;
 use xmpp_demo::{files, site};
 use xmpp_node_api::admin::Request;
 
-use crate::{DOCUMENTS, blocks, fenced, read};
+use super::{DOCUMENTS, blocks, fenced, read};
 
 /// The longest start of the demo, on a machine that is also compiling.
 const START: Duration = Duration::from_secs(60);
@@ -83,9 +84,7 @@ impl Demo {
 impl Drop for Demo {
     fn drop(&mut self) {
         // The same signal as Ctrl-C ends the nodes too. A failure means that the process has ended already.
-        let _ = Command::new("kill")
-            .args(["-INT", &self.process.id().to_string()])
-            .status();
+        let _ = kill_process(Pid::from_child(&self.process), Signal::INT);
         let _ = self.process.wait();
     }
 }
@@ -157,8 +156,7 @@ fn run_until(shell: &mut Command, words: &str) -> Result<()> {
     });
     let found = line_with_words.recv_timeout(PATIENCE);
     // The group: the shell and what it started.
-    let group = format!("-{}", process.id());
-    let stopped = Command::new("kill").args(["-TERM", "--", &group]).status();
+    let stopped = kill_process_group(Pid::from_child(&process), Signal::TERM);
     process.wait()?;
     ensure!(
         reader.join().is_ok() && stopped.is_ok(),

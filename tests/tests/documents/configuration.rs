@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use anyhow::{Context as _, Result, ensure};
 use xmpp_node_api::config::{Bounds, Config, bounds};
 
-use crate::{blocks, read, root};
+use super::{blocks, read, root};
 
 const FILE: &str = "docs/configuration.md";
 

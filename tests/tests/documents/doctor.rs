@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use anyhow::{Context as _, Result, ensure};
 use xmpp_doctor::Code;
 
-use crate::{read, root};
+use super::{read, root};
 
 const FILE: &str = "docs/doctor.md";
 /// The markers around the table.

@@ -9,8 +9,8 @@ use std::time::{Duration, Instant};
 use anyhow::{Context as _, Result, ensure};
 use xmpp_demo::{files, site};
 
-use crate::commands::run;
-use crate::{blocks, read};
+use super::commands::run;
+use super::{blocks, read};
 
 /// The longest start of the node.
 const START: Duration = Duration::from_secs(30);

@@ -10,7 +10,7 @@ use xmpp_node_api::admin::transfer::{Exported, Imported};
 use xmpp_node_api::admin::{self, Request};
 use xmpp_node_api::status::NodeStatus;
 
-use crate::{read, root};
+use super::{read, root};
 
 const FILE: &str = "docs/openapi.json";
 

@@ -3,7 +3,7 @@
 use anyhow::{Result, ensure};
 use xmpp_core::{modules, stream};
 
-use crate::{read, root};
+use super::{read, root};
 
 const RFCS: [(u16, &str); 4] = [
     (6120, "XMPP Core"),

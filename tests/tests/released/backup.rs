@@ -6,7 +6,7 @@ use std::process::Command;
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 
-use crate::{printed, program};
+use super::{printed, program};
 
 #[test]
 fn a_backup_of_version_1_opens() -> Result<()> {

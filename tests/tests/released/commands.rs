@@ -7,7 +7,7 @@ use std::process::Command;
 use anyhow::{Context as _, Result, ensure};
 use regex::Regex;
 
-use crate::{RELEASES, printed, program, released};
+use super::{RELEASES, printed, program, released};
 
 /// The arguments, flags and environment variables of each command.
 type Commands = BTreeMap<String, BTreeSet<String>>;

@@ -10,9 +10,9 @@ use callbridge::sidecar::{Sidecar, SidecarConfig};
 use callbridge::{Bridge, Config, Secret, Security, Servers};
 use tokio::time::timeout;
 
-use crate::node::{PATIENCE, soon};
-use crate::site::{Node, Site};
-use crate::{program, programs_of, this_build};
+use super::node::{PATIENCE, soon};
+use super::site::{Node, Site};
+use super::{program, programs_of, this_build};
 
 /// Puts blocks that release 0.1.0 skips into each file: of another format, misspelled, and disabled by indentation.
 const DUBIOUS: &str = r#"

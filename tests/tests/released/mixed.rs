@@ -5,9 +5,9 @@ use anyhow::{Result, ensure};
 use xmpp_core::router::Level;
 use xmpp_operator::release::Release;
 
-use crate::node::soon;
-use crate::site::Site;
-use crate::{programs_of, this_build};
+use super::node::soon;
+use super::site::Site;
+use super::{programs_of, this_build};
 
 /// Otherwise the operator would refuse this release for the clusters that it has made.
 #[test]

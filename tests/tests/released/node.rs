@@ -17,7 +17,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 use tokio::net::TcpSocket;
 
-use crate::{printed, program, released};
+use super::{printed, program, released};
 
 /// Ceiling of every wait.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(20);

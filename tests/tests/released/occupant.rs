@@ -11,7 +11,7 @@ use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
 use xmpp_core::framer::Element;
 use xmpp_tests::client::{Client, Clients};
 
-use crate::node::PATIENCE;
+use super::node::PATIENCE;
 
 /// The room in which all talk.
 pub(crate) const ROOM: &str = "hall@conference.example.test";

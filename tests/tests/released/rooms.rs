@@ -14,10 +14,10 @@ use tokio::time::timeout;
 use xmpp_core::router::Level;
 use xmpp_tests::client::Clients;
 
-use crate::node::{PATIENCE, soon};
-use crate::occupant::{Occupant, ROOM, Tally};
-use crate::site::{Node, Site};
-use crate::{programs_of, this_build};
+use super::node::{PATIENCE, soon};
+use super::occupant::{Occupant, ROOM, Tally};
+use super::site::{Node, Site};
+use super::{programs_of, this_build};
 
 /// The level of a cluster that release 0.2.0 has begun.
 const RELEASED_LEVEL: u64 = 4;

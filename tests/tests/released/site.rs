@@ -11,8 +11,8 @@ use anyhow::{Context as _, Result, bail, ensure};
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::node::soon;
-use crate::{printed, program};
+use super::node::soon;
+use super::{printed, program};
 
 /// A CA, and a certificate for each node.
 const CERTIFICATES: &str = r#"

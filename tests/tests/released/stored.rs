@@ -13,9 +13,9 @@ use serde_json::Value;
 use tokio::time::timeout;
 use xmpp_tests::client::{Client, Clients};
 
-use crate::node::{PATIENCE, is_kept, soon};
-use crate::site::{Node, Site};
-use crate::{released, this_build};
+use super::node::{PATIENCE, is_kept, soon};
+use super::site::{Node, Site};
+use super::{released, this_build};
 
 const FURTHER: &str = r#"
 [clients]

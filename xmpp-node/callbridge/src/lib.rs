@@ -16,19 +16,7 @@
 //! | [`status`], [`error`], `events` | state and counters, failures, log lines |
 //!
 //! ```no_run
-//! # async fn run() -> Result<(), Box<dyn std::error::Error>> {
-//! use callbridge::{Bridge, Config, Secret, Security};
-//!
-//! let security = Security::Tls { ca: "ca.crt".into() };
-//! let config = Config::new("cb1", "example.test", Secret::File("secret".into()), security);
-//! let (bridge, mut receiver) = Bridge::start(config)?;
-//! let stanza = "<message from='cb1.example.test' to='cb2.example.test'><body>hello</body></message>";
-//! let id = bridge.send(stanza.into()).await?;
-//! bridge.accepted(id).await?;
-//! while let Some(incoming) = receiver.recv().await {
-//!     println!("{:?} from {:?}", incoming.kind, incoming.from());
-//! }
-//! # Ok(()) }
+#![doc = include_str!("../examples/send.rs")]
 //! ```
 //!
 //! # Compatibility

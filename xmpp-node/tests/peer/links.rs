@@ -8,9 +8,9 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
 use xmpp_node::peer::{Direction, DownReason, Hello, LinkError, LinkState, Settings};
 
-use crate::node::{ECHO, GATED, KEPT_ADDRESS, Node, PATIENCE, Plan, STREAM, next, next_down};
-use crate::pki::Authority;
-use crate::raw::{self, Raw};
+use super::node::{ECHO, GATED, KEPT_ADDRESS, Node, PATIENCE, Plan, STREAM, next, next_down};
+use super::pki::Authority;
+use super::raw::{self, Raw};
 
 async fn both_up(node: &Node, other: &Node) {
     let both = async {

@@ -17,7 +17,7 @@ use xmpp_node::peer::{
     StreamEnds,
 };
 
-use crate::pki::Authority;
+use super::pki::Authority;
 
 /// For nodes that must find their port free again: no outgoing connection of a test uses this
 /// address.

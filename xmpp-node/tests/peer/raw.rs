@@ -11,8 +11,8 @@ use tokio::time::timeout;
 use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
 use xmpp_node::peer::PeerTls;
 
-use crate::node::PATIENCE;
-use crate::pki::NodeTls;
+use super::node::PATIENCE;
+use super::pki::NodeTls;
 
 pub(crate) const HELLO: u8 = 1;
 pub(crate) const REFUSED: u8 = 2;

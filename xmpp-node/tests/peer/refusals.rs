@@ -7,8 +7,8 @@ use std::time::Duration;
 use tokio::time::timeout;
 use xmpp_node::peer::{DialError, DownReason, LinkState, Refusal, Settings};
 
-use crate::node::{PATIENCE, Plan, next, next_down};
-use crate::pki::Authority;
+use super::node::{PATIENCE, Plan, next, next_down};
+use super::pki::Authority;
 
 #[tokio::test]
 async fn a_node_of_another_cluster_is_refused() {

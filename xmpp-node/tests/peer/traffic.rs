@@ -7,10 +7,10 @@ use futures::future::join_all;
 use tokio::time::timeout;
 use xmpp_node::peer::{LinkError, MAX_BODY_BYTES, MAX_REQUESTS, STREAM_WINDOW};
 
-use crate::node::{
+use super::node::{
     ECHO, GATED, GATED_STREAM, Node, PANIC, PATIENCE, Plan, SHORT_STREAM, SIZED, STREAM,
 };
-use crate::pki::Authority;
+use super::pki::Authority;
 
 async fn pair() -> (Node, Node) {
     let authority = Authority::new();

@@ -11,9 +11,9 @@ use xmpp_node::peer::{
     MAX_HELLO_BYTES, Settings, WRITE_BYTES,
 };
 
-use crate::node::{ECHO, Node, PATIENCE, Plan, next, next_down};
-use crate::pki::Authority;
-use crate::raw::{self, ANSWER, HELLO, PING, REFUSED, REQUEST, Raw};
+use super::node::{ECHO, Node, PATIENCE, Plan, next, next_down};
+use super::pki::Authority;
+use super::raw::{self, ANSWER, HELLO, PING, REFUSED, REQUEST, Raw};
 
 #[tokio::test]
 async fn a_peer_that_follows_the_documented_bytes_is_served() {

@@ -73,6 +73,20 @@ impl Site {
         self.openssl(&format!("x509 -req {files} {ca} -days 10 {more}"));
     }
 
+    /// Signs a certificate that has expired. In OpenSSL 3.0 only `ca` takes dates, and 3.5 refuses negative `-days`.
+    pub(super) fn sign_expired(&self, by: &str, files: &str) {
+        self.write("index", "");
+        self.write(
+            "ca.cnf",
+            "[own]\ndatabase=index\npolicy=names\ncopy_extensions=copy\n[names]\ncommonName=supplied\n",
+        );
+        let ca = "ca -config ca.cnf -name own -batch -notext -rand_serial -md sha256 -outdir .";
+        let dates = "-startdate 20200101000000Z -enddate 20200102000000Z";
+        self.openssl(&format!(
+            "{ca} {dates} -cert {by}.crt -keyfile {by}.key {files}"
+        ));
+    }
+
     /// Exit code, and what was said.
     pub(super) fn pki(&self, line: &str) -> (i32, String) {
         let output = Command::new(env!("CARGO_BIN_EXE_pki"))

@@ -11,7 +11,8 @@ use self::site::{Site, text};
 #[test]
 fn openssl_reads_and_signs_our_request_and_the_certificate_is_good() {
     let site = Site::new();
-    let said = site.openssl("req -in xmpp.csr -verify -noout -text");
+    // The default format of names depends on the version of OpenSSL.
+    let said = site.openssl("req -in xmpp.csr -verify -noout -text -nameopt oneline");
     for words in [
         "verify OK",
         "DNS:example.test, DNS:xmpp1.example.test, IP Address:192.0.2.1",
@@ -64,9 +65,7 @@ fn each_fault_of_a_bundle_is_named() {
     site.root("young", "Root");
     site.join("young.pem", &["sub.crt", "young.crt"]);
     site.finds("xmpp.crt young.pem", "has the name of the issuer of");
-    site.openssl(
-        "x509 -req -in sub.csr -out old.crt -CA root.crt -CAkey root.key -extfile ca.ext -days -1",
-    );
+    site.sign_expired("root", "-in sub.csr -out old.crt -extfile ca.ext");
     site.join("old.pem", &["old.crt", "root.crt"]);
     site.finds(
         "xmpp.crt old.pem",
@@ -91,7 +90,7 @@ fn each_fault_of_a_certificate_is_named() {
         let ca = "-CA sub.crt -CAkey sub.key -CAcreateserial";
         site.openssl(&format!("x509 -req -in xmpp.csr -out {file} {ca} {more}"));
     };
-    sign("-days -1 -copy_extensions copy", "expired.crt");
+    site.sign_expired("sub", "-in xmpp.csr -out expired.crt");
     site.finds("expired.crt bundle.pem", "expired at");
     sign("-days 10", "nameless.crt");
     site.finds("nameless.crt bundle.pem", "has no subjectAltName");
