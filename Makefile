@@ -7,7 +7,7 @@ TARGET := $(or $(CARGO_TARGET_DIR),target)
 # Benchmarks measure the node of packages and images, unless XMPP_NODE_BIN names another.
 SHIPPED := XMPP_NODE_BIN=$${XMPP_NODE_BIN:-$$(XMPP_PROGRAMS=xmpp-node scripts/static)/xmpp-node} && export XMPP_NODE_BIN
 
-.PHONY: help demo cluster cluster-down test test-quick verify fix bench bench-failover profile pgo interop interop-slow conformance fuzz e2e e2e-all memory monitoring images packages man
+.PHONY: help demo cluster cluster-down test test-all test-quick verify fix bench bench-failover profile pgo interop interop-slow conformance fuzz e2e e2e-all memory monitoring images packages man
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "make %-15s %s\n", $$1, $$2 }' Makefile
 
@@ -23,17 +23,22 @@ cluster: ## build the images and run an XMPP cluster on a local Kubernetes; need
 cluster-down: ## remove that Kubernetes with all its data
 	@scripts/cluster down
 
-test: ## run all but the slow tests, also those on a real Kubernetes, and print a table of what ran
+test: ## run unit tests, simulations and clusters of real processes; needs no root and installs nothing
 	@scripts/require test && scripts/claim && scripts/test
 
-test-quick: ## run the tests that need no cluster and no foreign software
-	@scripts/require && scripts/claim && scripts/test quick
+test-all: ## the same, and third-party software, earlier releases and Kubernetes; first says what it installs and changes
+	@scripts/test-setup && scripts/require test && scripts/claim && scripts/test all
 
-interop: ## run only the tests with foreign software
-	@scripts/require test && scripts/claim && scripts/test interop
+test-quick: ## run only unit tests and simulations
+	@scripts/require test && scripts/claim && scripts/test quick
 
-interop-slow: ## run the slow tests: crowded rooms, proxies, an upgrade with clients; needs nginx, traefik and micromamba
-	@scripts/require test && scripts/claim && XMPP_RELEASES=$$(scripts/releases) PYTEST_ADDOPTS='-m slow -s' scripts/test interop
+interop: ## run only the tests with third-party software, and update docs/interop.md
+	-@scripts/setup base interop
+	@scripts/require test && scripts/claim && XMPP_WRITE_DOCUMENTS=1 scripts/test interop
+
+interop-slow: ## run the slow tests with third-party software; needs traefik and micromamba
+	-@scripts/setup base interop slow
+	@scripts/require test && scripts/claim && PYTEST_ADDOPTS='-m slow' scripts/test interop
 
 conformance: ## compare component streams and rooms of this server, Prosody and ejabberd, and write docs/conformance.md
 	@scripts/require test && scripts/claim && scripts/build
@@ -45,10 +50,12 @@ fuzz: ## run each fuzz target for two minutes; ARGS='--for 600 framer' runs one 
 	@scripts/require && scripts/fuzz $(ARGS)
 
 e2e: ## run the tests on a real Kubernetes of three nodes; needs root on Linux, or Docker and kind; ARGS go to pytest
-	@scripts/require test && tests/k8s/e2e $(ARGS)
+	@bed=$$(tests/k8s/bed) && scripts/setup base kubernetes $$bed
+	@scripts/require test && scripts/claim && tests/k8s/e2e $(ARGS)
 
 e2e-all: ## the same, and the slow ones with cert-manager, ExternalDNS, Traefik and SeaweedFS; needs Go and micromamba
-	@scripts/require test && XMPP_K8S_ALL=1 tests/k8s/e2e $(ARGS)
+	@bed=$$(tests/k8s/bed) && scripts/setup base kubernetes $$bed
+	@scripts/require test && scripts/claim && XMPP_K8S_ALL=1 tests/k8s/e2e $(ARGS)
 
 memory: ## measure the operator's memory with 50 clusters at a real API server
 	@scripts/require && tests/k8s/memory "$$(scripts/static)/xmpp-operator"
