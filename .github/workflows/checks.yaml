@@ -21,11 +21,26 @@ jobs:
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v5
-      - run: make test-quick
+      - run: make test
+  # The Kubernetes tests are in e2e.yaml.
+  third-party:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    # The tests need Debian's packages, and root for namespaces.
+    container:
+      image: rust:1.95.0-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # earlier releases are built from their commits
+      - run: git config --global --add safe.directory "$PWD"
+      - run: scripts/setup base interop
+      - run: XMPP_CACHE=$HOME/.cache/xmpp-cluster scripts/test external interop
   monitoring:
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v5
-      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends prometheus lua5.4
+      - run: sudo scripts/setup monitoring
       - run: make monitoring

@@ -1,0 +1,40 @@
+# The tests that take too long for each change. Those on Kubernetes are in e2e.yaml.
+name: slow
+on:
+  schedule:
+    - cron: "17 2 * * 1,4"
+  workflow_dispatch:
+permissions:
+  contents: read
+jobs:
+  interop:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    # The tests need Debian's packages, and root for namespaces.
+    container:
+      image: rust:1.95.0-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # earlier releases are built from their commits
+      - run: git config --global --add safe.directory "$PWD"
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - run: |
+          micromamba create --yes --prefix /opt/traefik --channel conda-forge 'traefik=3'
+          ln -s /opt/traefik/bin/traefik /usr/local/bin
+      - run: make interop-slow
+  seeds:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@v5
+      - run: make test-quick
+        env:
+          XMPP_TEST_FILTER: whole_clusters|generated_
+          XMPP_TEST_TIMEOUT: 7200
+          XMPP_SIM_SEEDS: 100
+          XMPP_GENERATOR_SEEDS: 0..1000
