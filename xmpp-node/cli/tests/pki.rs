@@ -181,7 +181,14 @@ fn a_certificate_is_judged_as_nodes_and_their_peers_do() {
     assert_eq!(code, 0, "{said}");
     // A root of version 1 has no extensions, and is trusted all the same.
     site.openssl("req -new -key root.key -subj /CN=Old -out old.csr");
-    site.openssl("x509 -req -in old.csr -signkey root.key -days 10 -out old.crt");
+    // Since OpenSSL 3.2, version 1 needs an option.
+    let sign = match site.openssl("req -help").contains("-x509v1") {
+        true => "req -x509v1 -config /dev/null -key",
+        false => "x509 -req -signkey",
+    };
+    site.openssl(&format!(
+        "{sign} root.key -in old.csr -days 10 -out old.crt"
+    ));
     let ca = "-CA old.crt -CAkey root.key -CAcreateserial -days 10 -extfile names.ext";
     site.openssl(&format!("x509 -req -in xmpp.csr -out under-old.crt {ca}"));
     let (code, said) = site.pki("verify under-old.crt old.crt");

@@ -78,7 +78,7 @@ impl Site {
         self.write("index", "");
         self.write(
             "ca.cnf",
-            "[own]\ndatabase=index\npolicy=names\ncopy_extensions=copy\n[names]\ncommonName=supplied\n",
+            "[own]\ndatabase=index\nserial=serial\npolicy=names\ncopy_extensions=copy\n[names]\ncommonName=supplied\n",
         );
         let ca = "ca -config ca.cnf -name own -batch -notext -rand_serial -md sha256 -outdir .";
         let dates = "-startdate 20200101000000Z -enddate 20200102000000Z";
