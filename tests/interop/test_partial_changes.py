@@ -24,6 +24,7 @@ async def test_a_new_key_keeps_the_rules_for_tokens_also_those_of_the_file(harne
         rules = {"issuers": ["app"], "audiences": ["chat"], "algorithm": "HS256", "room_optional": True}
         assert tokens("--audience chat --algorithm HS256 --room-optional") == {"keys": {"key": OLD}, **rules}
         assert tokens("--token-key-file -", NEW) == {"keys": {"key": NEW}, **rules}
+        assert "add --algorithm" in xmpp(node, f"domain set {node.domain} --jwks-url https://127.0.0.1:{harness.port + 9}", code=2)
         assert "room_optional" not in tokens("--room-required")
         assert tokens("--token-key-file - --replace", NEW) == {"keys": {"key": NEW}}
         assert NEW not in (node.directory / "node.log").read_text()

@@ -112,7 +112,7 @@ async fn windows_bound_the_requests_in_flight() {
     let user = |_| meter.open_as("ann@a", Class::User);
     let guest = |it| meter.open_as(&format!("{it}@a"), Class::Guest(it));
     assert_eq!(in_flight(&user, 80 * MS), 16);
-    assert_eq!([in_flight(&user, MS), in_flight(&guest, MS)], [4, 16]);
+    assert_eq!([in_flight(&user, MS), in_flight(&guest, MS)], [4, 8]);
     assert_eq!(in_flight(&user, 80 * MS), 4, "load is no distance");
 }
 

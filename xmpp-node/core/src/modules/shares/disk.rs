@@ -52,7 +52,7 @@ pub(super) fn check(cx: &Effects<'_>) -> Result<(), StanzaCondition> {
         return Ok(());
     };
     let (today, earlier) = (usage.rows.bytes.of(payer), usage.earlier_rows.of(payer));
-    // Every party may hold one daily quota.
+    // The first daily quota of a party, and of a domain, does not count.
     let counted = |bytes| aging(cx)(bytes).min(used).saturating_sub(daily_quota(cx));
     let held = Held {
         own: counted(today.own + earlier.own),

@@ -35,7 +35,7 @@ fn with_free_space(free: u64) -> Cluster {
 #[test]
 fn a_user_within_the_daily_quota_cannot_fill_the_disks_over_time() {
     let mut cluster = with_free_space(200_000);
-    let [ann, eve, _] = ["ann", "eve", "bob"].map(|it| cluster.user(it));
+    let [ann, eve, zoe] = ["ann", "eve", "zoe@other.test"].map(|it| cluster.user(it));
     let days = cluster.exhaust("one user in the budget `disk`", |it, day| {
         it.note_on(day, eve)
     });
@@ -48,7 +48,7 @@ fn a_user_within_the_daily_quota_cannot_fill_the_disks_over_time() {
     assert_eq!(cluster.note_on(days + 3, eve), None);
     assert!(cluster.report(1, 0));
     assert!(cluster.note_on(days + 3, eve).is_some());
-    assert_eq!(cluster.note_on(days + 3, ann), None);
+    assert_eq!(cluster.note_on(days + 3, zoe), None);
 
     assert_eq!(
         cluster.note_on(days + 400, eve),
