@@ -6,13 +6,15 @@ Streams are opened before the handshakes that must come in quick succession, so 
 import asyncio
 import itertools
 
-from harness import eventually
+from harness import TOLERANT, eventually
 from stream import Ended, Stream
 
 #: `limits.failed_handshakes`, `limits.failed_handshakes_per_bridge` by default.
 FAILURES, PER_BRIDGE = 5, 20
 #: Addresses that no other test uses; a node remembers them.
 ADDRESSES = (f"127.0.77.{number}" for number in itertools.count(1))
+#: A stream waits unauthenticated while a hundred others guess.
+CLUSTER_SETTINGS = [TOLERANT, 'limits.handshake_timeout = "60s"']
 BOUND, WRONG, TOO_EARLY = "bound", "not-authorized", "policy-violation"
 
 

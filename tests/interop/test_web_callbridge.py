@@ -152,6 +152,7 @@ async def test_an_error_of_dns_is_told_with_the_record_that_mends_it(cluster, tm
 
 
 @pytest.mark.judge("axe-core")
+@pytest.mark.ceiling(300)
 async def test_everybody_can_use_the_form_on_a_desk_and_on_a_phone(cluster, tmp_path):
     with bridge_page(cluster, tmp_path) as (base, _, _):
         host, port = base.removeprefix("https://").split(":")
