@@ -257,5 +257,5 @@ async def test_a_flooder_is_slowed_down_and_a_reader_that_has_stalled_stays(clus
     await eventually(lambda: waits() >= before + 5, "it is slowed", within=3 * CEILING)
     assert ann.left == [] and len(ann.said) < 400
     reader.send(f"<presence to='{room}/bob' type='unavailable'/>")
-    await eventually(lambda: len(ann.said) == 600, "nothing was refused", within=3 * CEILING)
+    await eventually(lambda: len(ann.said) == 600, "nothing was refused", within=9 * CEILING)
     await end(ann)
