@@ -100,7 +100,7 @@ fn conferences_go_on_in_the_reserve_of_the_rooms() {
 fn moderators_cannot_take_the_last_quarter_of_the_budget() {
     let mut meet = Meet::with(&[]);
     meet.harness.raise();
-    crate::router::tests::shares::set_budget(&mut meet.harness, "jitsi", 60_000);
+    shares::set_budget(&mut meet.harness, "jitsi", 60_000);
     let large = |key| metadata(&json!({ "key": key, "data": "a".repeat(25_000) }).to_string());
     meet.command("ann", "metadata", &large("first"));
     meet.refuses("ann", "metadata", &large("second"));
