@@ -30,7 +30,7 @@ say() { printf '%s %s\n' "$(date +%T)" "$*" >&2; }
 die() { say "error: $*"; exit 1; }
 need_root() { [ "$(id -u)" = 0 ] || die "must run as root: it makes namespaces, mounts and control groups"; }
 
-need_packages() { # GROUP... of tests/packages.txt
+need_packages() { # GROUP... of scripts/debian-packages.txt
 	local missing
 	missing=$("$ROOT/scripts/setup" --missing "$@")
 	[ -z "$missing" ] || die "missing Debian packages: ${missing//$'\n'/ }; scripts/setup $* installs them"
