@@ -65,7 +65,7 @@ monitoring: ## test alerts, each query of the dashboard, and Argo CD's health sc
 	XMPP_BIN=$(TARGET)/debug PYTHONDONTWRITEBYTECODE=1 $$(scripts/venv tests/k8s/requirements.txt)/bin/python \
 		-m pytest -p no:cacheprovider -q -ra tests/monitoring
 
-images: ## write the container images as OCI archives to target/images, without Docker; XMPP_PROFILE=dist optimises them as for a release
+images: ## write the container images as OCI archives to target/images, without Docker; XMPP_PROFILE=quick builds faster
 	@scripts/require && scripts/images $(TARGET)/images
 
 packages: ## write everything that a release consists of to target/packages; XMPP_REGISTRY and XMPP_ARCHITECTURES change it

@@ -6,8 +6,8 @@ WORKDIR /src
 COPY . .
 ENV XMPP_CACHE=/cache CARGO_HOME=/cargo
 ARG XMPP_COMMIT
-# quick, or dist as in a release. The mounts need BuildKit.
-ARG XMPP_PROFILE=quick
+# release, quick or dist. The mounts need BuildKit.
+ARG XMPP_PROFILE=release
 RUN --mount=type=cache,target=/cache --mount=type=cache,target=/cargo/registry \
     built=$(scripts/static) && mkdir /out && find "$built" -maxdepth 1 -type f -executable -exec cp {} /out ';'
 
