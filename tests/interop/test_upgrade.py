@@ -40,10 +40,11 @@ def xmpp(node: SimpleNamespace, line: str) -> object:
 @pytest.mark.ceiling(300)
 @pytest.mark.harms
 @pytest.mark.judge("slixmpp")
-async def test_nothing_is_lost_in_an_upgrade_and_a_downgrade(released: Path, tmp_path: Path, port_offset: int) -> None:
+@pytest.mark.parametrize("rate", [200, pytest.param(1000, marks=pytest.mark.slow)])
+async def test_nothing_is_lost_in_an_upgrade_and_a_downgrade(rate: int, released: Path, tmp_path: Path, port_offset: int) -> None:
     run = tmp_path / "run"
     command = [binaries() / "xmpp", "demo", "--dir", run, "--upgrade-from", released, "-o", "json"]
-    command += ["--rate", "200", "--every", "1s", "--port-offset", str(port_offset)]
+    command += ["--rate", str(rate), "--every", "1s", "--port-offset", str(port_offset)]
     with (tmp_path / "demo.log").open("wb") as log:
         demo = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=log)
     try:
@@ -74,4 +75,4 @@ async def test_nothing_is_lost_in_an_upgrade_and_a_downgrade(released: Path, tmp
     assert demo.returncode == 0, (tmp_path / "demo.log").read_text()
     figures = json.loads(report)
     print(figures, len(sent), "messages of clients")
-    assert figures["faults"] == RESTARTS and figures["sent"] > 1000
+    assert figures["faults"] == RESTARTS and figures["sent"] > 5 * rate
