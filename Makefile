@@ -32,7 +32,7 @@ test-all: ## the same, and third-party software, earlier releases and Kubernetes
 test-quick: ## run only unit tests and simulations
 	@scripts/require test && scripts/claim && scripts/test quick
 
-interop: ## run only the tests with third-party software, and update docs/interop.md
+interop: ## run only the tests with third-party software, and update docs/reference/interop.md
 	-@scripts/setup base interop
 	@scripts/require test && scripts/claim && XMPP_WRITE_DOCUMENTS=1 scripts/test interop
 
@@ -40,7 +40,7 @@ interop-slow: ## run the slow tests with third-party software; needs traefik and
 	-@scripts/setup base interop slow
 	@scripts/require test && scripts/claim && PYTEST_ADDOPTS='-m slow' scripts/test interop
 
-conformance: ## compare component streams and rooms of this server, Prosody and ejabberd, and write docs/conformance.md
+conformance: ## compare component streams and rooms of this server, Prosody and ejabberd, and write docs/reference/conformance.md
 	@scripts/require test && scripts/claim && scripts/build
 	python3 tests/conformance/compare.py $(TARGET)/debug
 	XMPP_BIN=$(abspath $(TARGET))/debug PYTHONDONTWRITEBYTECODE=1 $$(scripts/venv tests/interop/requirements.txt)/bin/python \

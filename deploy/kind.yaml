@@ -1,4 +1,4 @@
-# The kind cluster of docs/quick-start.md. `make cluster` and `make e2e` take their default node image from here.
+# The kind cluster of docs/getting-started/quick-start.md. `make cluster` and `make e2e` take their default node image from here.
 kind: Cluster
 apiVersion: kind.x-k8s.io/v1alpha4
 nodes:

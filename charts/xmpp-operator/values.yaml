@@ -73,7 +73,7 @@ priorityClassName: ""
 # More variables of the operator's environment, as in a container's env.
 extraEnv: []
 
-# What the Prometheus Operator and Grafana find in the cluster; docs/monitoring.md explains it. All need the CRDs of the
+# What the Prometheus Operator and Grafana find in the cluster; docs/how-to/monitoring.md explains it. All need the CRDs of the
 # Prometheus Operator, except the dashboard.
 monitoring:
   # PodMonitor of the members of all clusters in the served namespaces.

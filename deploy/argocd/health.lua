@@ -1,5 +1,5 @@
 -- Health of an XmppCluster for Argo CD: the value of `resource.customizations.health.xmppcluster.dev_XmppCluster` in the ConfigMap
--- argocd-cm. docs/monitoring.md says more.
+-- argocd-cm. docs/how-to/monitoring.md says more.
 local status = obj.status or {}
 local found = {}
 for _, condition in ipairs(status.conditions or {}) do

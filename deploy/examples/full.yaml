@@ -1,5 +1,5 @@
 # Every field there is, but for those of `clients` that concern browsers: they are in browsers.yaml.
-# Of `jitsi` and of a room service's `defaults` there are only some: docs/crd.md has all.
+# Of `jitsi` and of a room service's `defaults` there are only some: docs/reference/crd.md has all.
 apiVersion: xmppcluster.dev/v1alpha1
 kind: XmppCluster
 metadata:
@@ -203,7 +203,7 @@ spec:
     budgets:
       roster: 96Mi
   erasureGracePeriodSeconds: 1209600
-  # Any other key of a node's configuration, see docs/configuration.md.
+  # Any other key of a node's configuration, see docs/reference/configuration.md.
   config:
     limits:
       connections_per_address: 2000

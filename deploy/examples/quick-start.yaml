@@ -1,4 +1,4 @@
-# The cluster of docs/quick-start.md: three members, a bridge, and two users with dummy passwords.
+# The cluster of docs/getting-started/quick-start.md: three members, a bridge, and two users with dummy passwords.
 apiVersion: v1
 kind: Secret
 metadata:

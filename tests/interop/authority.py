@@ -1,4 +1,4 @@
-"""Certificates by OpenSSL, made as docs/one-node.md says."""
+"""Certificates by OpenSSL, made as docs/getting-started/one-node.md says."""
 
 import subprocess
 from datetime import UTC, datetime, timedelta

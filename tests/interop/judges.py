@@ -1,4 +1,4 @@
-"""The table of who judges: what foreign software did in this run, for docs/interop.md, which only a whole run with XMPP_WRITE_DOCUMENTS=1 writes.
+"""The table of who judges: what foreign software did in this run, for docs/reference/interop.md, which only a whole run with XMPP_WRITE_DOCUMENTS=1 writes.
 
 A test that is marked `judge(NAME)` counts for that software; what it records as `note` stands beside it.
 """
@@ -11,7 +11,7 @@ import subprocess
 from pathlib import Path
 
 HERE = Path(__file__).parent
-PAGE = HERE.parents[1] / "docs/interop.md"
+PAGE = HERE.parents[1] / "docs/reference/interop.md"
 
 
 def python(package):
@@ -86,7 +86,7 @@ HEAD = """# Third-party software
 
 Written by `make interop`, which attaches all of this to three real nodes; each test passed in the run that wrote the page.
 The failures of Smack that are expected, each with its reason, are in
-[tests/interop/smack/expected.txt](../tests/interop/smack/expected.txt).
+[tests/interop/smack/expected.txt](../../tests/interop/smack/expected.txt).
 
 | Software | Version | Language | What it does here | Tests |
 |---|---|---|---|---|

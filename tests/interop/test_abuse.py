@@ -1,4 +1,4 @@
-"""Administrators find and stop abuse (docs/abuse.md). Each change is made at one node, and checked at another."""
+"""Administrators find and stop abuse (docs/how-to/abuse.md). Each change is made at one node, and checked at another."""
 
 import os
 import re

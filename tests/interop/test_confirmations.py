@@ -1,4 +1,4 @@
-"""Commands that erase say how much and ask at a terminal, and keep their effect in scripts (docs/erasure.md)."""
+"""Commands that erase say how much and ask at a terminal, and keep their effect in scripts (docs/concepts/erasure.md)."""
 
 import os
 import pty

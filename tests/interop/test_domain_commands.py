@@ -1,4 +1,4 @@
-"""`xmpp domain` and `xmpp room service` at a running node, as docs/domains.md uses them."""
+"""`xmpp domain` and `xmpp room service` at a running node, as docs/how-to/domains.md uses them."""
 
 import json
 import subprocess

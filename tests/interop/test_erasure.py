@@ -1,4 +1,4 @@
-"""The grace period (docs/erasure.md) at a running node, whose clock the tests move."""
+"""The grace period (docs/concepts/erasure.md) at a running node, whose clock the tests move."""
 
 from admin_api import call
 from harness import Harness, Stream, eventually

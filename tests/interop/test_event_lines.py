@@ -1,4 +1,4 @@
-"""Events are in the log when they happen, each once, in the words that docs/logs.md promises; and the log may be JSON."""
+"""Events are in the log when they happen, each once, in the words that docs/reference/logs.md promises; and the log may be JSON."""
 
 import json
 import os

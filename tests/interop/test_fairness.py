@@ -1,4 +1,4 @@
-"""A sender that causes much work is slowed down, and others pass it (docs/limits.md, "CPU time")."""
+"""A sender that causes much work is slowed down, and others pass it (docs/reference/limits.md, "CPU time")."""
 
 import re
 from pathlib import Path

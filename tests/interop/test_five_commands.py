@@ -1,4 +1,4 @@
-"""The beginning of docs/by-hand.md, word for word and without any option, on three hosts that are network namespaces.
+"""The beginning of docs/getting-started/by-hand.md, word for word and without any option, on three hosts that are network namespaces.
 
 The printed DNS records go into a name server, which the doctor asks. Clients by slixmpp run on a fourth host, where this file is
 their program: they find the nodes in those records, and go on chatting after a node is killed.

@@ -1,4 +1,4 @@
-"""The steps of docs/jitsi.md on three nodes, with HAProxy and the file that `xmpp jitsi haproxy` prints. Raw streams stand in for Jitsi."""
+"""The steps of docs/how-to/jitsi.md on three nodes, with HAProxy and the file that `xmpp jitsi haproxy` prints. Raw streams stand in for Jitsi."""
 
 import asyncio
 import json
@@ -93,7 +93,7 @@ class Site:
 
 @pytest.fixture
 def site(harness: Harness) -> Iterator[Site]:
-    """A cluster as docs/by-hand.md makes it. The last member is not yet prepared for Jitsi."""
+    """A cluster as docs/getting-started/by-hand.md makes it. The last member is not yet prepared for Jitsi."""
     need("haproxy")
     with ExitStack() as stack:
         made = Site(harness, stack)

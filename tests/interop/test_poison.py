@@ -1,4 +1,4 @@
-"""A stanza on which `apply` panics or hangs (docs/poison-entry.md). Only builds with debug assertions have that fault."""
+"""A stanza on which `apply` panics or hangs (docs/how-to/poison-entry.md). Only builds with debug assertions have that fault."""
 
 import re
 from types import SimpleNamespace

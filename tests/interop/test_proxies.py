@@ -1,4 +1,4 @@
-"""Browsers behind nginx and Traefik, with the settings that docs/proxies.md shows."""
+"""Browsers behind nginx and Traefik, with the settings that docs/how-to/proxies.md shows."""
 
 import asyncio
 import http.client
@@ -17,7 +17,7 @@ from test_websocket import logged_in, reads_on, strophe, url  # noqa: F401
 
 pytestmark = [pytest.mark.slow, pytest.mark.harms]
 
-PAGE = Path(__file__).resolve().parents[2] / "docs/proxies.md"
+PAGE = Path(__file__).resolve().parents[2] / "docs/how-to/proxies.md"
 #: After so many seconds of silence, nginx closes a connection by default.
 SILENCE = 60
 

@@ -1,4 +1,4 @@
-"""Real nginx and HAProxy report the addresses of clients, and a node says why it keeps clients out (docs/proxies.md)."""
+"""Real nginx and HAProxy report the addresses of clients, and a node says why it keeps clients out (docs/how-to/proxies.md)."""
 
 import asyncio
 import copy
@@ -17,7 +17,7 @@ from websockets.exceptions import InvalidStatus
 import diagnosis
 from harness import CEILING, SASL, Ended, Harness, Node, Stream, client_header, encoded, eventually, need, trusting
 
-PAGE = Path(__file__).resolve().parents[2] / "docs/proxies.md"
+PAGE = Path(__file__).resolve().parents[2] / "docs/how-to/proxies.md"
 #: Addresses on loopback: of the proxy, of a tab with an old password, and of its user's phone.
 PROXY, STALE, PHONE = "127.0.9.1", "127.0.9.2", "127.0.9.3"
 PASSWORD = "correct horse"

@@ -1,4 +1,4 @@
-"""Files in the store (XEP-0363, docs/files.md), at three nodes."""
+"""Files in the store (XEP-0363, docs/how-to/files.md), at three nodes."""
 
 import asyncio
 import base64

@@ -1,4 +1,4 @@
-"""Files in a bucket of S3 (docs/files.md): with a mock, and among the slow tests with SeaweedFS."""
+"""Files in a bucket of S3 (docs/how-to/files.md): with a mock, and among the slow tests with SeaweedFS."""
 
 import json
 import os

@@ -1,4 +1,4 @@
-"""The accounts of the web pages belong to the cluster (docs/web.md)."""
+"""The accounts of the web pages belong to the cluster (docs/reference/web.md)."""
 
 import asyncio
 import tomllib

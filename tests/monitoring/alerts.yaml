@@ -17,7 +17,7 @@ tests:
           - exp_labels: {namespace: calls, xmpp_cluster: xmpp, severity: critical}
             exp_annotations:
               summary: The XMPP cluster xmpp has no majority and accepts nothing.
-              runbook_url: monitoring.md#xmppnomajority
+              runbook_url: how-to/monitoring.md#xmppnomajority
 
   # One member is cut off: the others are the majority.
   - interval: 10s
@@ -42,7 +42,7 @@ tests:
           - exp_labels: {namespace: calls, xmpp_cluster: xmpp, severity: critical}
             exp_annotations:
               summary: No member of the XMPP cluster xmpp answers Prometheus any more.
-              runbook_url: monitoring.md#xmppclustersilent
+              runbook_url: how-to/monitoring.md#xmppclustersilent
 
   # A restart of two minutes is none of its business.
   - interval: 1m
@@ -56,7 +56,7 @@ tests:
           - exp_labels: {instance: a, namespace: calls, xmpp_cluster: xmpp, severity: warning}
             exp_annotations:
               summary: The XMPP node a has accepted no stanzas for five minutes.
-              runbook_url: monitoring.md#xmppmembernotready
+              runbook_url: how-to/monitoring.md#xmppmembernotready
 
   # One link is broken for long, then nobody reaches the member.
   - interval: 1m
@@ -71,7 +71,7 @@ tests:
           - exp_labels: {peer: xmpp-2, namespace: calls, xmpp_cluster: xmpp, severity: warning}
             exp_annotations:
               summary: The member xmpp-2 of the XMPP cluster xmpp is reached by no other, or cannot serve.
-              runbook_url: monitoring.md#xmppmembermissing
+              runbook_url: how-to/monitoring.md#xmppmembermissing
 
   # A member answers all the time. Its disk stalls for a moment, and later hangs.
   - interval: 1m
@@ -88,14 +88,14 @@ tests:
           - exp_labels: {instance: c, severity: critical}
             exp_annotations:
               summary: The disk of the XMPP node c hangs, so the cluster cannot rely on this member.
-              runbook_url: monitoring.md#xmppdiskhangs
+              runbook_url: how-to/monitoring.md#xmppdiskhangs
       - eval_time: 20m
         alertname: XmppMemberMissing
         exp_alerts:
           - exp_labels: {peer: xmpp-2, xmpp_cluster: xmpp, severity: warning}
             exp_annotations:
               summary: The member xmpp-2 of the XMPP cluster xmpp is reached by no other, or cannot serve.
-              runbook_url: monitoring.md#xmppmembermissing
+              runbook_url: how-to/monitoring.md#xmppmembermissing
 
   - interval: 1m
     input_series:
@@ -110,7 +110,7 @@ tests:
           - exp_labels: {instance: a, peer: xmpp-2, severity: warning}
             exp_annotations:
               summary: The round trip from the XMPP node a to xmpp-2 is 800ms, more than timing.quorum_grace allows.
-              runbook_url: monitoring.md#xmpproundtriptoolong
+              runbook_url: how-to/monitoring.md#xmpproundtriptoolong
 
   - interval: 1m
     input_series:
@@ -123,7 +123,7 @@ tests:
           - exp_labels: {namespace: calls, xmpp_cluster: xmpp, severity: warning}
             exp_annotations:
               summary: The XMPP cluster xmpp changed its leader 15 times in 15 minutes.
-              runbook_url: monitoring.md#xmppleaderchangesoften
+              runbook_url: how-to/monitoring.md#xmppleaderchangesoften
 
   # The first node syncs within 10 ms, the others within 300 ms. The third one has heartbeats that leave room for it.
   - interval: 1m
@@ -145,7 +145,7 @@ tests:
           - exp_labels: {instance: b, severity: warning}
             exp_annotations:
               summary: The disk of the XMPP node b takes 298ms to sync.
-              runbook_url: monitoring.md#xmppdiskslow
+              runbook_url: how-to/monitoring.md#xmppdiskslow
 
   - interval: 1m
     input_series:
@@ -159,7 +159,7 @@ tests:
           - exp_labels: {instance: a, namespace: calls, xmpp_cluster: xmpp, severity: warning}
             exp_annotations:
               summary: A bridge of the XMPP cluster xmpp does not read, and 9000 stanzas wait for it.
-              runbook_url: monitoring.md#xmppqueuefills
+              runbook_url: how-to/monitoring.md#xmppqueuefills
 
   - interval: 1m
     input_series:
@@ -173,7 +173,7 @@ tests:
           - exp_labels: {name: roster, namespace: calls, xmpp_cluster: xmpp, severity: warning}
             exp_annotations:
               summary: The module roster of the XMPP cluster xmpp has used most of its budget.
-              runbook_url: monitoring.md#xmppbudgetfills
+              runbook_url: how-to/monitoring.md#xmppbudgetfills
 
   # One disk fills. The budget of pep grows quickly; that of roster and the journal have alerts of their own.
   - interval: 1m
@@ -194,18 +194,18 @@ tests:
           - exp_labels: {resource: disk, namespace: calls, xmpp_cluster: xmpp, severity: warning}
             exp_annotations:
               summary: The resource disk of the XMPP cluster xmpp is mostly used, or will be full within 30 days.
-              runbook_url: monitoring.md#xmppcapacitylow
+              runbook_url: how-to/monitoring.md#xmppcapacitylow
           - exp_labels: {resource: budget, name: pep, namespace: calls, xmpp_cluster: xmpp, severity: warning}
             exp_annotations:
               summary: The resource budget (pep) of the XMPP cluster xmpp is mostly used, or will be full within 30 days.
-              runbook_url: monitoring.md#xmppcapacitylow
+              runbook_url: how-to/monitoring.md#xmppcapacitylow
       - eval_time: 40m
         alertname: XmppCapacityCritical
         exp_alerts:
           - exp_labels: {resource: disk, namespace: calls, xmpp_cluster: xmpp, severity: critical}
             exp_annotations:
               summary: The resource disk of the XMPP cluster xmpp is nearly full, or will be full within 7 days.
-              runbook_url: monitoring.md#xmppcapacitycritical
+              runbook_url: how-to/monitoring.md#xmppcapacitycritical
 
   # Time begins at 0 here: the certificate ends after 14 days and one hour.
   - interval: 1m
@@ -219,7 +219,7 @@ tests:
           - exp_labels: {instance: a, certificate: component, severity: warning}
             exp_annotations:
               summary: The component certificate of the XMPP node a expires in 13d 23h 30m 0s.
-              runbook_url: monitoring.md#xmppcertificateexpires
+              runbook_url: how-to/monitoring.md#xmppcertificateexpires
 
   - interval: 1m
     input_series:
@@ -232,7 +232,7 @@ tests:
           - exp_labels: {instance: a, severity: warning}
             exp_annotations:
               summary: The XMPP node a cannot use its new certificate files, and goes on with the old ones.
-              runbook_url: monitoring.md#xmppcertificatenotloaded
+              runbook_url: how-to/monitoring.md#xmppcertificatenotloaded
       - {eval_time: 120m, alertname: XmppCertificateNotLoaded}
 
   - interval: 1m
@@ -246,7 +246,7 @@ tests:
           - exp_labels: {instance: a, severity: critical}
             exp_annotations:
               summary: The XMPP node a has 2 accepted stanzas without an outcome, which is a defect.
-              runbook_url: monitoring.md#xmppstanzaunaccounted
+              runbook_url: how-to/monitoring.md#xmppstanzaunaccounted
 
   - interval: 1m
     input_series:
@@ -260,7 +260,7 @@ tests:
           - exp_labels: {instance: a, severity: critical}
             exp_annotations:
               summary: The XMPP node a has stopped because its state differs, and may hold the only copy of accepted stanzas.
-              runbook_url: monitoring.md#xmppstatediffers
+              runbook_url: how-to/monitoring.md#xmppstatediffers
 
   # One member cannot reach the directory for a minute, and later for long.
   - interval: 1m
@@ -275,7 +275,7 @@ tests:
           - exp_labels: {namespace: calls, xmpp_cluster: xmpp, domain: example.test, severity: critical}
             exp_annotations:
               summary: The directory of example.test fails in the XMPP cluster xmpp, so its users may not be able to log in.
-              runbook_url: monitoring.md#xmppdirectoryfails
+              runbook_url: how-to/monitoring.md#xmppdirectoryfails
 
   # jicofo leaves, and comes back to no videobridge. The member b is cut off, and still knows both.
   - interval: 1m
@@ -295,14 +295,14 @@ tests:
           - exp_labels: {namespace: calls, xmpp_cluster: xmpp, severity: critical}
             exp_annotations:
               summary: jicofo is not connected to the XMPP cluster xmpp, so no conference can begin.
-              runbook_url: monitoring.md#xmppjicofomissing
+              runbook_url: how-to/monitoring.md#xmppjicofomissing
       - eval_time: 25m
         alertname: XmppVideobridgeMissing
         exp_alerts:
           - exp_labels: {namespace: calls, xmpp_cluster: xmpp, severity: critical}
             exp_annotations:
               summary: jicofo sees no videobridge in the XMPP cluster xmpp, so conferences have no picture and sound.
-              runbook_url: monitoring.md#xmppvideobridgemissing
+              runbook_url: how-to/monitoring.md#xmppvideobridgemissing
 
   # The replica that acts changes; then none does.
   - interval: 1m
@@ -317,7 +317,7 @@ tests:
           - exp_labels: {namespace: xmpp-operator, job: xmpp-operator, severity: warning}
             exp_annotations:
               summary: No replica of the XMPP operator in xmpp-operator acts, so failed members are not replaced.
-              runbook_url: monitoring.md#xmppoperatoridle
+              runbook_url: how-to/monitoring.md#xmppoperatoridle
 
   # A store is slow for three minutes; later it fails.
   - interval: 1m
@@ -331,7 +331,7 @@ tests:
           - exp_labels: {namespace: calls, xmpp_cluster: xmpp, instance: a, severity: warning}
             exp_annotations:
               summary: The store of the XMPP node a has been slow, full, damaged or without some records for five minutes.
-              runbook_url: monitoring.md#xmppstoreunhealthy
+              runbook_url: how-to/monitoring.md#xmppstoreunhealthy
 
   # Files may take a quarter of the journal.
   - interval: 1m
@@ -346,7 +346,7 @@ tests:
           - exp_labels: {namespace: calls, xmpp_cluster: xmpp, severity: critical}
             exp_annotations:
               summary: The stores of the XMPP cluster xmpp do not keep up, and messages will soon be refused.
-              runbook_url: monitoring.md#xmppjournalfills
+              runbook_url: how-to/monitoring.md#xmppjournalfills
 
   # The operator's pods are gone, and their metrics with them.
   - interval: 1m
@@ -360,7 +360,7 @@ tests:
           - exp_labels: {namespace: xmpp-operator, job: xmpp-operator, severity: warning}
             exp_annotations:
               summary: No replica of the XMPP operator in xmpp-operator acts, so failed members are not replaced.
-              runbook_url: monitoring.md#xmppoperatoridle
+              runbook_url: how-to/monitoring.md#xmppoperatoridle
 
   - interval: 1m
     input_series:
@@ -374,4 +374,4 @@ tests:
           - exp_labels: {namespace: xmpp-operator, job: xmpp-operator, severity: warning}
             exp_annotations:
               summary: The XMPP operator in xmpp-operator fails to bring a cluster into its desired state.
-              runbook_url: monitoring.md#xmppoperatorpassesfail
+              runbook_url: how-to/monitoring.md#xmppoperatorpassesfail

@@ -61,8 +61,8 @@ def test_each_alert_fires_when_it_should() -> None:
 def test_each_alert_has_a_test_and_a_runbook(alert: str) -> None:
     fires = re.compile(rf"alertname: {alert}\n +exp_alerts:")
     assert fires.search((HERE / "alerts.yaml").read_text())
-    assert f"\n### {alert}\n" in (ROOT / "docs/monitoring.md").read_text()
-    assert f"runbook_url: monitoring.md#{alert.lower()}\n" in (FILES / "alerts.yaml").read_text()
+    assert f"\n### {alert}\n" in (ROOT / "docs/how-to/monitoring.md").read_text()
+    assert f"runbook_url: how-to/monitoring.md#{alert.lower()}\n" in (FILES / "alerts.yaml").read_text()
 
 
 def free_port() -> int:

@@ -2,7 +2,7 @@
 //! versions, so that people and programs can search for them.
 //!
 //! This module knows neither Raft nor sockets; the code that notices an event calls [`Event::tell`]. The text of an
-//! event is its `Display`, and its fields hold the same facts. `docs/logs.md` lists all events, which a test checks. No
+//! event is its `Display`, and its fields hold the same facts. `docs/reference/logs.md` lists all events, which a test checks. No
 //! event contains a secret.
 //!
 //! Bounds: the names in an event have at most 253 bytes. [`crate::refusals`] decides how many refusals are logged.
@@ -254,7 +254,7 @@ mod tests {
 
     use super::*;
 
-    /// Every kind of event with its text, a placeholder for what varies as `docs/logs.md` has it.
+    /// Every kind of event with its text, a placeholder for what varies as `docs/reference/logs.md` has it.
     fn texts() -> Vec<(Event, &'static str)> {
         let name = || "NAME".to_owned();
         let bridge = || "BRIDGE".to_owned();
@@ -412,12 +412,12 @@ mod tests {
 
     #[test]
     fn every_event_has_its_text_and_the_page_of_logs_has_it_too() {
-        let page = include_str!("../../docs/logs.md");
+        let page = include_str!("../../docs/reference/logs.md");
         for (event, text) in texts() {
             assert_eq!(event.to_string(), text);
             assert!(
                 page.contains(&format!("`{text}`")),
-                "docs/logs.md lacks {text}"
+                "docs/reference/logs.md lacks {text}"
             );
         }
     }

@@ -1,7 +1,7 @@
 # Rules for Prometheus: of the chart's PrometheusRule, and as they are for a Prometheus elsewhere (rule_files).
 #
 # A cluster is known by its labels `namespace` and `xmpp_cluster`, which the chart's PodMonitor sets. Each runbook is a section of
-# docs/monitoring.md. tests/monitoring has a test for each alert.
+# docs/how-to/monitoring.md. tests/monitoring has a test for each alert.
 groups:
   - name: xmpp-cluster
     rules:
@@ -11,69 +11,69 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The XMPP cluster {{ $labels.xmpp_cluster }} has no majority and accepts nothing.
-          runbook_url: monitoring.md#xmppnomajority
+          runbook_url: how-to/monitoring.md#xmppnomajority
       - alert: XmppClusterSilent
         expr: group by (namespace, xmpp_cluster) (xmpp_ready offset 15m) unless group by (namespace, xmpp_cluster) (xmpp_ready)
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: No member of the XMPP cluster {{ $labels.xmpp_cluster }} answers Prometheus any more.
-          runbook_url: monitoring.md#xmppclustersilent
+          runbook_url: how-to/monitoring.md#xmppclustersilent
       - alert: XmppMemberNotReady
         expr: xmpp_ready == 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: The XMPP node {{ $labels.instance }} has accepted no stanzas for five minutes.
-          runbook_url: monitoring.md#xmppmembernotready
+          runbook_url: how-to/monitoring.md#xmppmembernotready
       - alert: XmppMemberMissing
         expr: max by (namespace, xmpp_cluster, peer) (xmpp_peer_healthy or xmpp_peer_reachable) == 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: The member {{ $labels.peer }} of the XMPP cluster {{ $labels.xmpp_cluster }} is reached by no other, or cannot serve.
-          runbook_url: monitoring.md#xmppmembermissing
+          runbook_url: how-to/monitoring.md#xmppmembermissing
       - alert: XmppLeaderChangesOften
         expr: max by (namespace, xmpp_cluster) (increase(xmpp_raft_leader_changes_total[15m])) > 5
         labels: {severity: warning}
         annotations:
           summary: The XMPP cluster {{ $labels.xmpp_cluster }} changed its leader {{ $value | humanize }} times in 15 minutes.
-          runbook_url: monitoring.md#xmppleaderchangesoften
+          runbook_url: how-to/monitoring.md#xmppleaderchangesoften
       - alert: XmppDiskSlow
         expr: histogram_quantile(0.99, rate(xmpp_fsync_seconds_bucket[5m])) > 0.05 unless histogram_quantile(0.99, rate(xmpp_fsync_seconds_bucket[5m])) <= xmpp_heartbeat_seconds
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: The disk of the XMPP node {{ $labels.instance }} takes {{ $value | humanizeDuration }} to sync.
-          runbook_url: monitoring.md#xmppdiskslow
+          runbook_url: how-to/monitoring.md#xmppdiskslow
       - alert: XmppDiskHangs
         expr: xmpp_disk_hangs == 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: The disk of the XMPP node {{ $labels.instance }} hangs, so the cluster cannot rely on this member.
-          runbook_url: monitoring.md#xmppdiskhangs
+          runbook_url: how-to/monitoring.md#xmppdiskhangs
       - alert: XmppRoundTripTooLong
         expr: xmpp_peer_round_trip_seconds > ignoring (peer) group_left () xmpp_round_trip_limit_seconds
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: The round trip from the XMPP node {{ $labels.instance }} to {{ $labels.peer }} is {{ $value | humanizeDuration }}, more than timing.quorum_grace allows.
-          runbook_url: monitoring.md#xmpproundtriptoolong
+          runbook_url: how-to/monitoring.md#xmpproundtriptoolong
       - alert: XmppQueueFills
         expr: xmpp_longest_queue > ignoring (name) 0.8 * xmpp_limit{name="session_queue_stanzas"}
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: A bridge of the XMPP cluster {{ $labels.xmpp_cluster }} does not read, and {{ $value }} stanzas wait for it.
-          runbook_url: monitoring.md#xmppqueuefills
+          runbook_url: how-to/monitoring.md#xmppqueuefills
       - alert: XmppBudgetFills
         expr: max by (namespace, xmpp_cluster, name) (xmpp_module_bytes{name!="store"} / xmpp_module_budget_bytes) > 0.8
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: The module {{ $labels.name }} of the XMPP cluster {{ $labels.xmpp_cluster }} has used most of its budget.
-          runbook_url: monitoring.md#xmppbudgetfills
+          runbook_url: how-to/monitoring.md#xmppbudgetfills
       # XmppJournalFills and XmppBudgetFills cover what these two leave out.
       - alert: XmppCapacityLow
         expr: max by (namespace, xmpp_cluster, resource, name) (xmpp_capacity_pressure{resource!="journal"}) >= 1 unless on (namespace, xmpp_cluster, name) xmpp_module_bytes / xmpp_module_budget_bytes > 0.8
@@ -81,75 +81,75 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The resource {{ $labels.resource }}{{ with $labels.name }} ({{ . }}){{ end }} of the XMPP cluster {{ $labels.xmpp_cluster }} is mostly used, or will be full within 30 days.
-          runbook_url: monitoring.md#xmppcapacitylow
+          runbook_url: how-to/monitoring.md#xmppcapacitylow
       - alert: XmppCapacityCritical
         expr: max by (namespace, xmpp_cluster, resource, name) (xmpp_capacity_pressure{resource!="journal"}) == 2
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: The resource {{ $labels.resource }}{{ with $labels.name }} ({{ . }}){{ end }} of the XMPP cluster {{ $labels.xmpp_cluster }} is nearly full, or will be full within 7 days.
-          runbook_url: monitoring.md#xmppcapacitycritical
+          runbook_url: how-to/monitoring.md#xmppcapacitycritical
       - alert: XmppStoreUnhealthy
         expr: xmpp_store_healthy == 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: The store of the XMPP node {{ $labels.instance }} has been slow, full, damaged or without some records for five minutes.
-          runbook_url: monitoring.md#xmppstoreunhealthy
+          runbook_url: how-to/monitoring.md#xmppstoreunhealthy
       - alert: XmppJournalFills
         expr: max by (namespace, xmpp_cluster) (xmpp_store_journal_bytes / xmpp_store_journal_limit_bytes) > 0.5
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: The stores of the XMPP cluster {{ $labels.xmpp_cluster }} do not keep up, and messages will soon be refused.
-          runbook_url: monitoring.md#xmppjournalfills
+          runbook_url: how-to/monitoring.md#xmppjournalfills
       - alert: XmppCertificateExpires
         expr: xmpp_certificate_expiry_seconds - time() < 14 * 86400
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: The {{ $labels.certificate }} certificate of the XMPP node {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.
-          runbook_url: monitoring.md#xmppcertificateexpires
+          runbook_url: how-to/monitoring.md#xmppcertificateexpires
       - alert: XmppCertificateNotLoaded
         expr: increase(xmpp_reload_failures_total[1h]) > 0
         labels: {severity: warning}
         annotations:
           summary: The XMPP node {{ $labels.instance }} cannot use its new certificate files, and goes on with the old ones.
-          runbook_url: monitoring.md#xmppcertificatenotloaded
+          runbook_url: how-to/monitoring.md#xmppcertificatenotloaded
       - alert: XmppStateDiffers
         expr: xmpp_state_differs == 1
         labels: {severity: critical}
         annotations:
           summary: The XMPP node {{ $labels.instance }} has stopped because its state differs, and may hold the only copy of accepted stanzas.
-          runbook_url: monitoring.md#xmppstatediffers
+          runbook_url: how-to/monitoring.md#xmppstatediffers
       - alert: XmppStanzaUnaccounted
         expr: xmpp_unaccounted != 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: The XMPP node {{ $labels.instance }} has {{ $value }} accepted stanzas without an outcome, which is a defect.
-          runbook_url: monitoring.md#xmppstanzaunaccounted
+          runbook_url: how-to/monitoring.md#xmppstanzaunaccounted
       - alert: XmppDirectoryFails
         expr: max by (namespace, xmpp_cluster, domain) (xmpp_directory_failing) == 1
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: The directory of {{ $labels.domain }} fails in the XMPP cluster {{ $labels.xmpp_cluster }}, so its users may not be able to log in.
-          runbook_url: monitoring.md#xmppdirectoryfails
+          runbook_url: how-to/monitoring.md#xmppdirectoryfails
       - alert: XmppJicofoMissing
         expr: max by (namespace, xmpp_cluster) (xmpp_jitsi_focus_connected and xmpp_ready == 1) == 0
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: jicofo is not connected to the XMPP cluster {{ $labels.xmpp_cluster }}, so no conference can begin.
-          runbook_url: monitoring.md#xmppjicofomissing
+          runbook_url: how-to/monitoring.md#xmppjicofomissing
       - alert: XmppVideobridgeMissing
         expr: max by (namespace, xmpp_cluster) (xmpp_jitsi_videobridges_seen and xmpp_jitsi_focus_connected == 1 and xmpp_ready == 1) == 0
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: jicofo sees no videobridge in the XMPP cluster {{ $labels.xmpp_cluster }}, so conferences have no picture and sound.
-          runbook_url: monitoring.md#xmppvideobridgemissing
+          runbook_url: how-to/monitoring.md#xmppvideobridgemissing
   - name: xmpp-operator
     rules:
       - alert: XmppOperatorIdle
@@ -158,11 +158,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: No replica of the XMPP operator in {{ $labels.namespace }} acts, so failed members are not replaced.
-          runbook_url: monitoring.md#xmppoperatoridle
+          runbook_url: how-to/monitoring.md#xmppoperatoridle
       - alert: XmppOperatorPassesFail
         expr: sum by (namespace, job) (increase(xmpp_operator_passes_total{kind="failed"}[15m])) > 5
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: The XMPP operator in {{ $labels.namespace }} fails to bring a cluster into its desired state.
-          runbook_url: monitoring.md#xmppoperatorpassesfail
+          runbook_url: how-to/monitoring.md#xmppoperatorpassesfail

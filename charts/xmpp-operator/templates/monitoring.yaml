@@ -84,7 +84,7 @@ metadata:
 spec:
   {{- $rules := .Files.Get "files/alerts.yaml" }}
   {{- with $monitoring.docs }}
-  {{- $rules = replace "runbook_url: monitoring.md" (printf "runbook_url: %s/monitoring.md" (trimSuffix "/" .)) $rules }}
+  {{- $rules = replace "runbook_url: how-to/monitoring.md" (printf "runbook_url: %s/how-to/monitoring.md" (trimSuffix "/" .)) $rules }}
   {{- end }}
   {{- $rules | fromYaml | toYaml | nindent 2 }}
 {{- end }}

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The smallest XMPP client, for docs/quick-start.md: it sends one chat message, or waits for one and prints it.
+"""The smallest XMPP client, for docs/getting-started/quick-start.md: it sends one chat message, or waits for one and prints it.
 
 It needs nothing but Python. It connects with direct TLS (XEP-0368), logs in with PLAIN, and uses stream management (XEP-0198).
 """

@@ -1,4 +1,4 @@
-"""A poison entry in pods, and the command of docs/poison-entry.md. Only debug programs have the fault."""
+"""A poison entry in pods, and the command of docs/how-to/poison-entry.md. Only debug programs have the fault."""
 
 import re
 from collections.abc import Iterator
@@ -12,7 +12,7 @@ from outside import PROGRAMS
 from bed import ROOT, Bed, eventually, ready
 
 DOMAIN, PASSWORD, SWITCH = "example.test", "correct horse battery", "XMPP_TEST_POISON"
-PAGE = (ROOT / "docs/poison-entry.md").read_text()
+PAGE = (ROOT / "docs/how-to/poison-entry.md").read_text()
 
 
 @pytest.fixture(scope="module")

@@ -1,4 +1,4 @@
-"""The commands of docs/quick-start.md, from the installation of the operator on. The bed stands in for kind and has the images."""
+"""The commands of docs/getting-started/quick-start.md, from the installation of the operator on. The bed stands in for kind and has the images."""
 
 import os
 import re
@@ -12,7 +12,7 @@ from clusters import CHANGE, Cluster
 
 from bed import ROOT, Bed, eventually, run
 
-PAGE = (ROOT / "docs/quick-start.md").read_text()
+PAGE = (ROOT / "docs/getting-started/quick-start.md").read_text()
 #: The release of the page's name has the CRD already, and the bed's images have another tag.
 RELEASE = "xmpp-operator-quick-start"
 VALUES = "--set crds.create=false,image.tag=dev,nodeImage=localhost/xmpp-node:dev"

@@ -196,7 +196,7 @@ fn targets(text: &str) -> Vec<&str> {
 
 #[test]
 fn the_page_of_the_admin_api_has_a_command_for_every_request() -> Result<()> {
-    let text = blocks(&read("docs/admin-api.md")?, "sh test").concat();
+    let text = blocks(&read("docs/reference/admin-api.md")?, "sh test").concat();
     for name in Request::NAMES {
         let path = format!("/v1/{name}");
         let named = text.split(&path).skip(1).any(|rest| !rest.starts_with('_'));

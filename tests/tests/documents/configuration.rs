@@ -1,4 +1,4 @@
-//! `docs/configuration.md` is generated from the doc comments of the types in `xmpp-node-api`. The tests compare the
+//! `docs/reference/configuration.md` is generated from the doc comments of the types in `xmpp-node-api`. The tests compare the
 //! defaults and ranges in these comments with the code. `XMPP_WRITE_DOCUMENTS=1` writes the page.
 
 use std::fmt::Write as _;
@@ -8,7 +8,7 @@ use xmpp_node_api::config::{Bounds, Config, bounds};
 
 use super::{blocks, read, root};
 
-const FILE: &str = "docs/configuration.md";
+const FILE: &str = "docs/reference/configuration.md";
 
 /// Section, type and source file, in the order of `Config`.
 const SECTIONS: [(&str, &str, &str); 14] = [
@@ -74,7 +74,8 @@ fn check(bound: &Bounds, field: &Field) -> Result<()> {
 
 #[test]
 fn the_configuration_of_one_node_is_complete() -> Result<()> {
-    let config: Config = toml::from_str(&blocks(&read("docs/one-node.md")?, "toml").concat())?;
+    let config: Config =
+        toml::from_str(&blocks(&read("docs/getting-started/one-node.md")?, "toml").concat())?;
     ensure!(config.faults().is_empty(), "{:?}", config.faults());
     Ok(())
 }

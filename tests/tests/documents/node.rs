@@ -1,4 +1,4 @@
-//! Follows the instructions of `docs/one-node.md`: its certificates, its configuration, its commands.
+//! Follows the instructions of `docs/getting-started/one-node.md`: its certificates, its configuration, its commands.
 //!
 //! Blocks of "```sh node" run in order in one directory, those of "```sh node running" once the node runs.
 
@@ -30,7 +30,7 @@ fn one_node_is_made_as_its_page_says() -> Result<()> {
     let node = files::find_binary(None).context("the binaries: `cargo build --workspace`")?;
     let bin = node.parent().context("a directory")?;
     let path = format!("{}:{}", bin.display(), std::env::var("PATH")?);
-    let page = read("docs/one-node.md")?;
+    let page = read("docs/getting-started/one-node.md")?;
     let place = tempfile::tempdir()?;
     let shell = |block: &str| {
         let mut shell = Command::new("sh");

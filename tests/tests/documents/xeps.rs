@@ -44,7 +44,7 @@ fn the_generated_lists_of_xeps_are_up_to_date() -> Result<()> {
         implements.push(format!("    <implements><xmpp:SupportedXep><xmpp:xep rdf:resource='{url}'/></xmpp:SupportedXep></implements>\n"));
     }
     for (file, text) in [
-        ("docs/xeps.md", PAGE.to_owned() + &rows.concat()),
+        ("docs/reference/xeps.md", PAGE.to_owned() + &rows.concat()),
         (
             "docs/xmpp-cluster.doap",
             DOAP.replace("IMPLEMENTS\n", &implements.concat()),
@@ -65,9 +65,9 @@ const PAGE: &str = "# Supported XEPs
 
 <!-- Generated from the list of modules by `make fix`. -->
 
-The server implements these standards. [xmpp-cluster.doap](xmpp-cluster.doap) has the same list for programs (XEP-0453). A module
-offers its XEPs from the given [level](upgrade.md#the-level-rises) of the cluster on; a new cluster has the highest.
-[Clients](clients.md#deliberate-differences-from-the-standards) and [rooms](rooms.md) name the differences from the standards. Extensions that
+The server implements these standards. [xmpp-cluster.doap](../xmpp-cluster.doap) has the same list for programs (XEP-0453). A module
+offers its XEPs from the given [level](../how-to/upgrade.md#the-level-rises) of the cluster on; a new cluster has the highest.
+[Clients](../how-to/clients.md#deliberate-differences-from-the-standards) and [rooms](../how-to/rooms.md) name the differences from the standards. Extensions that
 need nothing from a server, such as receipts, chat states and Jingle, pass through unchanged.
 
 | Standard | Name | Module | Level |

@@ -163,7 +163,7 @@ pub struct Clients {
     /// stream there. Default `"off"`.
     #[serde(with = "listen_or_off", skip_serializing_if = "Option::is_none")]
     pub http_listen: Option<SocketAddr>,
-    /// IP addresses and networks of [proxies](proxies.md), such as `["192.0.2.7", "10.0.0.0/8"]`; at most 256. The address that
+    /// IP addresses and networks of [proxies](../how-to/proxies.md), such as `["192.0.2.7", "10.0.0.0/8"]`; at most 256. The address that
     /// they report for a client is the one that is counted, limited and logged. Default none.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub trusted_proxies: Vec<Network>,
@@ -410,7 +410,7 @@ pub struct Cluster {
     /// digits. Default none: the first node makes one, and each new member gets it from the cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sealing_key: Option<PathBuf>,
-    /// Directory with the [CAs](pki.md#the-clusters-own-cas) that `xmpp init` has made. With it the node can invite hosts, and
+    /// Directory with the [CAs](../how-to/pki.md#the-clusters-own-cas) that `xmpp init` has made. With it the node can invite hosts, and
     /// renews its certificate for clients. Default none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ca_dir: Option<PathBuf>,

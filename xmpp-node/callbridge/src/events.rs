@@ -83,7 +83,7 @@ mod tests {
 
     #[test]
     fn every_failure_has_its_line_and_the_page_of_logs_has_it_too() {
-        let page = include_str!("../../../docs/logs.md");
+        let page = include_str!("../../../docs/reference/logs.md");
         let stream = Failure::Stream;
         let no_records = DiscoveryError::NoRecords {
             owner: "_xmpp-component._tcp.example.test".to_owned(),
@@ -139,7 +139,7 @@ mod tests {
             assert_eq!(disconnected_line(&failure), line);
             assert!(
                 page.contains(&format!("`\"{reason}\"`")),
-                "docs/logs.md lacks {reason}"
+                "docs/reference/logs.md lacks {reason}"
             );
         }
         assert!(page.contains(

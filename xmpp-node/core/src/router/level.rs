@@ -7,7 +7,7 @@
 //!
 //! Where an old level needs code of its own, that stands in a module `legacy`.
 //!
-//! docs/upgrade.md lists what each level brings.
+//! docs/how-to/upgrade.md lists what each level brings.
 
 use serde::{Deserialize, Serialize};
 

@@ -86,7 +86,7 @@ fn finding(node: &str, capacity: &Capacity) -> Option<Finding> {
 const TOP_USERS: &str = "`xmpp abuse top` shows who uses it";
 const IF_MEMORY: &str = "if the nodes have the memory: xmpp cluster limits";
 const SMALLER_STORE: &str =
-    "for a store, \"All disks are full\" in docs/capacity.md has further options";
+    "for a store, \"All disks are full\" in docs/how-to/capacity.md has further options";
 
 #[cfg(test)]
 mod tests {
