@@ -3,6 +3,8 @@
 import re
 from pathlib import Path
 
+import pytest
+
 from harness import CEILING, Harness, Stream, eventually
 
 PASSWORD = "correct horse battery"
@@ -28,10 +30,15 @@ async def test_a_flood_that_is_read_slowly_stays_in_the_socket(harness: Harness)
         assert kibibytes() - before < 8 << 10
 
 
-async def test_a_client_that_sends_and_closes_at_once_loses_nothing_behind_its_requests(harness: Harness) -> None:
-    async with harness.node() as node:
+@pytest.mark.parametrize(
+    ("stanza", "window"),
+    [(private("get"), 256), ("<message type='chat' to='nobody@elsewhere.test'/>", 1)],
+    ids=["throttled", "full window"],
+)
+async def test_a_client_that_sends_and_closes_at_once_loses_nothing_behind_its_requests(harness: Harness, stanza: str, window: int) -> None:
+    async with harness.node(clients=f"[limits]\nsession_window_stanzas = {window}") as node:
         ann, bob = [await Stream.user(node, node.user(name, PASSWORD), PASSWORD) for name in ("ann", "bob")]
-        ann.send(private("get") * 40 + f"<message id='last' to='{bob.jid}'/></stream:stream>")
+        ann.send(stanza * 40 + f"<message id='last' to='{bob.jid}'/></stream:stream>")
         await ann.drain()
         ann.abort()
         assert (await bob.next()).get("id") == "last"

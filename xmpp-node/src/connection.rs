@@ -215,7 +215,7 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
                         flushed = all;
                         session.taken_by_socket(out.position(), *start);
                     }
-                    Err(_) if session.is_paced() => *drain_by = Some(Instant::now() + ACCEPTANCE),
+                    Err(_) if matches!(session, ServedSession::Bound(_)) => *drain_by = Some(Instant::now() + ACCEPTANCE),
                     Err(_) => break,
                 }
                 false
@@ -308,7 +308,7 @@ struct Connection {
     /// The present step of the negotiation must be complete by then.
     negotiate_by: Instant,
     heard_at: Instant,
-    /// Set when writing has failed. A peer may send its stanzas and close its socket at once, so those that wait for their turn are
+    /// Set when writing has failed. A peer may send its stanzas and close its socket at once, so its remaining input is
     /// still read until then.
     drain_by: Option<Instant>,
     finished: bool,
