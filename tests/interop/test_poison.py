@@ -1,6 +1,9 @@
 """A stanza on which `apply` panics or hangs (docs/how-to/poison-entry.md). Only builds with debug assertions have that fault."""
 
 import re
+import struct
+import subprocess
+from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
@@ -19,8 +22,11 @@ def faults(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("XMPP_NODE_APPLY_TIMEOUT", "3")
 
 
-def found(site: Site) -> None:
-    invitation = site.do(1, "init", DOMAIN)["invitation"]
+def found(site: Site, **environment_of_first: str) -> None:
+    with pytest.MonkeyPatch.context() as patch:
+        for name, value in environment_of_first.items():
+            patch.setenv(name, value)
+        invitation = site.do(1, "init", DOMAIN)["invitation"]
     for n in (2, 3):
         site.do(n, "join", invitation)
     site.do(1, "user", "import", "-", given=f"eve:{PASSWORD}\nbob:{PASSWORD}\n")
@@ -80,7 +86,13 @@ async def test_one_command_lets_all_members_continue_without_the_stanza(site: Si
 
 
 async def test_rescue_and_recover_get_past_the_stanza(site: Site) -> None:
-    found(site)
+    library, machine = site.directory / "machine.so", site.directory / "machine"
+    subprocess.run(["cc", "-O1", "-shared", "-fPIC", "-o", library, Path(__file__).with_name("machine.c")], check=True)
+    machine.write_bytes(bytes(16))
+    found(site, LD_PRELOAD=str(library), MACHINE=str(machine))
+    # With a slow disk, the leader applies the stanza before it has written it.
+    with machine.open("r+b") as file:
+        file.write(struct.pack("qq", 0, 100))
     n, step, _ = await poison(site, "panic", (1, 2, 3))
     for other in {1, 2, 3} - {n}:
         site.do(other, "disable")

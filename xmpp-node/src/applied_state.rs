@@ -24,7 +24,7 @@ use xmpp_node_api::config::Limits;
 
 use crate::meter::Meter;
 use crate::metrics::Metrics;
-use crate::poison::{Guard, supervision};
+use crate::poison::Guard;
 use crate::refusals::Refusals;
 use crate::trace::{self, Step};
 use commit_interest::CommitInterest;
@@ -235,7 +235,7 @@ impl AppliedState {
                     // The router would leave out an event that equals the last one of the entry before.
                     self.guard
                         .apply(&mut router, (index, batch), &mut of_entry, observer)
-                        .unwrap_or_else(|fault| supervision::halt(&fault))?;
+                        .unwrap_or_else(|fault| self.guard.halt(&fault))?;
                     self.commit_interest
                         .applied(index, senders.as_ref(), &of_entry, &router);
                     events.append(&mut of_entry);

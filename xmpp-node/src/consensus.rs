@@ -288,6 +288,7 @@ impl Consensus {
         )?;
         info!(recovery = ?log.recovery(), "log");
         let reader = log.reader();
+        applied.guard().set_log(reader.clone());
         let snapshots = Arc::new(SnapshotStore::open(&dir.join("snapshots"))?);
         let samples = Arc::new(comparison::Samples::open(dir, Arc::clone(&applied)));
         let state_machine = StateMachine::open(

@@ -22,7 +22,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::identity::{self, HALTED, SKIPPED};
-pub(crate) use guard::Guard;
+pub(crate) use guard::{Flush, Guard};
 
 /// A step of an entry. It is displayed as `<index>.<step>`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]

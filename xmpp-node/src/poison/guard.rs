@@ -1,11 +1,12 @@
 //! Applies entries without the steps of the skip list, and names the step that panics or does not return.
 
 use std::cell::{Cell, RefCell};
+use std::fmt::Debug;
 use std::io;
 use std::panic::{self, AssertUnwindSafe};
 use std::path::Path;
 use std::sync::atomic::{AtomicU32, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, Once, PoisonError, Weak, mpsc};
+use std::sync::{Arc, Mutex, MutexGuard, Once, OnceLock, PoisonError, Weak, mpsc};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -24,6 +25,13 @@ pub(crate) struct Guard {
     running: Mutex<Running>,
     /// The number of the running step; 0 between entries.
     step: AtomicU32,
+    log: OnceLock<Box<dyn Flush>>,
+}
+
+/// The log whose entries a [`Guard`] applies.
+pub(crate) trait Flush: Debug + Send + Sync {
+    /// Blocks until all entries are on disk, or until the timeout.
+    fn flush(&self, timeout: Duration);
 }
 
 /// A copy of what names the running command, since the router is locked while a step hangs.
@@ -90,6 +98,20 @@ impl Guard {
         let applied = catch_quietly(|| router.apply_observed(index, batch, events, &mut steps));
         self.step.store(0, Ordering::Relaxed);
         applied.map_err(|place| self.fault(steps.id, format!("panicked at {place}")))
+    }
+
+    /// Sets the log that [`Self::halt`] flushes.
+    pub(crate) fn set_log(&self, log: impl Flush + 'static) {
+        self.log.get_or_init(|| Box::new(log));
+    }
+
+    /// Halts the node. A majority may have committed entries that this node has only in memory, so they are written first: a rescue
+    /// or recovery on this node needs them.
+    pub(crate) fn halt(&self, fault: &Fault) -> ! {
+        if let Some(log) = self.log.get() {
+            log.flush(FLUSH_TIMEOUT);
+        }
+        supervision::halt(fault)
     }
 
     /// Skips a further step from now on.
@@ -246,3 +268,5 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 
 /// The checks of the watchdog within the timeout.
 const CHECKS: u32 = 10;
+/// A disk that hangs must not prevent the halt.
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(5);

@@ -5,12 +5,14 @@ use std::io;
 use std::ops::RangeBounds;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use openraft::{OptionalSend, RaftLogReader};
+use tokio::sync::oneshot::error::TryRecvError;
 
 use super::super::types::{Entry, LogId, TypeConfig, Vote};
 use super::shared::Shared;
+use crate::poison::Flush;
 
 /// Bytes that replication reads at a time, at most, unless a single entry is larger.
 const REPLICATION_BYTES: u64 = 1 << 20;
@@ -119,6 +121,19 @@ impl LogReader {
     #[must_use]
     pub fn vote(&self) -> Option<Vote> {
         self.shared.read(|log| log.state.vote)
+    }
+}
+
+impl Flush for LogReader {
+    fn flush(&self, timeout: Duration) {
+        let Ok(mut synced) = self.shared.sync(false) else {
+            return;
+        };
+        // The caller blocks a thread of the runtime, so it can use neither `await` nor `blocking_recv`.
+        let start = Instant::now();
+        while matches!(synced.try_recv(), Err(TryRecvError::Empty)) && start.elapsed() < timeout {
+            std::thread::sleep(Duration::from_millis(1));
+        }
     }
 }
 
