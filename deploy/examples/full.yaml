@@ -203,6 +203,14 @@ spec:
     budgets:
       roster: 96Mi
   erasureGracePeriodSeconds: 1209600
+  # `kubectl xmpp web` opens the pages. Each key of these Secrets is an account name, and its value is the password.
+  web:
+    adminsFrom:
+      secretRef:
+        name: web-admins
+    readOnlyFrom:
+      secretRef:
+        name: web-viewers
   # Any other key of a node's configuration, see docs/reference/configuration.md.
   config:
     limits:

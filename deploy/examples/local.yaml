@@ -7,6 +7,13 @@ stringData:
   juliet: dummy-password-of-juliet
   romeo: dummy-password-of-romeo
 ---
+apiVersion: v1
+kind: Secret
+metadata:
+  name: web-admins
+stringData:
+  admin: dummy-password-of-admin
+---
 apiVersion: xmppcluster.dev/v1alpha1
 kind: XmppCluster
 metadata:
@@ -28,6 +35,7 @@ spec:
     usersFrom:
       secretRef:
         name: users
-  config:
-    web:
-      listen: 127.0.0.1:8445
+  web:
+    adminsFrom:
+      secretRef:
+        name: web-admins

@@ -19,6 +19,7 @@ mod storage;
 mod template;
 mod tls;
 mod updates;
+mod web;
 
 use kube::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
@@ -47,6 +48,7 @@ pub use self::storage::{Retention, StorageSpec};
 pub use self::template::{PodTemplate, ServiceTemplate, TemplateMetadata};
 pub use self::tls::{Generated, IssuerRef, SecretRef, TlsSpec};
 pub use self::updates::{UpdatePolicy, UpdateWindow};
+pub use self::web::{WebAccountsFrom, WebSpec};
 
 /// A resilient XMPP cluster for Call Bridges.
 #[derive(CustomResource, KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
@@ -169,6 +171,11 @@ pub struct XmppClusterSpec {
     /// a change inside it does not. Removing it ends all conferences.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub jitsi: Option<JitsiSpec>,
+
+    /// Enables the web pages, which `kubectl xmpp web` opens. They listen only on the loopback address of each pod. Adding or removing
+    /// this field restarts the pods one at a time; changing accounts does not. Default: disabled.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub web: Option<WebSpec>,
 
     /// Seconds for which data is kept after an edit has removed it: users of a Secret, room services, domains, and history or files beyond
     /// a shorter retention. It goes out of service at once, and reverting the edit brings it back. With 0 it is erased at once. A change
@@ -317,6 +324,7 @@ impl XmppClusterSpec {
             .chain(self.given_for_domains())
             .chain(self.given_cas("Secret"))
             .chain(self.given_for_browsers())
+            .chain(self.web_secrets().map(|(_, name, _)| name))
             .chain(self.given_for_backups("Secret"))
             .map(str::to_owned)
             .chain(self.given_for_chat())

@@ -8,7 +8,7 @@
 //! | [`names`], [`cluster`], [`release`] | names, labels and ports; the resource with the operator's settings; releases of members |
 //! | [`model`] | the values that the steps hand to each other |
 //! | [`observe`], [`members`] | *reads*: the cluster's objects, the members' status |
-//! | [`view`], [`plan`], [`build`], [`keyring`], [`bridges`], [`users`], [`domains`], [`chat`], [`limits`] | *pure*: the state of the members, the next step, and everything that there should be |
+//! | [`view`], [`plan`], [`build`], [`keyring`], [`bridges`], [`users`], [`domains`], [`chat`], [`limits`], `web` | *pure*: the state of the members, the next step, and everything that there should be |
 //! | [`erasure`], [`timeline`] | *pure*: how something is removed without losing its data; whether the state has gone back in time |
 //! | [`backup`] | backups on a schedule, a cluster that begins with one, and the recovery from the last member that is left |
 //! | [`pod_diagnosis`], [`refusals`], [`dns`], [`report`] | *pure*, but for the look-up of SRV records: everything that is wrong, and the status that reports it |
@@ -55,6 +55,7 @@ pub mod update;
 pub mod users;
 pub mod view;
 pub mod volumes;
+mod web;
 
 use kube::CustomResourceExt as _;
 

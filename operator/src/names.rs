@@ -12,6 +12,10 @@ pub const PEER_PORT: u16 = 7222;
 pub const ADMIN_PORT: u16 = 8443;
 /// Port of a member for probes and for Prometheus.
 pub const METRICS_PORT: u16 = 9090;
+/// Port of the web pages, on the loopback address of a member's pod.
+pub const WEB_PORT: u16 = 8445;
+/// Annotation of a pod that was started with `spec.web`.
+pub const SERVES_WEB: &str = "xmppcluster.dev/web";
 
 /// Name of the component port, which becomes the SRV record `_xmpp-component._tcp`.
 pub const COMPONENT_PORT_NAME: &str = "xmpp-component";

@@ -14,7 +14,7 @@
 //! | 7 | retain | `retention` | *writes* owners of objects that must last, and records the cluster's id, domain, image and level | `Observed` | |
 //! | 8 | apply | `apply`, `trust` | *writes* these objects, **the StatefulSet included** | objects | [`Done`] |
 //! | 9 | grow | `volumes` | *writes* the size of PVCs; deletes PVCs that never got a volume, and a StatefulSet whose template of PVCs is outdated | `Observed` | `Done` |
-//! | 10 | reconcile | `bridges`, `domains`, `users`, `rooms`, `chat`, `limits`, `backups`, `integrations`, `proxy` | *writes* bridges, domains, Jitsi, users, rooms, chat and limits, to the leader; the schedule of backups; objects for other controllers; and the proxy for Jitsi | `Observed`, `View` | `Done` |
+//! | 10 | reconcile | `bridges`, `domains`, `users`, `rooms`, `chat`, `limits`, `web`, `backups`, `integrations`, `proxy` | *writes* bridges, domains, Jitsi, users, rooms, chat, limits and web accounts, to the leader; the schedule of backups; objects for other controllers; and the proxy for Jitsi | `Observed`, `View` | `Done` |
 //! | 11 | take | `step` | *writes* one change of the membership, the leadership or a pod | `Plan` | `Plan`, `Done` |
 //! | 12 | look up | [`crate::dns`] | *reads* the SRV records, if nothing else is to be done | `Cluster` | `DnsFinding` |
 //! | 13 | conclude | `conclude` | *pure*: everything that is wrong | all of the above | [`Findings`](crate::report::Findings) |
@@ -79,6 +79,7 @@ mod trust;
 mod turns;
 mod users;
 mod volumes;
+mod web;
 
 use self::apply::Applied;
 use self::backups::Refusal;
@@ -97,6 +98,7 @@ use self::rooms::RoomsResult;
 pub use self::turns::Turns;
 use self::users::UsersResult;
 use self::volumes::VolumeFault;
+use self::web::WebResult;
 
 /// The result of a step.
 type Result<T, E = ReconcileError> = std::result::Result<T, E>;
@@ -139,6 +141,7 @@ struct Done {
     rooms: RoomsResult,
     chat: ChatResult,
     limits: LimitsResult,
+    web: WebResult,
     integrations: IntegrationsResult,
     /// The condition of the proxy for Jitsi.
     proxy: Option<Told>,
@@ -302,7 +305,9 @@ impl Reconciler {
             .unwrap_or_default();
         let limits = done.note(self.reconcile_limits(ctx).await)?;
         done.limits = limits.unwrap_or_default();
-        if done.users.changed || done.domains.changed {
+        let web = done.note(self.reconcile_web(ctx).await)?;
+        done.web = web.unwrap_or_default();
+        if done.users.changed || done.domains.changed || done.web.changed {
             done.note(self.mark_changes(ctx).await)?;
         }
         if built.complete {
@@ -370,6 +375,7 @@ impl Done {
             || self.rooms.changed
             || self.chat.changed
             || self.limits.changed
+            || self.web.changed
     }
 }
 

@@ -287,8 +287,10 @@ fn concerns_pods(spec: &XmppClusterSpec) -> Value {
     if let Some(limits) = spec.get_mut("limits").and_then(Value::as_object_mut) {
         limits.remove("budgets");
     }
-    if let Some(jitsi) = spec.get_mut("jitsi") {
-        *jitsi = true.into();
+    for field in ["jitsi", "web"] {
+        if let Some(enabled) = spec.get_mut(field) {
+            *enabled = true.into();
+        }
     }
     let browsers = spec.pointer_mut("/clients/webSocket");
     if let Some(browsers) = browsers.and_then(Value::as_object_mut) {

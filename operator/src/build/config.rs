@@ -18,7 +18,7 @@ use super::{browsers, overrides};
 use crate::api::hash;
 use crate::cluster::Cluster;
 use crate::keyring::Cas;
-use crate::names::{ADMIN_PORT, COMPONENT_PORT, METRICS_PORT, MOST_MEMBERS, PEER_PORT};
+use crate::names::{ADMIN_PORT, COMPONENT_PORT, METRICS_PORT, MOST_MEMBERS, PEER_PORT, WEB_PORT};
 use crate::release::Release;
 
 /// Key of the CAs of bridges' certificates.
@@ -123,9 +123,13 @@ pub(super) fn node(cluster: &Cluster, pod: &str) -> anyhow::Result<Config> {
         metrics: Metrics {
             listen: Some(listen(METRICS_PORT)),
         },
-        // In Kubernetes, `kubectl xmpp` and the resource's status take the place of the status page.
+        // Only a port forward reaches the loopback address, so Kubernetes authorises each connection.
         web: Web {
-            listen: None,
+            listen: cluster
+                .spec
+                .web
+                .as_ref()
+                .map(|_| (std::net::Ipv4Addr::LOCALHOST, WEB_PORT).into()),
             ..Web::default()
         },
         // There are neither seeds nor an id: the operator lets members join, and an empty member takes the id that it is given.

@@ -12,7 +12,8 @@ use crate::api::quantity;
 use crate::cluster::Cluster;
 use crate::crd::PullPolicy;
 use crate::names::{
-    ADMIN_PORT, BUDGETED, CONTAINER, DISRUPTION, EVICTABLE, METRICS_PORT, PEER_PORT, SERVING,
+    ADMIN_PORT, BUDGETED, CONTAINER, DISRUPTION, EVICTABLE, METRICS_PORT, PEER_PORT, SERVES_WEB,
+    SERVING,
 };
 
 /// Directory of a member's state.
@@ -183,6 +184,9 @@ pub(super) fn template(cluster: &Cluster, configuration: &str) -> anyhow::Result
         let spec = &mut template["spec"];
         push(&mut spec["volumes"], volume);
         push(&mut spec["containers"][0]["volumeMounts"], mount);
+    }
+    if cluster.spec.web.is_some() {
+        template["metadata"]["annotations"][SERVES_WEB] = "true".into();
     }
     merge_pod(cluster, template)
 }

@@ -28,6 +28,7 @@ pub(super) fn conclude<'a>(
     let mut backup_findings = backups::backup_findings(ctx, plan, done.backups.as_ref());
     backup_findings.told.extend(erasure::condition(ctx, &done));
     backup_findings.told.extend(done.limits.told);
+    backup_findings.told.extend(done.web.told);
     backup_findings.told.extend(done.rooms.told);
     backup_findings.told.extend(done.domains.told);
     backup_findings.told.extend(done.chat.told);

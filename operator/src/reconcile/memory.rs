@@ -28,6 +28,8 @@ pub(super) struct Remembered {
     pub(super) reconciled_users: Option<u64>,
     /// Hash of wanted and existing limits when they were last found equal.
     pub(super) reconciled_limits: Option<u64>,
+    /// Summary of wanted and existing web accounts when they were last found equal.
+    pub(super) reconciled_web: Option<String>,
     /// The cluster's configuration when it was last searched for domains and room services that the operator has removed.
     pub(super) removals_checked: Option<String>,
     /// The recent trials of directories.
@@ -56,6 +58,7 @@ impl Remembered {
         (self.reconciled_bridges, self.reconciled_users) = (None, None);
         (self.reconciled_limits, self.removals_checked) = (None, None);
         (self.rooms, self.chat) = (KnownRooms::default(), KnownChat::default());
+        self.reconciled_web = None;
         self.sent.clear();
     }
 }

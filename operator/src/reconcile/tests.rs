@@ -20,6 +20,8 @@ mod server;
 mod settings;
 mod trust;
 mod volumes;
+#[cfg(target_os = "linux")]
+mod web;
 
 use serde_json::json;
 use xmpp_node_client::tls::install_provider;

@@ -31,7 +31,7 @@ const KEPT: [&str; 10] = [
 ];
 
 /// Types that are there only if the spec asks for what they are about.
-const ON_REQUEST: [&str; 7] = [
+const ON_REQUEST: [&str; 8] = [
     "BackupsReady",
     "ErasurePending",
     "JitsiConnected",
@@ -39,6 +39,7 @@ const ON_REQUEST: [&str; 7] = [
     "RoomsReady",
     "RouteReady",
     "StoreReady",
+    "WebReady",
 ];
 
 /// All conditions, sorted by type. `good` is the number of members that are ready and vote.

@@ -8,7 +8,7 @@ use crate::crd::status::XmppClusterStatus;
 
 /// Conditions with the status that means a fault. A change to it is an event. `Progressing` is not among them, as each step writes an
 /// event itself.
-const FAULTS: [(&str, &str); 23] = [
+const FAULTS: [(&str, &str); 24] = [
     ("Available", "False"),
     ("BackupsReady", "False"),
     ("CapacityAvailable", "False"),
@@ -32,6 +32,7 @@ const FAULTS: [(&str, &str); 23] = [
     ("StoreReady", "False"),
     ("UsersReady", "False"),
     ("VolumesReady", "False"),
+    ("WebReady", "False"),
 ];
 
 /// *Pure.* The events that are due after the status `before` was replaced by `after`.

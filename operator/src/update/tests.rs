@@ -198,7 +198,7 @@ fn the_hash_of_a_spec_lasts() {
     let hash_of = |which| {
         let mut spec = cluster(which).spec;
         // The hashes are of the time before these fields.
-        (spec.pod_template, spec.config, spec.jitsi) = (None, None, None);
+        (spec.pod_template, spec.config, spec.jitsi, spec.web) = (None, None, None, None);
         // The example has this port only for its chat.
         if let Some(clients) = &mut spec.clients {
             clients.web_socket = None;

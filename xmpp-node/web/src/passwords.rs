@@ -22,7 +22,7 @@ use tokio::sync::Semaphore;
 use xmpp_files::watched::{self, Compare, WatchedFile};
 
 use self::account::Overrides;
-pub use self::account::{Account, Change, accounts, check_name};
+pub use self::account::{Account, Change, accounts, check_name, check_password};
 
 /// The present content of the file.
 #[derive(Debug)]

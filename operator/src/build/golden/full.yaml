@@ -43,7 +43,7 @@ data:
     listen = "[::]:9090"
 
     [web]
-    listen = "off"
+    listen = "127.0.0.1:8445"
 
     [cluster]
 
@@ -113,7 +113,7 @@ data:
     listen = "[::]:9090"
 
     [web]
-    listen = "off"
+    listen = "127.0.0.1:8445"
 
     [cluster]
 
@@ -183,7 +183,7 @@ data:
     listen = "[::]:9090"
 
     [web]
-    listen = "off"
+    listen = "127.0.0.1:8445"
 
     [cluster]
 
@@ -253,7 +253,7 @@ data:
     listen = "[::]:9090"
 
     [web]
-    listen = "off"
+    listen = "127.0.0.1:8445"
 
     [cluster]
 
@@ -323,7 +323,7 @@ data:
     listen = "[::]:9090"
 
     [web]
-    listen = "off"
+    listen = "127.0.0.1:8445"
 
     [cluster]
 
@@ -393,7 +393,7 @@ data:
     listen = "[::]:9090"
 
     [web]
-    listen = "off"
+    listen = "127.0.0.1:8445"
 
     [cluster]
 
@@ -463,7 +463,7 @@ data:
     listen = "[::]:9090"
 
     [web]
-    listen = "off"
+    listen = "127.0.0.1:8445"
 
     [cluster]
 
@@ -1050,7 +1050,8 @@ spec:
     metadata:
       annotations:
         kubectl.kubernetes.io/default-container: xmpp-node
-        xmppcluster.dev/configuration: a25ffa80d67bda9e6f54117a9afad847
+        xmppcluster.dev/configuration: eadfcb439dc3d6d664a087f08c15f10c
+        xmppcluster.dev/web: "true"
       labels:
         app.kubernetes.io/component: member
         app.kubernetes.io/instance: xmpp

@@ -380,3 +380,10 @@ groups:
       s3.ca.secretRef.key: other.crt
       s3.ca.configMapRef.name: tls2
       s3.ca.configMapRef.key: other.crt
+
+  # Web pages
+  - at: {web: {}}
+    rows: {adminsFrom.secretRef.name: ann}
+  - at: {web: {}}
+    given: {adminsFrom: {secretRef: {name: ann}}}
+    rows: {adminsFrom.secretRef.name: bob, readOnlyFrom.secretRef.name: bob}

@@ -29,9 +29,7 @@ impl Account {
     /// The name or the password is invalid, or the system gives no random numbers.
     pub fn new(name: &str, password: &str) -> Result<Self, PasswordError> {
         check_name(name)?;
-        if !(MIN_PASSWORD_BYTES..=MAX_PASSWORD_BYTES).contains(&password.len()) {
-            return Err(PasswordError::Length);
-        }
+        check_password(password)?;
         let (mut salt, mut hash) = (vec![0; SALT_BYTES], vec![0; HASH_BYTES]);
         SystemRandom::new()
             .fill(&mut salt)
@@ -129,6 +127,17 @@ pub fn check_name(name: &str) -> Result<(), PasswordError> {
     is_name(name)
         .then_some(())
         .ok_or_else(|| PasswordError::Name(name.to_owned()))
+}
+
+/// Checks the length of a password.
+///
+/// # Errors
+/// [`PasswordError::Length`]
+pub fn check_password(password: &str) -> Result<(), PasswordError> {
+    (MIN_PASSWORD_BYTES..=MAX_PASSWORD_BYTES)
+        .contains(&password.len())
+        .then_some(())
+        .ok_or(PasswordError::Length)
 }
 
 pub(super) fn overridden(mut entries: Arc<Vec<Entry>>, changes: Vec<Change>) -> Arc<Vec<Entry>> {

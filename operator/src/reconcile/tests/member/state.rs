@@ -44,6 +44,7 @@ pub(in crate::reconcile) struct Settings {
     pub(in crate::reconcile) chat: Option<Value>,
     store: Option<Value>,
     pub(in crate::reconcile) limits: BTreeMap<String, u64>,
+    pub(in crate::reconcile) web: BTreeMap<String, Value>,
 }
 
 impl State {
@@ -64,6 +65,10 @@ impl State {
             "list_users" => json!(users(held.passwords.keys().collect())),
             "find_users" => json!({ "users": users(held.disabled.iter().collect()), "total": 0 }),
             "list_domains" => json!(self.status().domains),
+            "list_web_accounts" => {
+                let account = |it: &Value| json!({ "name": it["name"], "role": it["role"], "replicated": true });
+                held.web.values().map(account).collect()
+            }
             "list_rooms" => self.rooms(),
             "list_erasures" => json!(self.erasures()),
             "show_chat" => held.chat.clone().unwrap_or_else(|| json!({})),
@@ -110,6 +115,8 @@ impl State {
             }
             "remove_bridge" => drop(held.bridges.remove(&name)),
             "put_user" => drop(held.passwords.insert(name, fields["password"].clone())),
+            "put_web_account" => drop(held.web.insert(name, fields.clone())),
+            "remove_web_account" => drop(held.web.remove(&name)),
             "disable_user" => drop(held.disabled.insert(name)),
             "enable_user" => drop(held.disabled.remove(&name)),
             "remove_user" => self.erase(&ErasureTarget::User { name }),
