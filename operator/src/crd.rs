@@ -50,7 +50,7 @@ pub use self::tls::{Generated, IssuerRef, SecretRef, TlsSpec};
 pub use self::updates::{UpdatePolicy, UpdateWindow};
 pub use self::web::{WebAccountsFrom, WebSpec};
 
-/// A resilient XMPP cluster for Call Bridges.
+/// A highly available XMPP cluster for chat, Jitsi Meet and Call Bridges.
 #[derive(CustomResource, KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[kube(
     group = "xmppcluster.dev",
@@ -115,60 +115,63 @@ pub struct XmppClusterSpec {
     )]
     pub domain: String,
 
-    /// Number of members: 1 (survives no failure), 3, 5 or 7. Default 3.
+    /// Number of members: 1 (no fault tolerance), 3, 5 or 7. Default 3.
     #[serde(default = "three")]
     #[schemars(range(min = 1, max = 7))]
     #[x_kube(validation = Rule::new("self in [1, 3, 5, 7]").message("replicas must be 1, 3, 5 or 7: an even number survives no more failures than the odd one below"))]
     pub replicas: i32,
 
-    /// The bridges that may connect, at most 256. Their names are unique.
+    /// The bridges that may connect, at most 256. Names must be unique.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".into()]))]
     pub bridges: Vec<BridgeSpec>,
 
-    /// The members' volumes.
+    /// The persistent volumes of the members.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub storage: Option<StorageSpec>,
 
-    /// The certificate that members present to bridges and clients. Default: the operator makes a CA and issues one.
+    /// The certificate that members present to bridges and clients. By default, the operator creates a CA and
+    /// issues the certificate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls: Option<TlsSpec>,
 
-    /// Lets bridges outside the Kubernetes network connect. Default: they cannot.
+    /// Exposes the members to bridges outside the Kubernetes network. Disabled by default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expose: Option<ExposeSpec>,
 
-    /// Lets XMPP clients connect too. Default: only bridges can connect.
+    /// Settings for XMPP client connections. By default, only bridges can connect.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clients: Option<ClientsSpec>,
 
-    /// Chat rooms. Without this field, the operator leaves them as they are.
+    /// The chat room service. If this field is not set, the operator does not change the service.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rooms: Option<RoomsSpec>,
 
-    /// History, OMEMO, avatars, files, push and the change of passwords; `{}` switches all of them on. Where the spec does not say
-    /// otherwise, it also brings clients, rooms, the port for browsers with an Ingress, and volumes of `10Gi`. Removing the field switches
-    /// the services off; what is stored stays.
+    /// Chat services: message history, OMEMO, avatars, file uploads, push notifications and password changes. `{}`
+    /// enables all of them. Unless other fields override it, this field also enables clients, rooms and the HTTPS
+    /// port with an Ingress, and sets the volume size to `10Gi`. Removing the field disables the services but keeps
+    /// the stored data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub chat: Option<ChatSpec>,
 
-    /// Further domains of users, at most 32. A change replaces no pod. Deleting an entry removes the domain, if the operator created it
-    /// and it has no users.
+    /// Additional user domains, at most 32. Changes do not restart pods. Deleting an entry removes the domain only
+    /// if the operator created the domain and it has no users.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".into()]))]
     pub domains: Vec<DomainSpec>,
 
-    /// Further domains of chat rooms, at most 32. A change replaces no pod. Deleting an entry takes its rooms out of service, if
-    /// the operator created the service, and erases them after `erasureGracePeriodSeconds`.
+    /// Additional chat room services, at most 32. Changes do not restart pods. If you delete the entry of a service
+    /// that the operator created, its rooms are disabled immediately and erased after `erasureGracePeriodSeconds`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["domain".into()]))]
     pub room_services: Vec<RoomServiceSpec>,
 
-    /// Serves Jitsi Meet in place of Prosody, and with it clients. Adding or removing this field replaces the pods, one after the other;
-    /// a change inside it does not. Removing it ends all conferences.
+    /// Configures the cluster to replace Prosody in Jitsi Meet, and enables client connections. Adding or removing
+    /// this field causes a rolling restart; changing its subfields does not. Removing the field ends all
+    /// conferences.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub jitsi: Option<JitsiSpec>,
 
@@ -177,42 +180,45 @@ pub struct XmppClusterSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub web: Option<WebSpec>,
 
-    /// Seconds for which data is kept after an edit has removed it: users of a Secret, room services, domains, and history or files beyond
-    /// a shorter retention. It goes out of service at once, and reverting the edit brings it back. With 0 it is erased at once. A change
-    /// does not move the deadlines of pending erasures. Default 604800, which is seven days.
+    /// Seconds to wait before erasing data that a configuration change removed. This applies to users from a
+    /// Secret, room services, domains, and messages or files older than a shortened retention period. The data
+    /// becomes unavailable immediately, but reverting the change within the grace period restores it. 0 erases data
+    /// immediately. Changing this value does not affect pending erasures. Default 604800 (seven days).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 315_360_000))]
     pub erasure_grace_period_seconds: Option<i64>,
 
-    /// CPU and memory of a member. Default: requests of 100m and 128Mi, and a memory limit of 1Gi, or of the request if that is higher.
+    /// CPU and memory of each member. The default requests are 100m and 128Mi. The default memory limit is 1Gi or
+    /// the memory request, whichever is higher.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resources: Option<ResourcesSpec>,
 
-    /// Additions to the members' pods: where they run, and what else runs in them. The member's own container is `xmpp-node`. A change
-    /// replaces the pods, one after the other.
+    /// Customizes the member pods, for example with scheduling rules or additional containers. The main container
+    /// is named `xmpp-node`. Changes cause a rolling restart.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pod_template: Option<PodTemplate>,
 
-    /// Additions to the Services of the cluster.
+    /// Additional labels and annotations for the cluster's Services.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub service_template: Option<ServiceTemplate>,
 
-    /// Seconds between taking a pod out of the Services and stopping it, at most 600: as long as name servers keep its address. Default
-    /// 30, as in most clusters.
+    /// Seconds to wait between removing a pod from the Services and stopping it, at most 600. Set this to the cache
+    /// TTL of the Kubernetes DNS server. Default 30, which matches most clusters.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 600))]
     pub drain_seconds: Option<i32>,
 
-    /// Image of the members. Default: the one that the operator was installed with, see `updatePolicy`.
+    /// Container image of the members. Defaults to the image configured in the operator; see `updatePolicy`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 512))]
     pub image: Option<String>,
 
-    /// When members take over what a new operator would change about their pods, such as its default image. Default `OnRequest`.
+    /// Controls when pod changes from an operator upgrade, such as a new default image, are applied. Default
+    /// `OnRequest`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub update_policy: Option<UpdatePolicy>,
 
-    /// When a cluster with `updatePolicy: Automatic` may begin an update. Default: at any time.
+    /// The maintenance window in which updates may start with `updatePolicy: Automatic`. Default: any time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub update_window: Option<UpdateWindow>,
 
@@ -220,31 +226,32 @@ pub struct XmppClusterSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub image_pull_policy: Option<PullPolicy>,
 
-    /// Limits of stanzas, connections and queues, and the budgets of modules, the same for all members.
+    /// Limits on stanzas, connections and queues, and the memory budgets of modules. They apply to all members.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limits: Option<LimitsSpec>,
 
-    /// Further settings of the members, by the sections and keys of a node's configuration file, such as
-    /// `limits: {connections_per_address: 5000}`. They are checked before any pod is replaced. Keys that the operator owns, such as
-    /// ports and certificates, are refused.
+    /// Additional member settings, using the sections and keys of the node configuration file, such as `limits:
+    /// {connections_per_address: 5000}`. The settings are validated before any pod is restarted. Keys that the
+    /// operator manages, such as ports and certificates, are rejected.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "template::node_config")]
     pub config: Option<serde_json::Map<String, serde_json::Value>>,
 
-    /// Makes backups on a schedule. Default: none are made.
+    /// Scheduled backups. Disabled by default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backup: Option<BackupSpec>,
 
-    /// A backup with which the cluster begins, in place of an empty state. It has an effect only as long as the cluster has no data.
+    /// A backup from which to initialize the cluster. Ignored if the cluster already has data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restore_from: Option<RestoreSpec>,
 
-    /// Stops all pods of the cluster. Volumes, Secrets and addresses stay, and the cluster goes on as it was once this is false again.
-    /// Default false.
+    /// Stops all pods of the cluster but keeps its volumes, Secrets and addresses. Set it back to false to start
+    /// the cluster again. Default false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub hibernated: bool,
 
-    /// Stops the operator from changing anything but the status and certificates that are due. The cluster keeps running. Default false.
+    /// Pauses reconciliation: the operator only updates the status and renews certificates. The cluster keeps
+    /// running. Default false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub paused: bool,
 }
@@ -260,15 +267,17 @@ pub struct BridgeSpec {
     )]
     pub name: String,
 
-    /// Your own Secret with the secret of the bridge. Default: the operator creates the Secret `<cluster>-bridge-<name>`.
+    /// An existing Secret that contains the bridge's shared secret. By default, the operator creates the Secret
+    /// `<cluster>-bridge-<name>`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secret_ref: Option<SecretKeyRef>,
 
-    /// Limits of this bridge, in addition to those of the cluster.
+    /// Limits for this bridge. The cluster-wide limits also apply.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limits: Option<BridgeLimitsSpec>,
 
-    /// Lets up to 16 replicas of the bridge connect at the same time. Each conversation stays with one of them. Default false.
+    /// Allows up to 16 replicas of the bridge to connect at the same time. All stanzas of a conversation are routed
+    /// to the same replica. Default false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub shared: bool,
 }
@@ -292,11 +301,11 @@ pub struct SecretKeyRef {
 /// When the kubelet pulls an image.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PullPolicy {
-    /// Each time a pod starts.
+    /// Pull the image each time a pod starts.
     Always,
-    /// When the machine does not have the image.
+    /// Pull the image only if it is not present on the Kubernetes node.
     IfNotPresent,
-    /// Never: the machine must have the image.
+    /// Never pull the image. It must be present on the Kubernetes node.
     Never,
 }
 

@@ -22,11 +22,11 @@ use xmpp_web::log::with_present_paths;
 /// Former and present paths of the modules that log, so that users' filters keep working.
 const MOVED: &[(&str, &str)] = &[("pass", "reconcile")];
 
-/// Turns XmppCluster resources into running, resilient XMPP clusters.
+/// Kubernetes operator that deploys and manages XMPP clusters defined by XmppCluster resources.
 #[derive(Debug, Parser)]
 #[command(name = "xmpp-operator", version = xmpp_node_api::version::VERSION)]
 struct Arguments {
-    /// Namespaces to watch, separated by commas, or `*` for all. Default: the operator's own.
+    /// Comma-separated namespaces to watch, or `*` for all. Default: the operator's namespace.
     #[arg(
         long,
         value_name = "NAMESPACE",
@@ -34,16 +34,16 @@ struct Arguments {
         env = "XMPP_OPERATOR_NAMESPACES"
     )]
     namespaces: Vec<String>,
-    /// The operator's own namespace, for its Lease.
+    /// Namespace in which the operator runs and keeps its leader election Lease.
     #[arg(long, value_name = "NAMESPACE", env = "POD_NAMESPACE")]
     namespace: Option<String>,
-    /// Name of this replica, unique among them.
+    /// Unique name of this operator replica.
     #[arg(long, value_name = "NAME", env = "POD_NAME")]
     name: Option<String>,
-    /// Image of the members if `spec.image` is absent.
+    /// Default member image, used when `spec.image` is not set.
     #[arg(long, value_name = "IMAGE", env = "XMPP_NODE_IMAGE", default_value = concat!("localhost/xmpp-node:", env!("CARGO_PKG_VERSION")))]
     node_image: String,
-    /// Domain of the Kubernetes cluster.
+    /// DNS domain of the Kubernetes cluster.
     #[arg(
         long,
         value_name = "DOMAIN",
@@ -51,7 +51,7 @@ struct Arguments {
         default_value = "cluster.local"
     )]
     cluster_domain: String,
-    /// Address at which health and metrics are served.
+    /// Listen address for the health and metrics endpoints.
     #[arg(
         long,
         value_name = "ADDRESS",
@@ -59,7 +59,7 @@ struct Arguments {
         default_value = "[::]:9090"
     )]
     metrics: SocketAddr,
-    /// Name of the Lease.
+    /// Name of the leader election Lease.
     #[arg(
         long,
         value_name = "NAME",
@@ -67,7 +67,7 @@ struct Arguments {
         default_value = "xmpp-operator"
     )]
     lease: String,
-    /// Filter of the log, such as `info` or `warn,xmpp_operator=debug`.
+    /// Log filter, such as `info` or `warn,xmpp_operator=debug`.
     #[arg(long, value_name = "FILTER", env = "XMPP_LOG", default_value = "info")]
     log_filter: String,
 }

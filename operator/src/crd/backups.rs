@@ -8,7 +8,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{CaRef, SecretKeyRef, SecretRef, XmppClusterSpec};
 
-/// Backups on a schedule, in exactly one of `volume` and `s3`. They are always encrypted: for `recipients`, or with a passphrase.
+/// Scheduled backups. Set exactly one of `volume` and `s3` as the destination. Backups are always encrypted, either
+/// with the public keys in `recipients` or with a passphrase.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(
@@ -16,8 +17,8 @@ use super::{CaRef, SecretKeyRef, SecretRef, XmppClusterSpec};
     validation = Rule::new("has(self.recipients) != has(self.passphraseRef)").message("backup must have exactly one of recipients and passphraseRef: a backup is always encrypted")
 )]
 pub struct BackupSpec {
-    /// When backups are made, as in a CronJob: minute, hour, day of the month, month, day of the week. `0 3 * * *` is three o'clock each
-    /// night.
+    /// Backup schedule in cron format: minute, hour, day of the month, month, day of the week. For example, `0 3 *
+    /// * *` runs daily at 03:00.
     #[schemars(
         length(min = 1, max = 100),
         regex(
@@ -29,30 +30,31 @@ pub struct BackupSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 100), regex(pattern = r"^[A-Za-z0-9_+/-]+$"))]
     pub time_zone: Option<String>,
-    /// Number of backups that are kept. Older ones of the same cluster are removed. Default 14.
+    /// Number of backups to keep. Older backups of the same cluster are deleted. Default 14.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 1_000))]
     pub keep: Option<i32>,
-    /// Public keys that backups are encrypted for, as `xmpp backup key` prints them. Any of the private keys opens them, and nobody else
-    /// can read them.
+    /// Public keys used to encrypt backups, as printed by `xmpp backup key`. Decrypting a backup requires one of
+    /// the matching private keys.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(
         length(min = 1, max = 8),
         inner(length(max = 100), regex(pattern = r"^age1[a-z0-9]+$"))
     )]
     pub recipients: Vec<String>,
-    /// A Secret with the passphrase that opens the backups. Keep a copy of it outside this Kubernetes cluster.
+    /// A Secret that contains the passphrase used to encrypt backups. Keep a copy of the passphrase outside this
+    /// Kubernetes cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub passphrase_ref: Option<SecretKeyRef>,
-    /// A volume for the backups.
+    /// The volume in which backups are stored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub volume: Option<BackupVolume>,
-    /// A bucket for the backups.
+    /// The S3 bucket in which backups are stored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub s3: Option<S3Spec>,
 }
 
-/// A volume for backups: one that exists (`claimName`), or a new one (`size`).
+/// A backup volume. Set `claimName` to use an existing volume, or `size` to create one.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(
@@ -67,7 +69,8 @@ pub struct BackupVolume {
         regex(pattern = r"^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$")
     )]
     pub claim_name: Option<String>,
-    /// Size of a new volume. The operator creates the claim `<cluster>-backups`, lets it grow with this field, and never deletes its volume.
+    /// Size of a new volume. The operator creates the claim `<cluster>-backups` and expands it when you increase
+    /// this value. The operator never deletes the volume.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(min = 1, max = 32),
@@ -80,21 +83,21 @@ pub struct BackupVolume {
     pub storage_class_name: Option<String>,
 }
 
-/// A bucket of an S3-compatible store.
+/// A bucket in Amazon S3 or an S3-compatible service.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct S3Spec {
     /// Name of the bucket, which must exist.
     #[schemars(length(min = 1, max = 255), regex(pattern = r"^[A-Za-z0-9._-]+$"))]
     pub bucket: String,
-    /// Folder in the bucket, such as `xmpp/calls`. Default: none.
+    /// Prefix of the object keys in the bucket, such as `xmpp/calls`. Default: none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(min = 1, max = 512),
         regex(pattern = r"^[A-Za-z0-9._=-]+(/[A-Za-z0-9._=-]+)*$")
     )]
     pub prefix: Option<String>,
-    /// URL of the store, such as `https://s3.example.test:9000`. Default: that of AWS.
+    /// URL of the S3 endpoint, such as `https://s3.example.test:9000`. Default: the AWS endpoint.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 512), regex(pattern = r"^https?://[^\s@]+$"))]
     pub endpoint: Option<String>,
@@ -102,20 +105,22 @@ pub struct S3Spec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 100), regex(pattern = r"^[A-Za-z0-9_-]+$"))]
     pub region: Option<String>,
-    /// A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`, and `AWS_SESSION_TOKEN` if a backup needs one. Default, only for
-    /// backups: the identity that the cloud gives to the service account in `podTemplate.spec.serviceAccountName`.
+    /// A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. For backups, it may also contain
+    /// `AWS_SESSION_TOKEN`. Required for uploads. If it is not set, backups use the workload identity of the
+    /// service account in `podTemplate.spec.serviceAccountName`.
     #[serde(default, skip_serializing_if = "SecretRef::is_absent")]
     pub credentials_ref: SecretRef,
-    /// The CA of the store's certificate. Default: the usual public ones.
+    /// The CA used to verify the certificate of the S3 endpoint. Default: the standard public CAs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<CaRef>,
-    /// Further variables for `xmpp backup`, at most 16, such as `HTTPS_PROXY` or `AWS_VIRTUAL_HOSTED_STYLE_REQUEST`. Not for secrets.
+    /// Additional environment variables for `xmpp backup`, such as `HTTPS_PROXY` or
+    /// `AWS_VIRTUAL_HOSTED_STYLE_REQUEST`, at most 16. Do not put secrets here.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 16))]
     pub env: BTreeMap<String, String>,
 }
 
-/// A backup with which a cluster begins, from exactly one of `volume` and `s3`.
+/// A backup from which to initialize a cluster. Set exactly one of `volume` and `s3` as the source.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(
@@ -130,16 +135,16 @@ pub struct RestoreSpec {
         regex(pattern = r"^[A-Za-z0-9_][A-Za-z0-9._-]*\.backup$")
     )]
     pub name: Option<String>,
-    /// A Secret with the private key that opens the backup, as `xmpp backup key` wrote it.
+    /// A Secret that contains the private key for decrypting the backup, as written by `xmpp backup key`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub identity_ref: Option<SecretKeyRef>,
-    /// A Secret with the passphrase that opens the backup.
+    /// A Secret that contains the passphrase for decrypting the backup.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub passphrase_ref: Option<SecretKeyRef>,
-    /// The volume with the backup.
+    /// The volume that contains the backup.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub volume: Option<ClaimRef>,
-    /// The bucket with the backup.
+    /// The S3 bucket that contains the backup.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub s3: Option<S3Spec>,
 }

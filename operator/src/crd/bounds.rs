@@ -16,7 +16,7 @@ pub struct ResourcesSpec {
     /// CPU and memory that are reserved for a member.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub requests: Option<Quantities>,
-    /// CPU and memory that a member cannot exceed.
+    /// Maximum CPU and memory that a member may use.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limits: Option<Quantities>,
 }
@@ -38,33 +38,35 @@ pub struct Quantities {
     pub memory: Option<String>,
 }
 
-/// Limits of stanzas, connections and queues.
+/// Limits on stanzas, connections and queues.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(validation = Rule::new("(has(self.sessionQueueBytes) ? self.sessionQueueBytes : 16777216) >= 2 * (has(self.maxStanzaBytes) ? self.maxStanzaBytes : 262144)").message("limits.sessionQueueBytes must be at least twice limits.maxStanzaBytes"))]
 pub struct LimitsSpec {
-    /// Largest stanza in bytes. Default 262144.
+    /// Maximum stanza size in bytes. Default 262144.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 10_000, max = 1_048_576))]
     pub max_stanza_bytes: Option<i64>,
-    /// Most connections of a member, of bridges and clients together. Default 10000.
+    /// Maximum number of connections per member, counting both bridges and clients. Default 10000.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1_000, max = 1_000_000))]
     pub connections: Option<i64>,
-    /// Most stanzas that may wait for one bridge. Default 10000.
+    /// Maximum number of stanzas queued for one bridge. Default 10000.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 1_000_000))]
     pub session_queue_stanzas: Option<i64>,
-    /// Most bytes that may wait for one bridge. Default 16777216.
+    /// Maximum number of bytes queued for one bridge. Default 16777216.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 65_536, max = 268_435_456))]
     pub session_queue_bytes: Option<i64>,
-    /// Seconds for which stanzas wait for a disconnected bridge before they are returned as errors. Default 30.
+    /// Seconds to keep stanzas queued for a disconnected bridge before returning them to their senders as errors.
+    /// Default 30.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 5, max = 3_600))]
     pub detach_timeout_seconds: Option<i64>,
-    /// Memory that modules may use, by their names, such as `roster: 256Mi`. The memory limit must be at least twice their sum. A change
-    /// replaces no pod. Budgets that are not named here keep their values, by default a quarter of `config.limits.state_bytes`.
+    /// Memory budgets by module name, such as `roster: 256Mi`. The container's memory limit must be at least twice
+    /// the sum of the budgets. Changes do not restart pods. Modules that are not listed keep their current budget,
+    /// which defaults to a quarter of `config.limits.state_bytes`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 32))]
     pub budgets: BTreeMap<String, Size>,
@@ -84,19 +86,19 @@ pub struct Size(
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct BridgeLimitsSpec {
-    /// Most stanzas a second that members read from the bridge. A faster bridge is slowed down, and nothing is refused.
+    /// Maximum number of stanzas per second that the bridge may send. Excess traffic is delayed, not rejected.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 1_000_000))]
     pub stanzas_per_second: Option<i64>,
-    /// Most bytes a second that members read from the bridge. A faster bridge is slowed down, and nothing is refused.
+    /// Maximum number of bytes per second that the bridge may send. Excess traffic is delayed, not rejected.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1024, max = 1_073_741_824))]
     pub bytes_per_second: Option<i64>,
-    /// Most stanzas that may wait for the bridge. Values above `limits.sessionQueueStanzas` have no effect.
+    /// Maximum number of stanzas queued for the bridge. Values above `limits.sessionQueueStanzas` have no effect.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 1_000_000))]
     pub queue_stanzas: Option<i64>,
-    /// Most bytes that may wait for the bridge. Values above `limits.sessionQueueBytes` have no effect.
+    /// Maximum number of bytes queued for the bridge. Values above `limits.sessionQueueBytes` have no effect.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 65_536, max = 268_435_456))]
     pub queue_bytes: Option<i64>,

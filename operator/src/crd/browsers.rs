@@ -8,14 +8,14 @@ use serde::{Deserialize, Serialize};
 
 use super::{ClientsSpec, TokensSpec, XmppClusterSpec};
 
-/// The port for browsers (RFC 7395), and what leads to it from outside.
+/// The HTTPS port for WebSocket (RFC 7395) and BOSH, and the Ingress or HTTPRoute that exposes it.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(validation = Rule::new("!has(self.ingress) || !has(self.httpRoute)").message("webSocket can have only one of ingress and httpRoute"))]
 pub struct WebSocketSpec {
-    /// Lets browsers connect by WebSocket (`/xmpp-websocket`) and BOSH (`/http-bind`), inside TLS.
+    /// Enables WebSocket (`/xmpp-websocket`) and BOSH (`/http-bind`) connections over TLS.
     pub enabled: bool,
-    /// Port of the members for it. Default 5443.
+    /// The HTTPS port on which members listen. Default 5443.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1024, max = 65_535))]
     #[x_kube(validation = Rule::new("!(self in [5221, 5222, 5223, 7222, 8443, 9090])").message("webSocket.port must not be one of the members' other ports: 5221, 5222, 5223, 7222, 8443, 9090"))]
@@ -32,19 +32,20 @@ pub struct WebSocketSpec {
         )
     )]
     pub origins: Vec<String>,
-    /// The port speaks plain HTTP, for proxies that end TLS and cannot begin it again. Only trusted proxies get a WebSocket there, and
-    /// passwords cross the pod network unencrypted. Default false.
+    /// Serves plain HTTP on this port, for proxies that terminate TLS and cannot re-encrypt traffic. WebSocket
+    /// connections are then accepted only from trusted proxies, and passwords cross the pod network unencrypted.
+    /// Default false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub plain_http: bool,
-    /// `appProtocol` of the port in the Service `<cluster>-websocket`, by which a proxy chooses how it speaks to members. Default:
-    /// `kubernetes.io/wss`, or `kubernetes.io/ws` with `plainHttp`.
+    /// The port's `appProtocol` in the Service `<cluster>-websocket`. Proxies use it to select the backend
+    /// protocol. Default: `kubernetes.io/wss`, or `kubernetes.io/ws` with `plainHttp`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = r"^[-./_a-zA-Z0-9]+$"))]
     pub app_protocol: Option<String>,
-    /// Makes an Ingress that leads to this port.
+    /// Creates an Ingress for this port.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ingress: Option<IngressSpec>,
-    /// Makes an HTTPRoute of the Gateway API that leads to this port, and a BackendTLSPolicy.
+    /// Creates a Gateway API HTTPRoute and a BackendTLSPolicy for this port.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub http_route: Option<HttpRouteSpec>,
 }
@@ -64,14 +65,14 @@ pub struct IngressSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253))]
     pub class_name: Option<String>,
-    /// Secret with the certificate that browsers see. Default: that of the ingress controller.
+    /// Name of the Secret with the TLS certificate for the Ingress. Default: the ingress controller's certificate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(min = 1, max = 253),
         regex(pattern = r"^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$")
     )]
     pub tls_secret_name: Option<String>,
-    /// Annotations of the Ingress, at most 32. They replace those of the operator.
+    /// Annotations of the Ingress, at most 32. They override annotations set by the operator.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 32))]
     pub annotations: BTreeMap<String, String>,
@@ -100,23 +101,23 @@ pub struct GatewayRef {
     /// Name of the Gateway.
     #[schemars(length(min = 1, max = 253))]
     pub name: String,
-    /// Its namespace. Default: that of this resource.
+    /// Namespace of the Gateway. Default: the namespace of this XmppCluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 63))]
     pub namespace: Option<String>,
-    /// Name of the listener. Default: all that fit.
+    /// Name of the listener. Default: all matching listeners.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253))]
     pub section_name: Option<String>,
 }
 
-/// Clients without a password (SASL ANONYMOUS). Each gets a random name, which ends with its session.
+/// Anonymous login (SASL ANONYMOUS). Each client gets a random user name that is valid for one session.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct AnonymousSpec {
-    /// Lets clients connect without a password.
+    /// Allows clients to log in anonymously.
     pub enabled: bool,
-    /// Most such clients that one member adds to the cluster. Default 1000, and 10000 with `spec.jitsi`.
+    /// Maximum number of anonymous clients that each member admits. Default 1000, or 10000 with `spec.jitsi`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 100_000))]
     pub users: Option<i64>,
@@ -125,7 +126,7 @@ pub struct AnonymousSpec {
 /// The former name of the settings of `clients.token`.
 pub type TokenSpec = TokensSpec;
 
-/// A STUN or TURN server of which clients are told (XEP-0215), so that calls get through firewalls.
+/// A STUN or TURN server that is advertised to clients (XEP-0215) so that calls work across firewalls.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(validation = Rule::new("(self.type == 'stun') != has(self.secretName)").message("a relay of type turn or turns must have a secretName, and one of type stun must not"))]
@@ -133,28 +134,28 @@ pub struct RelaySpec {
     /// Type of the server.
     #[serde(rename = "type")]
     pub kind: RelayKind,
-    /// Its DNS name or IP address.
+    /// DNS name or IP address of the server.
     #[schemars(
         length(min = 1, max = 253),
         regex(pattern = r"^[a-zA-Z0-9:]([-a-zA-Z0-9.:]*[a-zA-Z0-9:])?$")
     )]
     pub host: String,
-    /// Its port. Default: 3478, and 5349 for `turns`.
+    /// Port of the server. Default: 3478, or 5349 for `turns`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 65_535))]
     pub port: Option<i32>,
-    /// How clients reach it. Default: `udp`, and `tcp` for `turns`.
+    /// Transport protocol that clients use to reach the server. Default: `udp`, or `tcp` for `turns`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub transport: Option<RelayTransport>,
-    /// Name of a Secret whose key `secret` is shared with the TURN server (`static-auth-secret` of coturn). Clients get passwords that are
-    /// made of it and end after `ttl`.
+    /// Name of a Secret whose key `secret` contains the TURN server's shared secret (`static-auth-secret` in
+    /// coturn). Clients receive temporary passwords that are derived from this secret and expire after `ttl`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(min = 1, max = 253),
         regex(pattern = r"^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$")
     )]
     pub secret_name: Option<String>,
-    /// How long a password is valid, such as `90m`, at most `720h`. Default `24h`.
+    /// Lifetime of a TURN password, such as `90m`, at most `720h`. Default `24h`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(min = 2, max = 8),
@@ -167,21 +168,21 @@ pub struct RelaySpec {
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
 #[serde(rename_all = "lowercase")]
 pub enum RelayKind {
-    /// Tells a client its own public address.
+    /// A STUN server, which clients use to discover their public address.
     Stun,
-    /// Passes on what clients cannot send to each other.
+    /// A TURN server, which relays media between clients that cannot connect directly.
     Turn,
-    /// The same inside TLS.
+    /// A TURN server over TLS.
     Turns,
 }
 
-/// How a relay is reached.
+/// Transport protocol of a relay.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
 #[serde(rename_all = "lowercase")]
 pub enum RelayTransport {
-    /// By UDP.
+    /// UDP.
     Udp,
-    /// By TCP.
+    /// TCP.
     Tcp,
 }
 
@@ -189,9 +190,9 @@ pub enum RelayTransport {
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct RoomsSpec {
-    /// Offers chat rooms. `false` ends all rooms, also the persistent ones.
+    /// Enables chat rooms. Setting it to `false` closes all rooms, including persistent rooms.
     pub enabled: bool,
-    /// Domain of the rooms. If it changes, all rooms end. Default: `conference.` and the XMPP domain.
+    /// Domain of the room service. Changing it closes all existing rooms. Default: `conference.<XMPP domain>`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(min = 1, max = 253),
@@ -200,11 +201,11 @@ pub struct RoomsSpec {
         )
     )]
     pub domain: Option<String>,
-    /// Addresses that may create rooms, at most 100. Default: everybody may.
+    /// Addresses that may create rooms, at most 100. By default, anyone can create rooms.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 100), inner(length(min = 1, max = 1023)))]
     pub creators: Vec<String>,
-    /// Addresses that own all rooms, at most 100.
+    /// Addresses that have owner permissions in every room, at most 100.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 100), inner(length(min = 1, max = 1023)))]
     pub owners: Vec<String>,

@@ -10,22 +10,22 @@ use super::{CaRef, ClientsSpec, IngressSpec, S3Spec, WebSocketSpec, XmppClusterS
 /// A quantity of bytes.
 const SIZE: &str = r"^[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|k|M|G|T)?$";
 
-/// The services for chat. Each is on by default.
+/// The chat services. Each service is enabled by default.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ChatSpec {
-    /// Messages of users and rooms are archived (XEP-0313). Default true.
+    /// Archives direct messages and room messages (XEP-0313). Default true.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub archive: Option<bool>,
-    /// Days after which archived messages are erased. Default: they stay.
+    /// Retention period of archived messages, in days. By default, messages are kept indefinitely.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 36_500))]
     pub archive_days: Option<i32>,
-    /// What one user may save in a day while messages are archived. Default `100Mi`.
+    /// Maximum amount of data that one user may store per day when the archive is enabled. Default `100Mi`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 32), regex(pattern = SIZE))]
     pub archive_daily_size: Option<String>,
-    /// Users have PEP (XEP-0163), and with it OMEMO, avatars, vCards and bookmarks. Default true.
+    /// Enables PEP (XEP-0163), which OMEMO, avatars, vCards and bookmarks require. Default true.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pep: Option<bool>,
     /// Clients may register for push notifications (XEP-0357). Default true.
@@ -34,16 +34,16 @@ pub struct ChatSpec {
     /// Users may change their own passwords (XEP-0077). Default true.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password_change: Option<bool>,
-    /// The upload of files (XEP-0363).
+    /// File uploads (XEP-0363).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub upload: Option<UploadSpec>,
-    /// Keeps the store in PostgreSQL. Adding, changing or removing this field moves the store while the cluster runs. Default: SQLite on
-    /// the volume of each member.
+    /// Uses PostgreSQL for the store. Adding, changing or removing this field migrates the data while the cluster
+    /// is running. Default: SQLite on each member's volume.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub postgresql: Option<PostgresqlSpec>,
 }
 
-/// The upload of files.
+/// File upload settings.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(
@@ -54,29 +54,30 @@ pub struct UploadSpec {
     /// Users may upload files. Default true.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub enabled: Option<bool>,
-    /// URL at which clients reach the port for browsers, such as `https://chat.example.test`. Files are below `/upload`. Default:
-    /// `https://` and the host of the Ingress or HTTPRoute of `clients.webSocket`.
+    /// Public URL of the HTTPS port, such as `https://chat.example.test`. Files are served under `/upload`.
+    /// Default: `https://<host>`, using the host of the Ingress or HTTPRoute in `clients.webSocket`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 512), regex(pattern = r"^https?://[^\s@?#]+$"))]
     pub url: Option<String>,
-    /// The largest file, such as `5Mi`. Default `10Mi`, with `s3` `1Gi`.
+    /// Maximum file size, such as `5Mi`. Default `10Mi`, or `1Gi` with `s3`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 32), regex(pattern = SIZE))]
     pub file_size: Option<String>,
-    /// What one user may upload in a day. Default: ten of the largest files.
+    /// Maximum amount of data that one user may upload per day. Default: ten times the maximum file size.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 32), regex(pattern = SIZE))]
     pub daily_size: Option<String>,
-    /// What all files may take together. Default: two fifths of a member's volume; `4Gi` with `postgresql`; no limit with `s3`.
+    /// Maximum total size of all files. Default: 40% of a member's volume, `4Gi` with `postgresql`, or unlimited
+    /// with `s3`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 32), regex(pattern = SIZE))]
     pub total_size: Option<String>,
-    /// Days after which files are erased. Default 30.
+    /// Retention period of uploaded files, in days. Default 30.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 36_500))]
     pub days: Option<i32>,
-    /// A bucket for the files, which members and clients must both reach. It needs `credentialsRef`, and has no `env`. Default:
-    /// they are in the store.
+    /// An S3 bucket for uploaded files. Both members and clients must be able to reach it. `credentialsRef` is
+    /// required, and `env` is not supported. By default, files are kept in the store (SQLite or PostgreSQL).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub s3: Option<S3Spec>,
 }
@@ -84,18 +85,19 @@ pub struct UploadSpec {
 /// The former name of the bucket for files.
 pub type UploadS3Spec = S3Spec;
 
-/// A database of PostgreSQL.
+/// A PostgreSQL database.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct PostgresqlSpec {
-    /// Name of a Secret with the connection URL, such as the `<cluster>-app` of CloudNativePG. The operator never changes it.
+    /// Name of a Secret that contains the connection URL, such as CloudNativePG's `<cluster>-app`. The operator
+    /// never changes the Secret.
     #[schemars(length(min = 1, max = 253), regex(pattern = OBJECT))]
     pub secret_name: String,
-    /// Key of the URL in that Secret. Default `uri`.
+    /// Key in the Secret that contains the URL. Default `uri`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = r"^[-._a-zA-Z0-9]+$"))]
     pub key: Option<String>,
-    /// The CA of the server's certificate, such as the Secret `<cluster>-ca` of CloudNativePG.
+    /// The CA used to verify the database server's certificate, such as CloudNativePG's Secret `<cluster>-ca`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<CaRef>,
 }

@@ -8,39 +8,44 @@ use serde::{Deserialize, Serialize};
 
 use super::{AnonymousSpec, RelaySpec, SecretRef, TokenSpec, WebSocketSpec};
 
-/// XMPP clients. Their users come from `usersFrom`; others can be added by `xmpp user add` in the pod of a member.
+/// Settings for XMPP clients. Define users in `usersFrom`, or run `xmpp user add` in a member pod.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ClientsSpec {
-    /// Lets clients connect: with STARTTLS on port 5222, and with TLS from the first byte on port 5221. `expose` covers both ports.
+    /// Enables client connections, with STARTTLS on port 5222 and direct TLS on port 5221. `expose` applies to both
+    /// ports.
     pub enabled: bool,
-    /// Offers the SASL mechanism PLAIN beside SCRAM. Each login by PLAIN costs a member some milliseconds. Default false.
+    /// Offers the SASL mechanism PLAIN in addition to SCRAM. Each PLAIN login uses a few milliseconds of CPU time.
+    /// Default false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub plain: bool,
-    /// Seconds for which a client may be silent before a member pings it. Phones need some minutes to save their
-    /// batteries. Default 30.
+    /// Seconds that a client may be idle before the server pings it. Use several minutes to save battery on mobile
+    /// devices. Default 30.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 5, max = 86_400))]
     pub idle_timeout_seconds: Option<i64>,
-    /// Seconds for which the session of a disconnected client waits to be resumed; a client can ask for less. Default:
-    /// `limits.detachTimeoutSeconds`. If neither is set, the session waits 600 seconds after its member has failed.
+    /// Seconds during which a disconnected client can resume its session. A client can request a shorter timeout.
+    /// Default: `limits.detachTimeoutSeconds`. If neither field is set, a session can be resumed for 600 seconds
+    /// after a member failure.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 5, max = 86_400))]
     pub detach_timeout_seconds: Option<i64>,
-    /// Lets users log in with a certificate instead of a password. It must contain the user's address (`id-on-xmppAddr`), and be issued
-    /// by one of these CAs. Changed CAs are used without a restart. Default: users need a password.
+    /// CAs for login with a client certificate instead of a password. The certificate must contain the user's
+    /// address (`id-on-xmppAddr`) and be issued by one of these CAs. CA changes take effect without a restart. By
+    /// default, certificate login is disabled.
     #[serde(default, rename = "clientCA", skip_serializing_if = "Option::is_none")]
     pub client_ca: Option<CaRef>,
-    /// The source of users and their passwords. Without it the operator changes no users, not even those that it created before.
+    /// The source of users and their passwords. If this field is not set, the operator does not change any users,
+    /// including users that it created earlier.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub users_from: Option<UsersFrom>,
-    /// Lets browsers connect by WebSocket. Default: they cannot.
+    /// WebSocket and BOSH connections for browsers. Disabled by default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub web_socket: Option<WebSocketSpec>,
-    /// Lets clients connect without a password. Default: they cannot.
+    /// Anonymous login. Disabled by default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub anonymous: Option<AnonymousSpec>,
-    /// Requires a token of clients without a password. Default: they need none.
+    /// Requires anonymous clients to present a JSON Web Token. By default, no token is required.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub token: Option<TokenSpec>,
     /// STUN and TURN servers for calls, at most 16.
@@ -53,36 +58,37 @@ pub struct ClientsSpec {
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct UsersFrom {
-    /// A Secret with at most 1000 users. Each key is the name of a user, and its value is the password. Deleting a key
-    /// removes that user, if the operator created it. A user that already existed takes its password from the Secret but is never
-    /// removed.
+    /// A Secret with at most 1000 users. Each key is a user name, and its value is the password. Deleting a key
+    /// removes the user only if the operator created that user. For a user that already existed, the operator only
+    /// sets the password.
     pub secret_ref: SecretRef,
 }
 
-/// CAs in PEM, from exactly one of a Secret and a ConfigMap in the same namespace. The operator never changes that object.
+/// PEM-encoded CA certificates from either a Secret or a ConfigMap in the same namespace. The operator never
+/// changes the referenced object.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(validation = Rule::new("has(self.secretRef) != has(self.configMapRef)").message("a CA must have exactly one of secretRef and configMapRef"))]
 pub struct CaRef {
-    /// The Secret with the CAs.
+    /// The Secret that contains the CA certificates.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secret_ref: Option<CaKeyRef>,
-    /// The ConfigMap with the CAs.
+    /// The ConfigMap that contains the CA certificates.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub config_map_ref: Option<CaKeyRef>,
 }
 
-/// A key of an object in the same namespace that holds CAs in PEM.
+/// Selects a key with PEM-encoded CA certificates from a Secret or ConfigMap in the same namespace.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct CaKeyRef {
-    /// Name of the object.
+    /// Name of the Secret or ConfigMap.
     #[schemars(
         length(min = 1, max = 253),
         regex(pattern = r"^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$")
     )]
     pub name: String,
-    /// Key in the object. Its value may have at most 65 536 bytes. Default `ca.crt`.
+    /// Key that contains the certificates. Its value must not exceed 65 536 bytes. Default `ca.crt`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = r"^[-._a-zA-Z0-9]+$"))]
     pub key: Option<String>,

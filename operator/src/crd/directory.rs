@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 use super::TokenKeyRef;
 use super::domains::URL;
 
-/// The directory that checks log-ins: exactly one of `ldap`, `oidc` and `hook`. The members' NetworkPolicy lets them connect to its ports.
+/// An external directory that authenticates users. Set exactly one of `ldap`, `oidc` and `hook`. The members'
+/// NetworkPolicy allows connections to the directory's ports.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(validation = Rule::new("[has(self.ldap), has(self.oidc), has(self.hook)].exists_one(given, given)").message("directory must have exactly one of ldap, oidc and hook"))]
@@ -15,107 +16,111 @@ pub struct DirectorySpec {
     /// An LDAP server, or Active Directory.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ldap: Option<LdapSpec>,
-    /// An issuer of OpenID Connect.
+    /// An OpenID Connect provider.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub oidc: Option<OidcSpec>,
-    /// A web service that gets one POST for each log-in.
+    /// A web service that verifies passwords. It receives one POST request per login.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hook: Option<HookSpec>,
-    /// The CA of its certificate, in PEM. Default: the CAs in the members' image.
+    /// The PEM-encoded CA used to verify the directory's certificate. Default: the CAs in the member image.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca_ref: Option<TokenKeyRef>,
 }
 
-/// An LDAP server. Members search for the user's entry, and bind as that.
+/// An LDAP server. To verify a password, a member searches for the user's entry and then binds as that user.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct LdapSpec {
-    /// Servers with the same data, each `ldaps://HOST[:PORT]`, or `ldap://HOST[:PORT]` with STARTTLS.
+    /// URLs of LDAP servers that hold the same data. Use `ldaps://HOST[:PORT]` for TLS, or `ldap://HOST[:PORT]` for
+    /// STARTTLS.
     #[schemars(
         length(min = 1, max = 8),
         inner(length(max = 300), regex(pattern = r"^ldaps?://[^/@ ]+/?$"))
     )]
     pub urls: Vec<String>,
-    /// The entry below which the users are.
+    /// Base DN for user searches.
     #[schemars(length(min = 1, max = 2048))]
     pub base: String,
-    /// Takes the defaults for Active Directory: users log in by `sAMAccountName`, and `objectGUID` identifies them. Default false.
+    /// Uses the defaults for Active Directory: `sAMAccountName` as the login name and `objectGUID` as the unique
+    /// ID. Default false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub active_directory: bool,
-    /// Finds a user, with `%u` for the name. Default `(uid=%u)`.
+    /// Search filter for users, in which `%u` is replaced with the user name. Default `(uid=%u)`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 2048))]
     pub filter: Option<String>,
-    /// The account that searches. Default: anonymous.
+    /// DN of the account used for searches. Default: anonymous bind.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 2048))]
     pub bind_dn: Option<String>,
-    /// Its password.
+    /// A Secret that contains the password of the account used for searches.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bind_password_ref: Option<TokenKeyRef>,
-    /// How connections are protected. Default `Verified`.
+    /// TLS mode for LDAP connections. Default `Verified`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls: Option<LdapTlsKind>,
-    /// An attribute such as `entryUUID` that identifies a person, so that another one of the same name is refused.
+    /// An attribute that uniquely identifies a person, such as `entryUUID`. It prevents a different person with the
+    /// same user name from logging in to the account.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 2048))]
     pub id_attribute: Option<String>,
-    /// The entry below which the groups are. Default: `base`.
+    /// Base DN for group searches. Default: the value of `base`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 2048))]
     pub group_base: Option<String>,
-    /// A filter for the groups whose members may log in. Default: all users may.
+    /// Search filter for the groups whose members may log in. By default, all users may log in.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 2048))]
     pub login_groups: Option<String>,
-    /// A filter for the groups whose members have each other in their rosters.
+    /// Search filter for shared roster groups. Members of such a group appear in each other's rosters.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 2048))]
     pub shared_groups: Option<String>,
-    /// How often the leader compares the directory with the users, or 0 for never. Default 300.
+    /// Interval in seconds at which users are synchronized with the directory. 0 disables synchronization. Default
+    /// 300.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 86400))]
     pub sync_seconds: Option<i32>,
 }
 
-/// How connections to an LDAP server are protected.
+/// TLS mode for LDAP connections.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LdapTlsKind {
-    /// TLS or STARTTLS, with a valid certificate.
+    /// Use TLS or STARTTLS, and verify the server's certificate.
     Verified,
-    /// The same with any certificate.
+    /// Use TLS or STARTTLS without verifying the server's certificate.
     Unverified,
-    /// Passwords cross the network as they are.
+    /// Do not use TLS. Passwords are sent unencrypted.
     Disabled,
 }
 
-/// An issuer of OpenID Connect.
+/// An OpenID Connect provider.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct OidcSpec {
-    /// Its URL, exactly as in the claim `iss`.
+    /// Issuer URL. It must exactly match the `iss` claim.
     #[schemars(length(max = 2048), regex(pattern = URL))]
     pub issuer: String,
     /// Accepted audiences (`aud`).
     #[schemars(length(min = 1, max = 100), inner(length(min = 1, max = 256)))]
     pub audiences: Vec<String>,
-    /// The claim with the user's name or address. Default `preferred_username`.
+    /// The claim that contains the user's name or address. Default `preferred_username`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 2048))]
     pub name_claim: Option<String>,
-    /// The claim with the name that colleagues see. Default `name`.
+    /// The claim that contains the user's display name. Default `name`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 2048))]
     pub display_claim: Option<String>,
-    /// The claim with the user's groups. Default `groups`.
+    /// The claim that contains the user's groups. Default `groups`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 2048))]
     pub groups_claim: Option<String>,
-    /// The groups whose members may log in. Default: all users may.
+    /// The groups whose members may log in. By default, all users may log in.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 100), inner(length(min = 1, max = 256)))]
     pub login_groups: Vec<String>,
-    /// The groups whose members have each other in their rosters, or `*` for all.
+    /// Shared roster groups, or `*` for all groups. Members of such a group appear in each other's rosters.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 100), inner(length(min = 1, max = 256)))]
     pub shared_groups: Vec<String>,
@@ -125,10 +130,10 @@ pub struct OidcSpec {
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct HookSpec {
-    /// Its URL, with HTTPS unless it is at localhost.
+    /// URL of the service. HTTPS is required unless the host is localhost.
     #[schemars(length(max = 2048), regex(pattern = URL))]
     pub url: String,
-    /// What it gets as the bearer token of each request.
+    /// A Secret that contains the bearer token sent with each request.
     pub secret_ref: TokenKeyRef,
 }
 

@@ -15,35 +15,38 @@ pub(super) const OBJECT: &str = r"^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$";
 /// A URL without a password.
 pub(super) const URL: &str = r"^https?://[^/@ ]+(/[!-~]*)?$";
 
-/// A domain of users.
+/// A user domain.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(validation = Rule::new("!has(self.passwords) || self.passwords || (has(self.anonymous) && self.anonymous) || has(self.tokens) || has(self.directory)").message("nobody could log in at this domain: allow passwords, anonymous, tokens or a directory"))]
 pub struct DomainSpec {
-    /// Its name, a DNS name in lower case. An entry for `spec.domain` replaces `clients.anonymous` and `clients.token`.
+    /// The domain name, in lower case. If it equals `spec.domain`, this entry overrides `clients.anonymous` and
+    /// `clients.token`.
     #[schemars(length(min = 1, max = 253), regex(pattern = DOMAIN))]
     pub name: String,
-    /// Lets its users log in with their passwords. Default true, but false with a `directory` and no `usersFrom`: whom the directory refuses
-    /// must not keep a password from before.
+    /// Allows login with passwords stored in the cluster. Default true. If `directory` is set and `usersFrom` is
+    /// not, the default is false, so that users rejected by the directory cannot log in with an old password.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub passwords: Option<bool>,
-    /// Lets anybody log in without password and token. Default false.
+    /// Allows anyone to log in without a password or token. Default false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub anonymous: bool,
-    /// Lets clients log in with a JSON Web Token. Default: they cannot.
+    /// Allows clients to log in with a JSON Web Token. Disabled by default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tokens: Option<TokensSpec>,
-    /// The directory that checks log-ins. Then `passwords` concerns only users who are not in it.
+    /// An external directory that authenticates users. If it is set, `passwords` applies only to users who are not
+    /// in the directory.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub directory: Option<DirectorySpec>,
-    /// The certificate that its clients are shown. Default: that of `spec.tls`.
+    /// The certificate presented to clients of this domain. Default: the certificate from `spec.tls`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls: Option<DomainTls>,
-    /// Most clients that one of its users may have at once. Default 16.
+    /// Maximum number of concurrent sessions per user. Default 16.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 1000))]
     pub resources: Option<i32>,
-    /// The source of its users and their passwords. Without it the operator changes no users there.
+    /// The source of this domain's users and their passwords. If this field is not set, the operator does not
+    /// change the domain's users.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub users_from: Option<UsersFrom>,
 }
@@ -52,11 +55,12 @@ pub struct DomainSpec {
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct DomainTls {
-    /// A Secret with `tls.crt` and `tls.key`. Members use a renewed certificate at once.
+    /// A Secret with `tls.crt` and `tls.key`. A renewed certificate takes effect immediately.
     pub secret_ref: SecretRef,
 }
 
-/// The JSON Web Tokens that are accepted. Their keys come from exactly one of `keyRef`, `jwksRef`, `jwksUrl` and `keyServer`.
+/// Settings for verifying JSON Web Tokens. Set exactly one of `keyRef`, `jwksRef`, `jwksUrl` and `keyServer` as the
+/// source of keys.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(
@@ -64,22 +68,22 @@ pub struct DomainTls {
     validation = Rule::new("has(self.secretName) ? has(self.key) != has(self.jwks) : !has(self.key) && !has(self.jwks)").message("secretName needs exactly one of key and jwks, and they need secretName")
 )]
 pub struct TokensSpec {
-    /// A secret for HMAC, or a public key in PEM.
+    /// A Secret that contains an HMAC secret or a PEM-encoded public key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key_ref: Option<TokenKeyRef>,
-    /// A JSON Web Key Set.
+    /// A Secret that contains a JSON Web Key Set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub jwks_ref: Option<TokenKeyRef>,
-    /// URL of a JSON Web Key Set. The members' NetworkPolicy lets them connect to its port.
+    /// URL of a JSON Web Key Set. The members' NetworkPolicy allows connections to the port in this URL.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 2048), regex(pattern = URL))]
     pub jwks_url: Option<String>,
-    /// URL of a key server, which has each public key at `<URL>/<SHA-256 of its kid>.pem`. The members' NetworkPolicy lets them connect
-    /// to its port.
+    /// URL of a key server that serves each public key at `<URL>/<SHA-256 of its kid>.pem`. The members'
+    /// NetworkPolicy allows connections to the port in this URL.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 2048), regex(pattern = URL))]
     pub key_server: Option<String>,
-    /// The only algorithm that is accepted, such as `RS256`. Default: all that fit the key.
+    /// The required signature algorithm, such as `RS256`. Default: any algorithm that matches the key type.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(max = 5),
@@ -94,26 +98,26 @@ pub struct TokensSpec {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 100), inner(length(min = 1, max = 256)))]
     pub audiences: Vec<String>,
-    /// A token without the claim `room` is valid, for all rooms. Default false.
+    /// Accepts tokens without a `room` claim. Such tokens are valid for all rooms. Default false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub room_optional: bool,
-    /// With `key` or `jwks`, the older form of `keyRef.name` or `jwksRef.name`.
+    /// Legacy alternative to `keyRef.name` or `jwksRef.name`. Requires `key` or `jwks`.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     #[schemars(length(min = 1, max = 253), regex(pattern = OBJECT))]
     pub secret_name: String,
-    /// The older form of `keyRef.key`.
+    /// Legacy alternative to `keyRef.key`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = r"^[-._a-zA-Z0-9]+$"))]
     pub key: Option<String>,
-    /// The older form of `jwksRef.key`.
+    /// Legacy alternative to `jwksRef.key`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = r"^[-._a-zA-Z0-9]+$"))]
     pub jwks: Option<String>,
-    /// One more value for `audiences`.
+    /// A single accepted audience, which is added to `audiences`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 256))]
     pub audience: Option<String>,
-    /// One more value for `issuers`.
+    /// A single accepted issuer, which is added to `issuers`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 256))]
     pub issuer: Option<String>,
@@ -181,36 +185,39 @@ pub struct TokenKeyRef {
     pub key: String,
 }
 
-/// A domain of chat rooms, and the rules for all rooms there.
+/// A chat room service and the settings that apply to all its rooms.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct RoomServiceSpec {
     /// Domain of the rooms.
     #[schemars(length(min = 1, max = 253), regex(pattern = DOMAIN))]
     pub domain: String,
-    /// Addresses, and domains of users, that may create rooms, at most 100. Default: everybody may.
+    /// Addresses and user domains that may create rooms, at most 100. By default, anyone can create rooms.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 100), inner(length(min = 1, max = 1023)))]
     pub creators: Vec<String>,
-    /// Addresses that own all rooms, at most 100.
+    /// Addresses that have owner permissions in every room, at most 100.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 100), inner(length(min = 1, max = 1023)))]
     pub owners: Vec<String>,
-    /// Addresses and domains that may use the service beside these owners, at most 100. Default: everybody may.
+    /// Addresses and domains that may use the service in addition to `owners`, at most 100. By default, anyone can
+    /// use the service.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 100), inner(length(min = 1, max = 1023)))]
     pub senders: Vec<String>,
-    /// Settings of new rooms that differ from the usual ones. Existing rooms keep theirs.
+    /// Default settings for new rooms. Existing rooms are not affected.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub defaults: Option<RoomDefaults>,
-    /// Fields of the owners' form that owners cannot change, each without `muc#roomconfig_`, such as `persistentroom`.
+    /// Room configuration fields that owners cannot change, such as `persistentroom`. Omit the `muc#roomconfig_`
+    /// prefix.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32), inner(length(min = 1, max = 32)))]
     pub fixed: Vec<String>,
-    /// A new room is open before its owner has configured it. Default false.
+    /// Allows users to join a new room before its owner has configured it. Default false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unlocked: bool,
-    /// Domains of tenants, with `*` for one inner label: `conference.*.example.test`. Each tenant has rooms of its own.
+    /// Pattern for tenant domains, such as `conference.*.example.test`, where `*` matches one inner DNS label. Each
+    /// tenant has separate rooms.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 253), regex(pattern = r"^[-a-z0-9.]+\.\*\.[-a-z0-9.]+$"))]
     pub wildcard: Option<String>,
@@ -220,32 +227,32 @@ pub struct RoomServiceSpec {
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct RoomDefaults {
-    /// Most occupants.
+    /// Maximum number of occupants.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 1000))]
     pub max_occupants: Option<i32>,
-    /// The room stays when it is empty.
+    /// Keeps the room after the last occupant leaves.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub persistent: Option<bool>,
-    /// It is in the list that everybody can read.
+    /// Includes the room in the public room list.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub public: Option<bool>,
-    /// Only members may enter.
+    /// Only room members may join.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub members_only: Option<bool>,
-    /// Only members may speak, and others whom a moderator lets speak.
+    /// Only room members, and occupants granted voice by a moderator, may send messages.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub moderated: Option<bool>,
-    /// All occupants see real addresses, and not only moderators.
+    /// Shows real addresses to all occupants instead of only to moderators.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub non_anonymous: Option<bool>,
-    /// All who may speak may change the subject.
+    /// Allows all occupants who can send messages to change the subject.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub change_subject: Option<bool>,
     /// All occupants of a members-only room may invite others.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub allow_invites: Option<bool>,
-    /// Occupants are told that somebody logs the room.
+    /// Notifies occupants that the room is publicly logged.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub logged: Option<bool>,
 }

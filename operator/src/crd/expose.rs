@@ -14,32 +14,32 @@ pub struct ExposeSpec {
     /// Type of the Services that are created, one for each member.
     #[serde(rename = "type")]
     pub kind: Expose,
-    /// Annotations of these Services, at most 16. A cloud provider's load balancer may need some.
+    /// Annotations for the per-member Services, such as cloud load balancer settings, at most 16.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 16))]
     pub annotations: BTreeMap<String, String>,
-    /// Settings of single members, at most 7: the first entry is for the member with the ordinal 0, and so on.
+    /// Per-member settings in order of pod ordinal, starting at 0. At most 7 entries.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 7))]
     pub members: Vec<ExposedMember>,
-    /// Publishes the records of `status.dns.zone` by ExternalDNS, as a DNSEndpoint. Default false.
+    /// Creates a DNSEndpoint so that ExternalDNS publishes the records in `status.dns.zone`. Default false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub dns_endpoint: bool,
 }
 
-/// How one member is reached from outside.
+/// External access settings for one member.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ExposedMember {
-    /// DNS name or IP address by which bridges outside reach this member. Default: the address of the load balancer, or that of the
-    /// pod's machine inside the Kubernetes network.
+    /// DNS name or IP address that external bridges use to reach this member. Default: the address of the load
+    /// balancer, or the internal address of the pod's Kubernetes node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(min = 1, max = 253),
         regex(pattern = r"^[a-zA-Z0-9:]([-a-zA-Z0-9.:]*[a-zA-Z0-9:])?$")
     )]
     pub host: Option<String>,
-    /// Annotations of this member's Service, at most 16, in addition to those of all.
+    /// Annotations for this member's Service, at most 16. They are added to `expose.annotations`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 16))]
     pub annotations: BTreeMap<String, String>,
@@ -51,7 +51,7 @@ pub struct ExposedMember {
 pub enum Expose {
     /// No Service is created.
     None,
-    /// The member is reached at a port of its Kubernetes node. The status has the address.
+    /// The member is exposed on a port of its Kubernetes node. The address is shown in `status.members`.
     NodePort,
     /// The member is reached through a load balancer.
     LoadBalancer,

@@ -8,7 +8,7 @@ use xmpp_node_api::admin::{JitsiFeatures, JitsiProgram};
 use super::domains::{DOMAIN, OBJECT};
 use super::{DirectorySpec, PodTemplate, RelaySpec, TokensSpec, UsersFrom};
 
-/// An installation of Jitsi Meet in the same namespace, for which the cluster takes the place of Prosody.
+/// A Jitsi Meet installation in the same namespace that uses this cluster instead of Prosody.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(
@@ -17,35 +17,38 @@ use super::{DirectorySpec, PodTemplate, RelaySpec, TokensSpec, UsersFrom};
     validation = Rule::new("(has(self.login) && self.login == 'Directory') == has(self.directory)").message("jitsi.login Directory and jitsi.directory need each other")
 )]
 pub struct JitsiSpec {
-    /// Name of the release of Jitsi's Helm chart. The operator takes the accounts of Jitsi's programs from the Secrets of that release.
+    /// Name of the Jitsi Helm release. The operator reads the credentials of the Jitsi components from the
+    /// release's Secrets.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 53), regex(pattern = OBJECT))]
     pub release: Option<String>,
-    /// What the names of the chart's objects begin with, if its values have `fullnameOverride` or `nameOverride`. Default:
-    /// `<release>-jitsi-meet`, or the release if its name contains `jitsi-meet`.
+    /// Name prefix of the Jitsi chart's objects. Set it if the chart uses `fullnameOverride` or `nameOverride`.
+    /// Default: `<release>-jitsi-meet`, or `<release>` if the release name contains `jitsi-meet`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 63), regex(pattern = OBJECT))]
     pub fullname: Option<String>,
-    /// Secrets that take the place of those of the release, as `existingSecretName` does in the chart.
+    /// Secrets to use instead of the release's Secrets. This corresponds to `existingSecretName` in the Jitsi
+    /// chart.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secrets: Option<JitsiSecrets>,
-    /// Domain of participants (`xmpp.domain` of the chart). It may be `spec.domain`. Default `meet.jitsi`.
+    /// Domain for participants (`xmpp.domain` in the Jitsi chart). It may equal `spec.domain`. Default
+    /// `meet.jitsi`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 200), regex(pattern = DOMAIN))]
     pub domain: Option<String>,
-    /// Domain of Jitsi's programs. Default `auth.<domain>`.
+    /// Domain for the accounts of Jitsi components. Default `auth.<domain>`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = DOMAIN))]
     pub auth_domain: Option<String>,
-    /// Domain of guests. Default `guest.<domain>`.
+    /// Domain for guests. Default `guest.<domain>`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = DOMAIN))]
     pub guest_domain: Option<String>,
-    /// Domain of recorder and transcriber. Default `hidden.<domain>`.
+    /// Domain for the recorder and the transcriber. Default `hidden.<domain>`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = DOMAIN))]
     pub hidden_domain: Option<String>,
-    /// Domain of conferences. Default `muc.<domain>`.
+    /// Domain for conference rooms. Default `muc.<domain>`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = DOMAIN))]
     pub muc_domain: Option<String>,
@@ -62,28 +65,30 @@ pub struct JitsiSpec {
     /// The directory that checks passwords with `login: Directory`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub directory: Option<DirectorySpec>,
-    /// With `login: Tokens`, lets participants without a token log in at the same domain (`JWT_ALLOW_EMPTY`). Default false.
+    /// With `login: Tokens`, also allows login to the participant domain without a token (`JWT_ALLOW_EMPTY`).
+    /// Default false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub allow_empty_token: bool,
     /// The source of participants and their passwords, for `login: Passwords`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub users_from: Option<UsersFrom>,
-    /// Lets participants without password or token log in at the domain of guests (`enableGuests` of the chart). Default false.
+    /// Allows login to the guest domain without a password or token (`enableGuests` in the Jitsi chart). Default
+    /// false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub guests: bool,
-    /// The rules of conferences.
+    /// Conference features and restrictions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub features: Option<JitsiFeaturesSpec>,
-    /// STUN and TURN servers, at most 16. Their Secrets may have the chart's key `TURN_CREDENTIALS` in place of `secret`. Default: those
-    /// of `clients.relays`.
+    /// STUN and TURN servers, at most 16. Their Secrets may use the Jitsi chart's key `TURN_CREDENTIALS` instead of
+    /// `secret`. Default: the value of `clients.relays`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     pub relays: Vec<RelaySpec>,
-    /// Further addresses that own all rooms, at most 90.
+    /// Additional addresses that have owner permissions in every room, at most 90.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 90), inner(length(min = 1, max = 1023)))]
     pub admins: Vec<String>,
-    /// The HAProxy on each Node, through which Jitsi's pods reach the members.
+    /// The HAProxy DaemonSet through which Jitsi pods connect to the members.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub proxy: Option<JitsiProxy>,
 }
@@ -91,18 +96,18 @@ pub struct JitsiSpec {
 /// How participants log in.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum JitsiLoginKind {
-    /// Everybody may.
+    /// Anyone can log in without credentials.
     #[default]
     Anonymous,
-    /// As users of the domain.
+    /// Participants log in with a user name and password stored in the cluster.
     Passwords,
-    /// By tokens.
+    /// Participants log in with a JSON Web Token.
     Tokens,
-    /// As users of a directory.
+    /// Participants are authenticated by an external directory.
     Directory,
 }
 
-/// Names of the Secrets with the accounts of Jitsi's programs. The keys for the names of users are optional.
+/// Names of the Secrets that contain the credentials of the Jitsi components. The user name keys are optional.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct JitsiSecrets {
@@ -136,12 +141,12 @@ pub struct JitsiSecrets {
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct JitsiProxy {
-    /// An image with the program `haproxy`, version 2.6 or later. Default `docker.io/library/haproxy:3.2-alpine`.
+    /// A container image that contains `haproxy` 2.6 or later. Default `docker.io/library/haproxy:3.2-alpine`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 512))]
     pub image: Option<String>,
-    /// Additions to its pods, whose container is `haproxy`. They must run on every Node that has a pod of Jitsi. Default: they run on all
-    /// Nodes, whatever taints these have.
+    /// Customizes the proxy pods. The main container is named `haproxy`. A proxy pod must run on every Node that
+    /// runs a Jitsi pod. By default, proxy pods run on all Nodes and tolerate all taints.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pod_template: Option<PodTemplate>,
 }

@@ -15,37 +15,38 @@ const NOT_SERVED: &str = "NotServed";
 #[serde(rename_all = "camelCase", default)]
 #[schemars(extend("default" = not_served()))]
 pub struct XmppClusterStatus {
-    /// Generation of the spec to which this status belongs.
+    /// The generation of the spec that this status describes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
-    /// Number of pods that there should be now. It differs from `spec.replicas` while members join or leave.
+    /// Current desired number of pods. It differs from `spec.replicas` while members join or leave.
     pub replicas: i32,
     /// Label selector of the members' pods.
     pub selector: String,
-    /// Number of ready members that vote, and number of wanted members, such as `3/3`.
+    /// Number of ready voting members out of the desired number, such as `3/3`.
     pub votes: String,
     /// Name of the leader's pod. Absent if there is no leader.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub leader: Option<String>,
-    /// Number of connected bridges, and number of bridges in the spec, such as `2/2`.
+    /// Number of connected bridges out of the number in the spec, such as `2/2`.
     pub registered: String,
-    /// Id of the cluster, which never changes.
+    /// ID of the cluster. It never changes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cluster_id: Option<String>,
-    /// The level of the cluster: which rules and data formats are in force. It rises when all members support the next one, and then they
-    /// cannot go back to a release that does not.
+    /// The cluster level, which determines the features and data formats in use. The level is raised when all
+    /// members support the next level. After that, members cannot be downgraded to a release that lacks support for
+    /// it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub level: Option<i32>,
     /// The conditions of the cluster.
     #[schemars(schema_with = "conditions")]
     pub conditions: Vec<Condition>,
-    /// The next step of the operator, or what it waits for.
+    /// The operator's next step, or the reason it is waiting.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub plan: Option<PlanStatus>,
     /// The last backup, if `spec.backup` is set.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub backup: Option<BackupStatus>,
-    /// Jitsi Meet, if `spec.jitsi` is set and the cluster serves it.
+    /// Status of Jitsi Meet. Present after `spec.jitsi` has been applied.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub jitsi: Option<JitsiStatus>,
     /// The members, in the order of their ordinals.
@@ -56,7 +57,7 @@ pub struct XmppClusterStatus {
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["name"]))]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub bridges: Vec<BridgeStatus>,
-    /// DNS records by which bridges find the members.
+    /// DNS records that bridges use to discover the members.
     pub dns: DnsStatus,
 }
 
@@ -84,9 +85,9 @@ fn not_served() -> serde_json::Value {
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", default)]
 pub struct PlanStatus {
-    /// The step, or `Wait`.
+    /// Name of the step, or `Wait`.
     pub step: String,
-    /// Why the step is due, or what the operator waits for.
+    /// The reason for the step, or for waiting.
     pub message: String,
 }
 
@@ -94,18 +95,18 @@ pub struct PlanStatus {
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", default)]
 pub struct BackupStatus {
-    /// End of the last attempt.
+    /// Completion time of the last backup attempt.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub last_time: Option<String>,
-    /// What became of it: `Succeeded` or `Failed`.
+    /// Result of the last backup attempt: `Succeeded` or `Failed`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub last_result: Option<String>,
-    /// End of the last successful attempt.
+    /// Completion time of the last successful backup.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub last_success_time: Option<String>,
 }
 
-/// Jitsi Meet.
+/// Status of Jitsi Meet.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", default)]
 pub struct JitsiStatus {
@@ -119,77 +120,79 @@ pub struct JitsiStatus {
     pub videobridges: i32,
 }
 
-/// A member.
+/// Status of a member.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", default)]
 pub struct MemberStatus {
-    /// Name of its pod.
+    /// Name of the member's pod.
     pub name: String,
-    /// Its Raft identity, 16 hexadecimal digits. Absent if the member does not answer.
+    /// Raft node ID, as 16 hexadecimal digits. Absent if the member is unreachable.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub id: Option<String>,
     /// `Leader`, `Follower`, `Learner`, `Candidate`, `Uninitialized`, or `Unreachable`.
     pub role: String,
-    /// Whether its log is complete but for the latest entries, according to the leader.
+    /// Whether the member has caught up with the leader's log, as reported by the leader.
     pub caught_up: bool,
-    /// Whether it accepts stanzas.
+    /// Whether the member accepts stanzas.
     pub ready: bool,
-    /// Version of its software.
+    /// Software version of the member.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,
-    /// Serial number of the certificate that it presents to bridges and clients.
+    /// Serial number of the certificate that the member presents to bridges and clients.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub certificate_serial: Option<String>,
-    /// Serial number of its internal certificate.
+    /// Serial number of the member's internal certificate.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub peer_certificate_serial: Option<String>,
     /// Address for bridges outside the Kubernetes network, as `host:port`, if the cluster is exposed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub address: Option<String>,
-    /// Why it is not ready.
+    /// The reason the member is not ready.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub message: Option<String>,
 }
 
-/// A bridge.
+/// Status of a bridge.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", default)]
 pub struct BridgeStatus {
-    /// Its name.
+    /// Name of the bridge.
     pub name: String,
-    /// Name of the Secret with its secret.
+    /// Name of the Secret that contains the bridge's shared secret.
     pub secret_name: String,
-    /// `Registered` (connected), `Detached` (disconnected, and its stanzas wait), `Absent` (disconnected), or `Pending` (the cluster does
-    /// not know it yet).
+    /// `Registered` (connected), `Detached` (disconnected, with stanzas still being queued), `Absent`
+    /// (disconnected), or `Pending` (not yet added to the cluster).
     pub state: String,
-    /// The member to which it is connected. If the bridge is shared, the member of its oldest connection.
+    /// The member to which the bridge is connected. For a shared bridge, this is the member with the oldest
+    /// connection.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub registered_on: Option<String>,
-    /// Number of its connections, if it is shared.
+    /// Number of connections of a shared bridge.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub connections: Option<i32>,
-    /// Time at which it connected.
+    /// Time at which the bridge connected.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub since: Option<String>,
-    /// Generation of its newest secret in the cluster.
+    /// Generation of the bridge's newest secret in the cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub secret_generation: Option<i64>,
-    /// Time since when the cluster accepts both the old and the new secret. It does so for ten minutes.
+    /// Start time of the current secret rotation. The cluster accepts both the old and the new secret for ten
+    /// minutes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rotating_since: Option<String>,
-    /// Why it cannot connect, and what to do.
+    /// The reason the bridge cannot connect, and how to fix it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub last_error: Option<String>,
 }
 
-/// DNS records by which bridges find the members.
+/// DNS records that bridges use to discover the members.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", default)]
 pub struct DnsStatus {
-    /// Owner name of the SRV records inside the Kubernetes cluster.
+    /// DNS name of the SRV records inside the Kubernetes cluster.
     pub srv: String,
-    /// Lines for the DNS zone of the XMPP domain. Bridges that know only the domain need them. Without `spec.expose` they lead to names
-    /// that only the name servers of the Kubernetes cluster know.
+    /// Records to add to the DNS zone of the XMPP domain. They are required for bridges that are configured with
+    /// only the domain. Without `spec.expose`, their targets resolve only inside the Kubernetes cluster.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub zone: Vec<String>,
 }

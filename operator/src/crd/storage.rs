@@ -10,8 +10,9 @@ use super::XmppClusterSpec;
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct StorageSpec {
-    /// Size of each volume, at least `64Mi`. Volumes grow if the storage class allows that, and never shrink; the condition
-    /// `VolumesReady` reports a size that has not taken effect. Default `1Gi`, and `10Gi` with `chat`.
+    /// Size of each volume, at least `64Mi`. Volumes can be expanded if the storage class allows it, but cannot
+    /// shrink. The `VolumesReady` condition reports a pending or failed resize. Default `1Gi`, or `10Gi` with
+    /// `chat`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(min = 1, max = 32),
@@ -19,12 +20,13 @@ pub struct StorageSpec {
     )]
     #[x_kube(validation = Rule::new("quantity(self).compareTo(quantity('64Mi')) >= 0").message("storage.size must be at least 64Mi"))]
     pub size: Option<String>,
-    /// Storage class of new volumes. Existing ones keep their class until you have them replaced. Default: the default class of the Kubernetes cluster.
+    /// Storage class for new volumes. Existing volumes keep their class until you replace them. Default: the
+    /// default class of the Kubernetes cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253))]
     pub storage_class_name: Option<String>,
-    /// Whether volumes, CAs and the cluster's id are kept (`Retain`) or deleted (`Delete`) together with this resource. Default
-    /// `Retain`.
+    /// Whether to keep (`Retain`) or delete (`Delete`) the volumes, CAs and cluster ID when this XmppCluster is
+    /// deleted. Default `Retain`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub when_deleted: Option<Retention>,
 }
@@ -32,7 +34,7 @@ pub struct StorageSpec {
 /// Whether the data of a deleted cluster is kept.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Retention {
-    /// The data is kept. A new resource of the same name continues with it.
+    /// The data is kept. A new XmppCluster with the same name reuses it.
     #[default]
     Retain,
     /// The data is deleted.

@@ -6,8 +6,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-/// Additions to pods. They are merged over the pods that the operator makes, as `kubectl patch` merges: lists such as
-/// `containers`, `env` and `volumes` by their names. What would break a member is refused, with the reason.
+/// Pod customizations, applied to the generated pods as a strategic merge patch. Lists such as `containers`, `env`
+/// and `volumes` are merged by name. Settings that would break a member are rejected with an explanation.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct PodTemplate {
@@ -20,7 +20,7 @@ pub struct PodTemplate {
     pub spec: Option<Value>,
 }
 
-/// Additions to the Services of the cluster.
+/// Additional labels and annotations for the cluster's Services.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ServiceTemplate {
@@ -33,11 +33,11 @@ pub struct ServiceTemplate {
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct TemplateMetadata {
-    /// Labels, except those of the operator.
+    /// Additional labels. Labels set by the operator cannot be overridden.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 32))]
     pub labels: BTreeMap<String, String>,
-    /// Annotations, except those of the operator.
+    /// Additional annotations. Annotations set by the operator cannot be overridden.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 32))]
     pub annotations: BTreeMap<String, String>,

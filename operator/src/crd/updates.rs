@@ -3,21 +3,22 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// When members take over what a new operator would change about their pods.
+/// Controls when pod changes from an operator upgrade are applied.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
 pub enum UpdatePolicy {
-    /// When the annotation `xmppcluster.dev/update` has the id that the condition `UpdateAvailable` names.
+    /// Update when you set the annotation `xmppcluster.dev/update` to the ID shown in the `UpdateAvailable`
+    /// condition.
     OnRequest,
-    /// By itself, in the hours of `updateWindow`, one cluster after another: the next one follows when all members of the one before are
-    /// well again.
+    /// Update automatically during `updateWindow`, one cluster at a time. Each update starts after all members of
+    /// the previous cluster are healthy.
     Automatic,
 }
 
-/// The hours in which updates begin. An update that has begun is finished.
+/// The maintenance window in which updates may start. A running update continues after the window ends.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct UpdateWindow {
-    /// Days of the week, as in a CronJob, such as `Sat,Sun` or `1-5`. Default: all.
+    /// Days of the week in cron format, such as `Sat,Sun` or `1-5`. Default: every day.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(min = 1, max = 64),
@@ -26,14 +27,14 @@ pub struct UpdateWindow {
         )
     )]
     pub days: Option<String>,
-    /// Hours of the day, as in a CronJob: `2-4` is from two o'clock until shortly before five. Default: all.
+    /// Hours of the day in cron format. For example, `2-4` means 02:00 to 04:59. Default: all hours.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(min = 1, max = 100),
         regex(pattern = r"^(\*|[0-9]{1,2}(-[0-9]{1,2})?(,[0-9]{1,2}(-[0-9]{1,2})?)*)$")
     )]
     pub hours: Option<String>,
-    /// Time zone of days and hours, such as `Europe/Oslo`. Default `Etc/UTC`.
+    /// Time zone for `days` and `hours`, such as `Europe/Oslo`. Default `Etc/UTC`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 100), regex(pattern = r"^[A-Za-z0-9_+/-]+$"))]
     pub time_zone: Option<String>,
