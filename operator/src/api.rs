@@ -306,7 +306,7 @@ impl Access {
             RIGHTS
                 .iter()
                 .any(|(g, r, verbs)| *g == group && *r == resource && verbs.contains(&verb)),
-            "no right to {verb} {resource}"
+            "no permission to {verb} {resource}"
         );
         self.metrics.requested(verb);
     }

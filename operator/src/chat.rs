@@ -75,8 +75,7 @@ pub fn wanted(spec: &XmppClusterSpec, secrets: &Secrets) -> Result<Option<Wanted
         ),
     };
     if backend == StoreBackend::Sqlite && volume_bytes(spec) < LEAST_VOLUME {
-        let message =
-            "spec.storage.size: chat needs at least 512Mi, since the store leaves 256Mi to the log";
+        let message = "spec.storage.size: chat needs at least 512Mi, because 256Mi is reserved for the Raft log";
         return Err(("VolumeTooSmall", message.to_owned()));
     }
     let chat = services(spec, asked, secrets)?;
@@ -154,7 +153,8 @@ fn upload(
         return Err((
             "InvalidSpec",
             format!(
-                "spec.chat.upload.totalSize: each member keeps all files, and its volume has {size}: raise spec.storage.size, or use a bucket"
+                "spec.chat.upload.totalSize: each member stores all files, but its volume is only {size}: \
+                 raise spec.storage.size, or use an S3 bucket"
             ),
         ));
     }

@@ -89,7 +89,7 @@ pub use self::web::{WebAccountsFrom, WebSpec};
         priority = 1,
         json_path = ".status.conditions[?(@.type==\"Ready\")].message"
     ),
-    validation = Rule::new("self.metadata.name.size() <= 40").message("metadata.name must have at most 40 characters, as names of pods and labels are made of it"),
+    validation = Rule::new("self.metadata.name.size() <= 40").message("metadata.name must have at most 40 characters, because it is used in pod names and labels"),
     validation = Rule::new("self.metadata.name.matches('^[a-z]')").message("metadata.name must begin with a letter, as it becomes the name of a Service"),
     validation = Rule::new("!self.metadata.name.contains('.')").message("metadata.name must not contain '.', as it becomes a label of DNS names")
 )]
@@ -109,16 +109,17 @@ pub struct XmppClusterSpec {
         )
     )]
     #[x_kube(
-        validation = Rule::new("self == oldSelf").message("domain is immutable: certificates, addresses and the log are made for it; create another XmppCluster instead"),
+        validation = Rule::new("self == oldSelf").message("domain is immutable: certificates, addresses and stored data depend on it; create another \
+         XmppCluster instead"),
         validation = Rule::new("!self.matches('^[0-9.]+$')").message("domain must be a DNS name, not an IP address"),
-        validation = Rule::new("!self.matches('(^|[.])xn--')").message("domain must not have an internationalised label (xn--bcher-kva): such addresses are not served")
+        validation = Rule::new("!self.matches('(^|[.])xn--')").message("domain must not have an internationalised label (xn--bcher-kva): such domains are not supported")
     )]
     pub domain: String,
 
     /// Number of members: 1 (no fault tolerance), 3, 5 or 7. Default 3.
     #[serde(default = "three")]
     #[schemars(range(min = 1, max = 7))]
-    #[x_kube(validation = Rule::new("self in [1, 3, 5, 7]").message("replicas must be 1, 3, 5 or 7: an even number survives no more failures than the odd one below"))]
+    #[x_kube(validation = Rule::new("self in [1, 3, 5, 7]").message("replicas must be 1, 3, 5 or 7: an even number of members does not improve fault tolerance"))]
     pub replicas: i32,
 
     /// The bridges that may connect, at most 256. Names must be unique.

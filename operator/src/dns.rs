@@ -123,7 +123,8 @@ pub fn compare(
                 Some(false),
                 "SrvMissing",
                 format!(
-                    "{owner} has no SRV record: look at the Service {} and its EndpointSlices, and at the cluster's DNS",
+                    "{owner} has no SRV record: check the Service {}, its EndpointSlices and the Kubernetes \
+                     DNS server",
                     cluster.names.cluster()
                 ),
             ),
@@ -131,7 +132,8 @@ pub fn compare(
                 Some(true),
                 "Published",
                 format!(
-                    "{owner} leads to the members; it and status.dns.zone work only inside Kubernetes: for bridges outside, set spec.expose"
+                    "{owner} resolves to the members; this name and status.dns.zone work only inside \
+                     Kubernetes: for external bridges, set spec.expose"
                 ),
             ),
         };
@@ -165,7 +167,7 @@ pub fn compare(
         .collect();
     if !missing.is_empty() {
         let message = format!(
-            "the SRV records of {owner} do not lead to {}: the zone of {} should have: {}",
+            "the SRV records of {owner} do not point to {}: the zone of {} should have: {}",
             missing.join(", "),
             cluster.spec.domain,
             lines.join("; ")
@@ -177,7 +179,7 @@ pub fn compare(
         .find(|target| !outside.iter().any(|member| leads(target, member)));
     if let Some(stale) = stale {
         let message = format!(
-            "an SRV record of {owner} leads to {} port {}, which is not a member: remove it from the zone of {}",
+            "an SRV record of {owner} points to {} port {}, which is not a member: remove it from the zone of {}",
             stale.host, stale.port, cluster.spec.domain
         );
         return finding(Some(false), "SrvStale", message);
@@ -185,7 +187,7 @@ pub fn compare(
     finding(
         Some(true),
         "Published",
-        format!("{owner} leads to every member"),
+        format!("{owner} resolves to every member"),
     )
 }
 
@@ -217,7 +219,7 @@ impl Dns {
         let all = timeout(PATIENCE, look(resolver, owner)).await;
         // The exact error differs between attempts, and would change the status each time.
         all.unwrap_or(Err(()))
-            .map_err(|()| "the name servers did not answer in time".to_owned())
+            .map_err(|()| "the DNS lookup timed out".to_owned())
     }
 }
 

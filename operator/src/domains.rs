@@ -58,7 +58,7 @@ impl Wanted {
         let (request, fault) = match checked {
             Ok(request) => (Some(request), None),
             Err((reason, what)) => {
-                let message = format!("{what}; until then, nothing changes about {thing}");
+                let message = format!("{what}; until this is fixed, {thing} is not updated");
                 (None, Some((reason, message)))
             }
         };
@@ -79,7 +79,8 @@ pub fn wanted(spec: &XmppClusterSpec, secrets: &Secrets, now: Timestamp) -> Vec<
         if !taken.contains(&thing.name) {
             return Ok(());
         }
-        let what = "spec.jitsi or spec.rooms has this domain too: remove one of them";
+        let what =
+            "this domain is also used by spec.jitsi or spec.rooms: remove one of the entries";
         Err(("DomainTaken", format!("{}: {what}", thing.field())))
     };
     let jitsi = spec.jitsi.iter().map(|asked| Wanted {
@@ -134,7 +135,7 @@ fn domain(
         let name = &tls.secret_ref.name;
         keyring::domain_certificate(given(secrets, name), &asked.name, now).map_err(
             |(reason, what)| {
-                let after = "until then, the domain keeps the certificate that it has";
+                let after = "until this is fixed, the domain keeps its current certificate";
                 (
                     reason,
                     format!("{at}.tls.secretRef: Secret {name}: {what}; {after}"),

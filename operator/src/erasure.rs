@@ -111,8 +111,8 @@ fn scheduled(names: &Names, pending: &ErasureStatus) -> String {
     let count = usize::try_from(pending.count).unwrap_or(usize::MAX);
     let first = pending.next.first().map(|it| it.target.to_string());
     format!(
-        "out of service, and to be erased: {}. To keep the data, revert the edit. To erase the first now: kubectl exec -it -n {} {} -- xmpp \
-         erasure now {}; `xmpp erasure list` shows all",
+        "disabled and scheduled for erasure: {}. To keep the data, revert the edit. To erase the first item \
+         now: kubectl exec -it -n {} {} -- xmpp erasure now {}; `xmpp erasure list` shows all items",
         some_of(each, count),
         names.namespace,
         names.pod(0),
@@ -127,9 +127,9 @@ fn waiting(level: u16, held_back: &[ErasureTarget]) -> String {
         false => "have lost their passwords",
     };
     format!(
-        "removed from the spec, but not erased: {}. The grace period needs level {LEVEL} of the cluster, which members of release 0.4.0 reach, \
-         and it is at level {level}. Until then, removed users {users}, and everything else stays in service. To erase all of it now, set \
-         spec.erasureGracePeriodSeconds to 0",
+        "removed from the spec, but not erased: {}. The grace period requires cluster level {LEVEL} (release \
+         0.4.0), but the cluster is at level {level}. Until the level is raised, removed users {users}, and \
+         all other data remains available. To erase the data now, set spec.erasureGracePeriodSeconds to 0",
         some_of(each, held_back.len())
     )
 }

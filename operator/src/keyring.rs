@@ -72,17 +72,18 @@ impl std::fmt::Debug for Secrets {
 pub enum KeyError {
     /// A CA is damaged. Another one would be no help: members would refuse each other.
     #[error(
-        "Secret {0}: holds no CA that can be read (ca.crt, ca.key): restore it; to start anew, delete it and restart all pods at once"
+        "Secret {0}: does not contain a valid CA (ca.crt, ca.key): restore the Secret; to create a new CA \
+         instead, delete the Secret and restart all pods at the same time"
     )]
     Damaged(String),
     /// A certificate cannot be made.
-    #[error("a certificate cannot be made: {0}")]
+    #[error("cannot create a certificate: {0}")]
     Issue(#[from] rcgen::Error),
     /// The operator cannot use its own certificate.
     #[error("the operator's certificate cannot be used: {0}")]
     Tls(#[from] rustls::Error),
     /// The system gave no random numbers.
-    #[error("the system gave no random numbers")]
+    #[error("the system's random number generator failed")]
     Random,
 }
 

@@ -104,7 +104,7 @@ impl Election {
             // Other replicas count from the last renewal, however long this attempt takes.
             match tokio::time::timeout_at(renewed + DEADLINE, renew).await {
                 Ok(Ok(true)) => renewed = began,
-                Ok(Ok(false)) => bail!("another replica took the Lease {}", self.name),
+                Ok(Ok(false)) => bail!("another replica acquired the Lease {}", self.name),
                 Ok(Err(error)) => warn!(%error, "the Lease was not renewed"),
                 Err(_) => warn!("the Lease was not renewed in time"),
             }

@@ -95,8 +95,8 @@ pub fn memory_fault(spec: &XmppClusterSpec, wanted: &Values) -> Option<String> {
     let (needed, limit) = (sum.saturating_mul(2), spec.memory_limit());
     (needed > bytes(limit)).then(|| {
         format!(
-            "spec.limits.budgets and spec.config.limits.state_bytes add up to {}Mi, for which a member needs {}Mi, and \
-             spec.resources.limits.memory is {limit}: raise that, or lower them",
+            "spec.limits.budgets and spec.config.limits.state_bytes add up to {}Mi, so a member needs {}Mi, \
+             but spec.resources.limits.memory is {limit}: raise the memory limit, or lower the budgets",
             sum.div_ceil(1 << 20),
             needed.div_ceil(1 << 20)
         )

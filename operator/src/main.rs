@@ -86,7 +86,7 @@ fn main() -> ExitCode {
         .enable_all()
         .build();
     let outcome = runtime
-        .context("no runtime")
+        .context("cannot start the async runtime")
         .and_then(|runtime| runtime.block_on(run(arguments)));
     match outcome {
         Ok(()) => ExitCode::SUCCESS,
@@ -100,7 +100,7 @@ fn main() -> ExitCode {
 async fn run(arguments: Arguments) -> anyhow::Result<()> {
     let config = Config::infer()
         .await
-        .context("no way to the API server is configured")?;
+        .context("cannot load the Kubernetes client configuration")?;
     let namespace = arguments
         .namespace
         .unwrap_or_else(|| config.default_namespace.clone());
@@ -142,7 +142,7 @@ async fn run(arguments: Arguments) -> anyhow::Result<()> {
     metrics.leads(true);
     let groups = client.list_api_groups().await;
     let groups = groups
-        .context("the API server does not list its groups")?
+        .context("cannot list the API groups of the API server")?
         .groups;
     let settings = Settings {
         image: arguments.node_image,
@@ -178,7 +178,7 @@ async fn run(arguments: Arguments) -> anyhow::Result<()> {
     tokio::select! {
         _ = controllers => {}
         lost = election.keep() => lost?,
-        ended = health => ended.context("the health listener ended")?,
+        ended = health => ended.context("the health listener stopped")?,
     }
     election.release().await;
     Ok(())

@@ -65,7 +65,7 @@ impl Members {
                         |_| Err(format!("no answer within {} s", PATIENCE.as_secs())),
                         |answer| answer.map_err(|error| error.to_string()),
                     ),
-                    None => Err(format!("{address} is no address")),
+                    None => Err(format!("{address} is not a valid address")),
                 };
                 (pod, answer)
             }

@@ -51,10 +51,15 @@ impl Default for Metrics {
         );
         registry.register(
             "api_writes",
-            "Writes to the API server but the Lease: none while all clusters are as they should be",
+            "Write requests to the API server, excluding Lease updates; does not increase while all clusters \
+             are in the desired state",
             writes.clone(),
         );
-        registry.register("passes", "Passes over a cluster, by result", passes.clone());
+        registry.register(
+            "passes",
+            "Cluster reconciliations, by result",
+            passes.clone(),
+        );
         registry.register("steps", "Steps taken, by kind", steps.clone());
         registry.register(
             "leads",

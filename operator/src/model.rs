@@ -68,7 +68,7 @@ impl Restoring {
                 Step::Restore {
                     pod: pod.to_owned(),
                 },
-                format!("the cluster is to begin with a backup; {pod} is empty and answers"),
+                format!("the cluster will be restored from a backup; {pod} is empty and reachable"),
             ),
             Self::Running(why) => (Step::Wait(Waiting::Restore), why.clone()),
             Self::Failed(why) => (Step::Wait(Waiting::RestoreFailed), why.clone()),
@@ -98,11 +98,13 @@ impl SurvivingMembers {
         if self.confirmed {
             return (
                 Step::Recover { pod: name.clone() },
-                format!("{lost} lost their volumes, and going on with {name} was confirmed"),
+                format!(
+                    "{lost} lost their volumes, and an administrator confirmed recovery from {name}"
+                ),
             );
         }
         let why = format!(
-            "{lost} lost their volumes, so the cluster cannot get its majority back. {}. To go on with {name}, run `{}`",
+            "{lost} lost their volumes, so the cluster cannot regain quorum. {}. To recover from {name}, run `{}`",
             loss(&self.survivors),
             self.command
         );

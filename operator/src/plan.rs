@@ -87,14 +87,15 @@ fn next(names: &Names, view: &View) -> Next {
     if view.paused {
         return wait(
             Waiting::Paused,
-            "spec.paused is true: nothing is changed until it is false",
+            "spec.paused is true: set it to false to resume reconciliation",
         );
     }
     let last_use = |pod: &Pod| pod.claim_deleted && !pod.terminating;
     if view.hibernated && !view.pods.iter().any(last_use) {
         return wait(
             Waiting::Hibernated,
-            "spec.hibernated is true: there are no pods, and everything else stays until it is false",
+            "spec.hibernated is true: all pods are stopped and the data is kept; set it to false to start \
+             the cluster",
         );
     }
     if let Some(broken) = broken(view) {
@@ -133,7 +134,7 @@ fn next(names: &Names, view: &View) -> Next {
     }
     waits.unwrap_or_else(|| match view.unobserved {
         true => wait(Waiting::Controllers, UNOBSERVED),
-        false => (Step::Rest, "the cluster is as desired".to_owned()),
+        false => (Step::Rest, "the cluster is in the desired state".to_owned()),
     })
 }
 
@@ -150,14 +151,14 @@ fn broken(view: &View) -> Option<Next> {
     let trouble = pod
         .trouble
         .as_ref()
-        .map_or("it does not run", |trouble| &trouble.reason);
+        .map_or("it is not running", |trouble| &trouble.reason);
     Some((
         Step::Restart {
             pod: pod.name.clone(),
             uid: pod.uid.clone(),
             ask: false,
         },
-        format!("{} is outdated and does not run ({trouble})", pod.name),
+        format!("{} is outdated and is not running ({trouble})", pod.name),
     ))
 }
 
@@ -169,8 +170,8 @@ fn foreign(view: &View) -> Option<Next> {
     Some(wait(
         Waiting::ForeignVolume,
         format!(
-            "the volume of {} belongs to cluster {found}, not {id}: give the pod its own volume back, or have it \
-             replaced with `kubectl annotate pod {} xmppcluster.dev/replace=volume`",
+            "the volume of {} belongs to cluster {found}, not {id}: reattach the pod's original volume, or \
+             replace the volume with `kubectl annotate pod {} xmppcluster.dev/replace=volume`",
             pod.name, pod.name
         ),
     ))
@@ -182,7 +183,7 @@ fn first_start(view: &View, id: &str) -> Next {
     if let Some(pod) = view.pods.iter().find(|pod| pod.cluster_id() == Some(id)) {
         return (
             Step::Record { id: id.to_owned() },
-            format!("{} says that the cluster has been started", pod.name),
+            format!("{} reports that the cluster has been initialized", pod.name),
         );
     }
     match view.pod(0) {
@@ -193,7 +194,7 @@ fn first_start(view: &View, id: &str) -> Next {
                     pod: pod.name.clone(),
                 },
                 format!(
-                    "cluster {id} was never started; {} is empty and answers",
+                    "cluster {id} has not been initialized; {} is empty and reachable",
                     pod.name
                 ),
             ),
@@ -208,7 +209,8 @@ fn recover_record(view: &View) -> Next {
     if let Some(id) = view.pods.iter().find_map(Pod::cluster_id) {
         return (
             Step::Record { id: id.to_owned() },
-            "the record was lost; a member's volume tells the cluster's id".to_owned(),
+            "the record of the cluster ID was lost; recovering the ID from a member's volume"
+                .to_owned(),
         );
     }
     if all_empty(view) {
@@ -216,17 +218,18 @@ fn recover_record(view: &View) -> Next {
             // The cluster had data, so it starts empty only after a confirmation.
             Some(id) => (
                 Step::Record { id: id.clone() },
-                "the record was lost; the resource tells the cluster's id".to_owned(),
+                "the record of the cluster ID was lost; recovering the ID from the XmppCluster"
+                    .to_owned(),
             ),
             None => (
                 Step::StartAnew,
-                "there is no record, and every volume is empty".to_owned(),
+                "no cluster ID is recorded, and every volume is empty".to_owned(),
             ),
         };
     }
     wait(
         Waiting::Pods,
-        "the record was lost, and not every member answers yet",
+        "the record of the cluster ID was lost, and some members are not reachable yet",
     )
 }
 
@@ -270,7 +273,7 @@ fn leaderless(names: &Names, view: &View, id: &str) -> Next {
 
 fn trouble(pod: &Pod) -> String {
     match (&pod.trouble, &pod.silence) {
-        (Some(trouble), _) => format!("does not run: {}: {}", trouble.reason, trouble.message),
+        (Some(trouble), _) => format!("is not running: {}: {}", trouble.reason, trouble.message),
         (None, Some(silence)) => format!("does not answer: {silence}"),
         (None, None) => "does not answer".to_owned(),
     }

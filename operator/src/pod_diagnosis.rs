@@ -83,8 +83,9 @@ fn overdue(pod: &KubePod, now: Timestamp) -> Option<Diagnosis> {
         diagnosis(
             "StuckTerminating",
             format!(
-                "it should have ended at {end}, and {machine} does not confirm that it did: bring {machine} back; if it is gone \
-                 for good, delete its Node, or taint it node.kubernetes.io/out-of-service=nodeshutdown:NoExecute"
+                "the pod should have terminated at {end}, but {machine} has not confirmed this: bring \
+                 {machine} back online; if the machine is permanently lost, delete its Node, or add the \
+                 taint node.kubernetes.io/out-of-service=nodeshutdown:NoExecute"
             ),
         )
     })
@@ -111,8 +112,8 @@ fn unbound(claim: &Object, events: &[SeenEvent]) -> Option<Diagnosis> {
     let name = claim.name();
     if phase == Some("Lost") {
         let message = format!(
-            "the volume of claim {name} no longer exists: restore it, or delete the claim and the pod, so that the member \
-             starts with an empty volume and takes its old place"
+            "the volume of claim {name} no longer exists: restore it, or delete the claim and the pod so \
+             that the member rejoins with an empty volume"
         );
         return Some(diagnosis("VolumeLost", message));
     }
@@ -121,12 +122,13 @@ fn unbound(claim: &Object, events: &[SeenEvent]) -> Option<Diagnosis> {
     }
     let message = match (claim.0["spec"]["storageClassName"].as_str(), events.first()) {
         (None | Some(""), _) => format!(
-            "claim {name} gets no volume: it names no storage class, and the Kubernetes cluster has no default one: make \
-             a class the default, which existing claims then use, or set spec.storage.storageClassName"
+            "claim {name} cannot be bound: it has no storage class, and the Kubernetes cluster has no \
+             default class: mark a class as the default (this also applies to existing claims), or set \
+             spec.storage.storageClassName"
         ),
         (Some(class), Some(warning)) => format!(
-            "claim {name} gets no volume of storage class {class}: {}: correct or create the class {class}, or correct \
-             spec.storage.storageClassName",
+            "claim {name} cannot be bound to a volume of storage class {class}: {}: correct or create the \
+             class {class}, or correct spec.storage.storageClassName",
             short(&warning.note)
         ),
         (Some(_), None) => return None,
@@ -160,7 +162,7 @@ fn container(status: &ContainerStatus, now: Timestamp) -> Option<Diagnosis> {
             "ErrImagePull" | "ImagePullBackOff" => Some(diagnosis(
                 "ImagePullBackOff",
                 format!(
-                    "image {} cannot be pulled: {}: correct spec.image, or the access to the registry",
+                    "image {} cannot be pulled: {}: correct spec.image, or check access to the registry",
                     status.image,
                     pull_failure(text)
                 ),
@@ -206,20 +208,20 @@ fn crash(ended: &ContainerStateTerminated) -> Diagnosis {
     if ended.reason.as_deref() == Some("OOMKilled") {
         return diagnosis(
             "OOMKilled",
-            "it used more memory than spec.resources.limits.memory: raise that, or lower spec.limits".to_owned(),
+            "it used more memory than spec.resources.limits.memory: raise that limit, or lower spec.limits".to_owned(),
         );
     }
     let output = ended.message.as_deref().unwrap_or_default();
     let message = if output.trim().is_empty() {
         format!(
-            "it ended with exit code {} and without a message: see `kubectl logs --previous`",
+            "it terminated with exit code {} and no message: see `kubectl logs --previous`",
             ended.exit_code
         )
     } else {
         // The last line names the cause. Times in the lines before it would make each crash look like a new one.
         let last = output.trim().lines().next_back().unwrap_or_default();
         format!(
-            "it ended with exit code {}: {}",
+            "it terminated with exit code {}: {}",
             ended.exit_code,
             short(last)
         )
@@ -234,8 +236,9 @@ fn silent(pod: &KubePod, now: Timestamp) -> Option<Diagnosis> {
         diagnosis(
             "NotAnswering",
             format!(
-                "its container has been running since {since} and does not answer: see its log, and whether {} is up and \
-                 reachable. A member that has halted at a poison entry logs the `xmpp cluster skip` command that fixes it",
+                "its container has been running since {since} and does not answer: check its log, and check \
+                 that {} is up and reachable. If the member halted at a Raft entry that it cannot apply, its \
+                 log shows the `xmpp cluster skip` command to run",
                 machine(pod)
             ),
         )

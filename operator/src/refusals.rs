@@ -55,7 +55,8 @@ pub fn of_bridge(
         RefusalReason::WrongSecret => (
             "BridgeWrongSecret",
             format!(
-                "refused since {since}, from {from}: it presents {}: give it the one in Secret {secret}, key {key}",
+                "rejected since {since}, from {from}: the bridge presents {}: configure it with the value in \
+                 Secret {secret}, key {key}",
                 refusal.secret_of.as_ref().map_or_else(
                     || "a wrong secret".to_owned(),
                     |other| format!("the secret of bridge {other}"),
@@ -65,8 +66,8 @@ pub fn of_bridge(
         RefusalReason::WrongCertificate => (
             "BridgeWrongCertificate",
             format!(
-                "refused since {since}, from {from}: it shows no certificate that is valid for its name, which the \
-                 members' component.client_ca asks for"
+                "rejected since {since}, from {from}: the bridge presents no certificate that is valid for \
+                 its name, but component.client_ca requires one"
             ),
         ),
         RefusalReason::Conflict => {
@@ -74,16 +75,16 @@ pub fn of_bridge(
             (
                 "BridgeConflict",
                 format!(
-                    "refused since {since}, from {from}: the bridge is already connected to {at}: stop one of the two, or \
-                     give it a name of its own in spec.bridges"
+                    "rejected since {since}, from {from}: the bridge is already connected to {at}: stop one \
+                     of the two instances, or give each a unique name in spec.bridges"
                 ),
             )
         }
         RefusalReason::TooManyFailures => (
             "BridgeThrottled",
             format!(
-                "refused since {since}, from {from}: too many handshakes from that address failed, so it has to wait: find \
-                 out which bridge there has a wrong secret"
+                "rejected since {since}, from {from}: that address is rate limited after too many failed \
+                 handshakes: check which bridge at that address has a wrong secret"
             ),
         ),
         RefusalReason::UnknownBridge => return None,
@@ -117,7 +118,8 @@ pub fn unknown_bridges(
         let of_name = all().filter(|stranger| stranger.name == name);
         let refusal = last(of_name.map(|stranger| &stranger.refusal), now)?;
         let message = format!(
-            "bridge {name} is refused, from {}: spec.bridges has no bridge of that name: add it, or correct the name in the bridge",
+            "bridge {name} is rejected, from {}: spec.bridges has no bridge of that name: add it, or correct \
+             the name in the bridge's settings",
             refusal.from
         );
         Some((name.to_owned(), message))

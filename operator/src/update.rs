@@ -136,8 +136,10 @@ impl Running<'_> {
             return None;
         }
         let mut change = match old == new {
-            true => "the operator would start the pods in another way".to_owned(),
-            false => format!("the members run the image {old}, and the operator has {new}"),
+            true => "this operator version uses a different pod configuration".to_owned(),
+            false => {
+                format!("the members run the image {old}, and the operator's default is {new}")
+            }
         };
         if let Some(doubt) = &doubt {
             change = format!("{change}, {doubt}");
@@ -159,7 +161,7 @@ impl Running<'_> {
         let image = cluster.spec.image.as_deref()?;
         let reason = self.lacks_level(image).filter(|_| image != self.image())?;
         Some(format!(
-            "spec.image is {image}, {reason}: the members keep {}; name a newer image",
+            "spec.image is {image}, {reason}: the members keep {}; specify a newer image",
             self.image()
         ))
     }
@@ -169,7 +171,7 @@ impl Running<'_> {
         let most = Release::of_image(image)?.most_level()?;
         let level = self.level.filter(|level| *level > most)?;
         Some(format!(
-            "whose release supports level {most}, and the cluster is at level {level}"
+            "whose release supports at most level {most}, but the cluster is at level {level}"
         ))
     }
 
@@ -225,10 +227,10 @@ impl Running<'_> {
 fn doubt(old: &str, new: &str) -> Option<String> {
     let (old, new) = (Release::of_image(old)?, Release::of_image(new)?);
     if new < old {
-        return Some(format!("which is older: {new} after {old}"));
+        return Some(format!("which is a downgrade from {old} to {new}"));
     }
     let skipped =
-        format!("which leaves out the releases between {old} and {new}: install these first");
+        format!("which skips the releases between {old} and {new}: install those releases first");
     old.skips(new).then_some(skipped)
 }
 

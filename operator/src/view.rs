@@ -247,7 +247,7 @@ impl View {
 /// The words stay the same while the fault lasts, since every difference would be another write of the status.
 fn unwell(health: &Health) -> Option<&'static str> {
     match health.hanging() {
-        Some(_) => Some("has a disk that hangs"),
+        Some(_) => Some("has a stalled disk"),
         None => (!health.ready.ok).then_some("is not ready"),
     }
 }

@@ -70,7 +70,7 @@ impl<'a> Wanted<'a> {
             let conditions = claim.0["status"]["conditions"].as_array();
             let mut said = conditions.into_iter().flatten();
             let said = said.find_map(|it| it["message"].as_str().filter(|it| !it.is_empty()));
-            let said = said.unwrap_or("its volume is growing");
+            let said = said.unwrap_or("its volume is being expanded");
             let message = format!("claim {name} has {has} and should have {size}: {said}");
             return Some(("VolumeGrowing", message));
         }

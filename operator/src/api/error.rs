@@ -17,7 +17,8 @@ pub enum ApiError {
     },
     /// An object of that name exists, and does not belong to the cluster.
     #[error(
-        "{kind} {name} exists and does not belong to this XmppCluster: delete or rename it, or name the XmppCluster otherwise"
+        "{kind} {name} exists and does not belong to this XmppCluster: delete or rename it, or use a \
+         different name for the XmppCluster"
     )]
     Taken {
         /// Its kind.

@@ -72,7 +72,7 @@ pub fn conclude(
         message,
     };
     let since = match success {
-        Some(time) => format!("the last good backup is of {time}"),
+        Some(time) => format!("the last successful backup finished at {time}"),
         None => "there is no backup yet".to_owned(),
     };
     let condition = match (
@@ -140,7 +140,7 @@ pub(super) fn words(job: &Object, pods: &[Pod], now: Timestamp) -> String {
     said(job, pods)
         .or_else(trouble)
         .or_else(kubernetes)
-        .unwrap_or_else(|| "its pod has said nothing yet".to_owned())
+        .unwrap_or_else(|| "its pod has not reported an error yet".to_owned())
 }
 
 /// The termination message of the newest pod of a Job, in one line: the error of its command, or its report about the backup.

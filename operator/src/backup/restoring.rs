@@ -17,7 +17,7 @@ use crate::model::{Record, Restoring};
 pub const RESTORED: &str = "restored";
 
 /// The message of the condition `Restored` has the report of the Job between these two.
-const BEGAN: &str = "the cluster began with a backup";
+const BEGAN: &str = "the cluster was restored from a backup";
 const NO_EFFECT: &str = "; spec.restoreFrom has no further effect";
 
 /// *Pure.* How far the restoration is, if the spec asks for one and the cluster has no data.
@@ -52,7 +52,7 @@ pub fn progress(
                     words(job, &found.pods, now)
                 ),
             };
-            Restoring::Running(format!("Job {name} restores the backup{last}"))
+            Restoring::Running(format!("Job {name} is restoring the backup{last}"))
         }
         Some(end) if end.succeeded => {
             Restoring::Running(format!("Job {name} has restored the backup"))
@@ -60,11 +60,12 @@ pub fn progress(
         Some(_) => {
             let why = words(job, &found.pods, now);
             let field = match why.contains("Fix: name one backup") {
-                true => "; spec.restoreFrom.name is the field for that",
+                true => "; set the backup name in spec.restoreFrom.name",
                 false => "",
             };
             Restoring::Failed(format!(
-                "spec.restoreFrom: Job {name} failed: {why}{field}; it is tried again after five minutes, or at once when the spec changes"
+                "spec.restoreFrom: Job {name} failed: {why}{field}; the Job is retried after five minutes, \
+                 or immediately when the spec changes"
             ))
         }
     })
@@ -122,8 +123,8 @@ pub fn told(
             Some(false),
             "HasData",
             format!(
-                "spec.restoreFrom has no effect: cluster {id} has data, which a backup never replaces; restore the backup in an \
-                 XmppCluster of another name"
+                "spec.restoreFrom has no effect: cluster {id} has data, and a restore never overwrites data; \
+                 restore the backup into an XmppCluster with a different name"
             ),
         ),
         (Record::New(_) | Record::Lost, _) => (None, "Waiting", why.to_owned()),

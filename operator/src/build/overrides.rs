@@ -43,7 +43,7 @@ pub(super) fn applied(cluster: &Cluster, text: String) -> anyhow::Result<String>
     let mut all: Table = toml::from_str(&text)?;
     ensure!(
         all.contains_key("clients") || !asked.contains_key("clients"),
-        "spec.config.clients: no clients are served: set spec.clients.enabled, or remove it"
+        "spec.config.clients: client connections are disabled: set spec.clients.enabled, or remove this section"
     );
     for (section, value) in asked {
         merge(&mut all, section, section, value)?;
@@ -65,7 +65,7 @@ fn merge(
     value: &serde_json::Value,
 ) -> anyhow::Result<()> {
     if let Some((_, remedy)) = OWNED.iter().find(|(owned, _)| *owned == path) {
-        bail!("spec.config.{path}: the operator sets this: {remedy}");
+        bail!("spec.config.{path}: managed by the operator: {remedy}");
     }
     let Some(fields) = value.as_object() else {
         ensure!(
@@ -159,17 +159,17 @@ mod tests {
             (
                 "small",
                 json!({ "peer": { "listen": "[::]:1" } }),
-                "peer: the operator sets this",
+                "peer: managed by the operator",
             ),
             (
                 "small",
                 json!({ "component": { "key": "k" } }),
-                "component.key: the operator sets this",
+                "component.key: managed by the operator",
             ),
             (
                 "small",
                 json!({ "clients": { "plain": true } }),
-                "clients: no clients are served",
+                "clients: client connections are disabled",
             ),
             (
                 "browsers",

@@ -32,28 +32,28 @@ const RESERVED: [&str; 4] = [
 ];
 /// Fields of a pod that would break a member, each with the reason.
 const REFUSED_OF_POD: [(&str, &str); 7] = [
-    ("activeDeadlineSeconds", "a member has no end"),
-    ("ephemeralContainers", "they belong to a single pod"),
     (
-        "hostname",
-        "members find each other by the names of their pods",
+        "activeDeadlineSeconds",
+        "members must run without a deadline",
     ),
     (
+        "ephemeralContainers",
+        "ephemeral containers can only be added to an existing pod",
+    ),
+    ("hostname", "members discover each other by pod name"),
+    (
         "nodeName",
-        "all members would be on one machine: use nodeSelector or affinity",
+        "all members would run on the same Node: use nodeSelector or affinity",
     ),
     (
         "restartPolicy",
-        "a member must be started again whenever it ends",
+        "a member must always be restarted when it exits",
     ),
     (
         "setHostnameAsFQDN",
-        "members find each other by the names of their pods",
+        "members discover each other by pod name",
     ),
-    (
-        "subdomain",
-        "members find each other by the names of their pods",
-    ),
+    ("subdomain", "members discover each other by pod name"),
 ];
 /// Fields of the member's own container that can be added to.
 const OPEN_OF_MEMBER: [&str; 6] = [
@@ -146,7 +146,8 @@ fn check_kept(given: &Value, at: &str, lists: [&str; 2]) -> anyhow::Result<()> {
     for list in lists {
         if given.get(list).is_some_and(Value::is_null) {
             bail!(
-                "{at}.{list}: cannot be null, which would remove those of the member itself: leave it out"
+                "{at}.{list}: cannot be null, because that would remove entries that the member requires: \
+                 omit the field"
             );
         }
     }
@@ -170,7 +171,7 @@ pub(super) fn merge_metadata(
         for (key, value) in given {
             let reserved = RESERVED.iter().any(|start| key.starts_with(start));
             if reserved || !metadata[field][key].is_null() {
-                bail!("{at}.metadata.{field}.{key}: the operator sets it itself: leave it out");
+                bail!("{at}.metadata.{field}.{key}: managed by the operator: remove it");
             }
             metadata[field][key] = value.as_str().into();
         }
@@ -214,7 +215,8 @@ fn check(ours: &Value, given: &Value) -> anyhow::Result<()> {
     let grace = given.get("terminationGracePeriodSeconds");
     if grace.is_some_and(|grace| grace.as_i64().is_none_or(|grace| grace < GRACE_SECONDS)) {
         bail!(
-            "{at}.terminationGracePeriodSeconds: must be at least {GRACE_SECONDS}: a member that stops hands over its work first"
+            "{at}.terminationGracePeriodSeconds: must be at least {GRACE_SECONDS}: a member needs this time \
+             to shut down gracefully"
         );
     }
     let items = |value: &Value, list: &str| value[list].as_array().cloned().unwrap_or_default();
@@ -230,7 +232,7 @@ fn check(ours: &Value, given: &Value) -> anyhow::Result<()> {
             .iter()
             .any(|one| one["name"] == *name)
         {
-            bail!("{at}.volumes: {name} is a volume of the member itself: choose another name");
+            bail!("{at}.volumes: {name} is a reserved volume name: choose another name");
         }
     }
     let member = |value: &Value| {
@@ -256,7 +258,7 @@ fn check_member(ours: &Value, given: &Value) -> anyhow::Result<()> {
         }
         if !OPEN_OF_MEMBER.contains(&field.as_str()) {
             let open = OPEN_OF_MEMBER.join(", ");
-            bail!("{at}.{field}: the operator decides how a member runs: only {open} can be set");
+            bail!("{at}.{field}: managed by the operator: only {open} can be set");
         }
     }
     check_kept(given, &at, ["env", "volumeMounts"])?;
@@ -264,7 +266,7 @@ fn check_member(ours: &Value, given: &Value) -> anyhow::Result<()> {
     for variable in items(given, "env") {
         let name = &variable["name"];
         if !name.is_string() || items(ours, "env").iter().any(|one| one["name"] == *name) {
-            bail!("{at}.env: {name} cannot be set: the member's own programs read it");
+            bail!("{at}.env: {name} cannot be set: the variable is reserved for the server");
         }
     }
     for mount in items(given, "volumeMounts") {
@@ -353,7 +355,7 @@ mod tests {
             ),
             (
                 spec("volumes", json!([{ "name": "data", "emptyDir": {} }])),
-                "volume of the member itself",
+                "reserved volume name",
             ),
             (
                 spec("containers", json!([{ "image": "a" }])),
@@ -373,7 +375,7 @@ mod tests {
                 "spec.containers[1].imag: pods have no such field",
             ),
             (node("image", json!("mine")), "set spec.image"),
-            (node("args", json!([])), "args: the operator decides"),
+            (node("args", json!([])), "args: managed by the operator"),
             (
                 node("env", json!([{ "name": "POD_NAME", "value": "x" }])),
                 "\"POD_NAME\" cannot be set",
@@ -394,11 +396,11 @@ mod tests {
             ),
             (
                 json!({ "metadata": { "labels": { "app.kubernetes.io/name": "mine" } } }),
-                "metadata.labels.app.kubernetes.io/name: the operator sets it",
+                "metadata.labels.app.kubernetes.io/name: managed by the operator",
             ),
             (
                 json!({ "metadata": { "annotations": { "xmppcluster.dev/replace": "volume" } } }),
-                "the operator sets it",
+                "managed by the operator",
             ),
         ] {
             let error = format!("{:#}", merged(given).expect_err(words));

@@ -29,7 +29,7 @@ pub fn store_condition(names: &Names, view: &View) -> Option<Told> {
             true,
             "Moving",
             format!(
-                "the store moves from {} to {to}; `xmpp store status` shows how far it is",
+                "the store is moving from {} to {to}; `xmpp store status` shows the progress",
                 store.backend
             ),
         ),
@@ -37,7 +37,7 @@ pub fn store_condition(names: &Names, view: &View) -> Option<Told> {
             true,
             "Complete",
             format!(
-                "the store is in {}, and complete at each member that answers",
+                "the store is in {} and is complete on every reachable member",
                 store.backend
             ),
         ),
@@ -55,7 +55,8 @@ pub fn store_trouble(names: &Names, view: &View) -> Option<(&'static str, String
     });
     lasting.or_else(|| {
         view.leader()?.filling_journal()?;
-        let message = "the stores do not keep up, and half of the journal waits for them; when it is full, what would be stored is refused: see `kubectl xmpp doctor`";
+        let message = "writes to the store are falling behind, and the journal of pending writes is half full; when it is \
+         full, new writes are rejected: run `kubectl xmpp doctor`";
         Some(("JournalFills", message.to_owned()))
     })
 }
@@ -82,13 +83,19 @@ fn fault(
             StoreState::Gap => "StoreGap",
         };
         let fix = match (store.state, store.backend) {
-            (StoreState::Filling, _) => "this ends by itself".to_owned(),
-            (StoreState::Gap, StoreBackend::Postgresql) => format!("if a restore of the database is running, wait for it; otherwise name its newest copy in spec.chat.postgresql, or restore a backup (spec.restoreFrom) in a new XmppCluster; only if no copy has the records, give them up for good with `kubectl exec -it {pod} -n {namespace} -- xmpp store accept-gap`"),
-            (StoreState::Gap, _) => format!("start the members that are away; if their volumes are lost, restore a backup (spec.restoreFrom) in a new XmppCluster; only if there is none, give the records up for good with `kubectl exec -it {pod} -n {namespace} -- xmpp store accept-gap`"),
-            (_, StoreBackend::Postgresql) => "look at the server of spec.chat.postgresql".to_owned(),
+            (StoreState::Filling, _) => "no action is required".to_owned(),
+            (StoreState::Gap, StoreBackend::Postgresql) => format!("if the database is being restored, wait for the restore to finish. Otherwise, point \
+             spec.chat.postgresql to the newest copy of the database, or restore a backup (spec.restoreFrom) \
+             in a new XmppCluster. Only if no copy has the records, accept their permanent loss with \
+             `kubectl exec -it {pod} -n {namespace} -- xmpp store accept-gap`"),
+            (StoreState::Gap, _) => format!("start the members that are down. If their volumes are lost, restore a backup (spec.restoreFrom) \
+             in a new XmppCluster. Only if there is no backup, accept the permanent loss of the records with \
+             `kubectl exec -it {pod} -n {namespace} -- xmpp store accept-gap`"),
+            (_, StoreBackend::Postgresql) => "check the database server configured in spec.chat.postgresql".to_owned(),
             (StoreState::Full, _) => "raise spec.storage.size".to_owned(),
-            (StoreState::Failed, _) => format!("if it lasts and the store of another member is complete, have the member replaced with `kubectl annotate pod {pod} -n {namespace} {REPLACE}=volume`"),
-            (StoreState::Slow | StoreState::Complete, _) => "look at its volume and its machine".to_owned(),
+            (StoreState::Failed, _) => format!("if the problem persists and another member has a complete store, replace this member with \
+             `kubectl annotate pod {pod} -n {namespace} {REPLACE}=volume`"),
+            (StoreState::Slow | StoreState::Complete, _) => "check the pod's volume and Node".to_owned(),
         };
         let cause = store.cause.as_ref().filter(|_| store.state == StoreState::Failed);
         let cause = cause.map(|it| format!(": {it}")).unwrap_or_default();

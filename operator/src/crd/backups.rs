@@ -59,7 +59,7 @@ pub struct BackupSpec {
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(
     validation = Rule::new("has(self.claimName) != has(self.size)").message("a volume for backups must have exactly one of claimName and size"),
-    validation = Rule::new("!has(self.storageClassName) || has(self.size)").message("storageClassName is for a new volume, which needs a size")
+    validation = Rule::new("!has(self.storageClassName) || has(self.size)").message("storageClassName applies only to a new volume and requires size")
 )]
 pub struct BackupVolume {
     /// Name of a PersistentVolumeClaim in the same namespace.
@@ -125,7 +125,7 @@ pub struct S3Spec {
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(
     validation = Rule::new("has(self.volume) != has(self.s3)").message("restoreFrom must have exactly one of volume and s3"),
-    validation = Rule::new("has(self.identityRef) != has(self.passphraseRef)").message("restoreFrom must have exactly one of identityRef and passphraseRef, which opens the backup")
+    validation = Rule::new("has(self.identityRef) != has(self.passphraseRef)").message("restoreFrom must have exactly one of identityRef and passphraseRef to decrypt the backup")
 )]
 pub struct RestoreSpec {
     /// Name of the backup, such as `xmpp-20261221T030000Z-0123456789abcdef.backup`. Default: the newest one.

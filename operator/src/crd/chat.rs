@@ -48,7 +48,7 @@ pub struct ChatSpec {
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(
     validation = Rule::new("!has(self.s3) || has(self.s3.credentialsRef)").message("upload.s3 needs credentialsRef: a workload identity has temporary credentials, and presigned URLs would expire with them"),
-    validation = Rule::new("!has(self.s3) || !has(self.s3.env)").message("upload.s3 cannot have env, which is only for the Jobs of backups")
+    validation = Rule::new("!has(self.s3) || !has(self.s3.env)").message("upload.s3 cannot have env, which applies only to backup Jobs")
 )]
 pub struct UploadSpec {
     /// Users may upload files. Default true.

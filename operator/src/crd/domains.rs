@@ -18,7 +18,7 @@ pub(super) const URL: &str = r"^https?://[^/@ ]+(/[!-~]*)?$";
 /// A user domain.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-#[x_kube(validation = Rule::new("!has(self.passwords) || self.passwords || (has(self.anonymous) && self.anonymous) || has(self.tokens) || has(self.directory)").message("nobody could log in at this domain: allow passwords, anonymous, tokens or a directory"))]
+#[x_kube(validation = Rule::new("!has(self.passwords) || self.passwords || (has(self.anonymous) && self.anonymous) || has(self.tokens) || has(self.directory)").message("this domain has no login method: enable passwords, anonymous, tokens or a directory"))]
 pub struct DomainSpec {
     /// The domain name, in lower case. If it equals `spec.domain`, this entry overrides `clients.anonymous` and
     /// `clients.token`.
@@ -64,8 +64,8 @@ pub struct DomainTls {
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(
-    validation = Rule::new("[has(self.keyRef), has(self.jwksRef), has(self.jwksUrl), has(self.keyServer), has(self.secretName)].exists_one(given, given)").message("tokens must have exactly one of keyRef, jwksRef, jwksUrl and keyServer, or else secretName"),
-    validation = Rule::new("has(self.secretName) ? has(self.key) != has(self.jwks) : !has(self.key) && !has(self.jwks)").message("secretName needs exactly one of key and jwks, and they need secretName")
+    validation = Rule::new("[has(self.keyRef), has(self.jwksRef), has(self.jwksUrl), has(self.keyServer), has(self.secretName)].exists_one(given, given)").message("tokens must have exactly one of keyRef, jwksRef, jwksUrl and keyServer, or the legacy field secretName"),
+    validation = Rule::new("has(self.secretName) ? has(self.key) != has(self.jwks) : !has(self.key) && !has(self.jwks)").message("secretName must be set together with exactly one of key and jwks")
 )]
 pub struct TokensSpec {
     /// A Secret that contains an HMAC secret or a PEM-encoded public key.

@@ -13,8 +13,8 @@ use super::{DirectorySpec, PodTemplate, RelaySpec, TokensSpec, UsersFrom};
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(
     validation = Rule::new("has(self.release) || has(self.fullname) || (has(self.secrets) && has(self.secrets.jicofo) && has(self.secrets.jvb))").message("jitsi must have release, or fullname, or both secrets.jicofo and secrets.jvb"),
-    validation = Rule::new("(has(self.login) && self.login == 'Tokens') == has(self.tokens)").message("jitsi.login Tokens and jitsi.tokens need each other"),
-    validation = Rule::new("(has(self.login) && self.login == 'Directory') == has(self.directory)").message("jitsi.login Directory and jitsi.directory need each other")
+    validation = Rule::new("(has(self.login) && self.login == 'Tokens') == has(self.tokens)").message("jitsi.login Tokens and jitsi.tokens must be set together"),
+    validation = Rule::new("(has(self.login) && self.login == 'Directory') == has(self.directory)").message("jitsi.login Directory and jitsi.directory must be set together")
 )]
 pub struct JitsiSpec {
     /// Name of the Jitsi Helm release. The operator reads the credentials of the Jitsi components from the

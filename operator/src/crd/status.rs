@@ -75,8 +75,8 @@ fn not_served() -> serde_json::Value {
         "type": "Ready",
         "status": "Unknown",
         "reason": NOT_SERVED,
-        "message": "no operator has observed this resource: check that one runs, and that the value watchNamespaces of its chart \
-                    contains this namespace",
+        "message": "no operator has observed this resource: check that the operator is running and that its Helm value \
+         watchNamespaces includes this namespace",
         "lastTransitionTime": "1970-01-01T00:00:00Z",
     }] })
 }

@@ -419,7 +419,7 @@ fn what_cannot_work_is_refused_with_its_reason() {
         (
             "/spec/restoreFrom",
             json!({ "volume": { "claimName": "a" } }),
-            "which opens the backup",
+            "to decrypt the backup",
         ),
         (
             "/spec/restoreFrom",
@@ -479,7 +479,7 @@ fn domains_and_jitsi_that_cannot_work_are_refused() {
         ),
         (
             vec![("/spec/jitsi", json!({ "release": "a", "login": "Tokens" }))],
-            "need each other",
+            "must be set together",
         ),
         (
             vec![
@@ -494,7 +494,7 @@ fn domains_and_jitsi_that_cannot_work_are_refused() {
         ),
         (
             domain(json!({ "name": "a.test", "passwords": false })),
-            "nobody could log in",
+            "has no login method",
         ),
         (tokens(json!({})), "exactly one of"),
         (

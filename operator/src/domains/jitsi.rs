@@ -91,8 +91,8 @@ fn account(source: &AccountSource, secrets: &Secrets) -> Result<Option<JitsiAcco
             return Ok(None);
         }
         let message = format!(
-            "{AT}.release: Secret {secret} does not exist: install Jitsi's chart under that name in this namespace, or name a Secret \
-             with the key {keys}_PASSWORD in {AT}.secrets.{field}"
+            "{AT}.release: Secret {secret} does not exist: install Jitsi's chart with that release name in \
+             this namespace, or set {AT}.secrets.{field} to a Secret with the key {keys}_PASSWORD"
         );
         return Err(("SecretMissing", message));
     }
@@ -207,8 +207,7 @@ fn agrees(jitsi: &Jitsi, map: &str, settings: &Data) -> Result<(), Fault> {
     let is_on =
         |it: &str| ["1", "t", "true", "y", "yes", "on"].contains(&&*it.to_ascii_lowercase());
     if of("ENABLE_AUTH").is_some_and(is_on) && jitsi.login == JitsiLogin::Anonymous {
-        let remedy =
-            "set it to Passwords, Directory or Tokens, or everybody would count as logged in";
+        let remedy = "set it to Passwords, Directory or Tokens; otherwise Jitsi treats every participant as authenticated";
         return differs("login", "ENABLE_AUTH", remedy);
     }
     Ok(())
@@ -227,18 +226,19 @@ pub fn presence(names: &Names, jitsi: Option<&JitsiStatus>, members: &[&NodeStat
         return told(
             None,
             "NotKnown",
-            "no leader says that Jitsi is set up".to_owned(),
+            "no leader has confirmed the Jitsi configuration".to_owned(),
         );
     };
     let bridges = || jitsi.videobridges.iter().filter(|it| it.connected);
     let (reason, what) = match (jitsi.focus_connected, bridges().next()) {
         (true, _) if bridges().any(|it| it.seen_by_focus) => {
-            let message = "jicofo is connected, and knows of a videobridge".to_owned();
+            let message = "jicofo is connected, and a videobridge is available".to_owned();
             return told(Some(true), "Connected", message);
         }
         (true, Some(bridge)) => {
             let message = format!(
-                "jicofo is not in {}, where the videobridges are: give both the same JVB_BREWERY_MUC, or restart jicofo",
+                "jicofo is not in {}, the room that the videobridges joined: set the same JVB_BREWERY_MUC \
+                 for both, or restart jicofo",
                 bridge.brewery
             );
             return told(Some(false), "OtherBrewery", message);
@@ -249,14 +249,15 @@ pub fn presence(names: &Names, jitsi: Option<&JitsiStatus>, members: &[&NodeStat
     let mut refusals = members.iter().flat_map(|node| &node.client_refusals);
     match refusals.find(|it| it.cause == ClientRefusalCause::JitsiPassword) {
         Some(refusal) => {
-            let remedy = "restart its pod, which reads its Secret only when it starts";
+            let remedy = "restart its pod, because the Secret is read only at startup";
             let message = format!("{what}: {}; {remedy}", refusal.detail.trim_end_matches('.'));
             told(Some(false), "WrongPassword", message)
         }
         None => {
             let map = names.jitsi();
-            let message =
-                format!("{what}: check that its pod runs, and has XMPP_SERVER of ConfigMap {map}");
+            let message = format!(
+                "{what}: check that its pod is running and uses XMPP_SERVER from ConfigMap {map}"
+            );
             told(Some(false), reason, message)
         }
     }

@@ -64,8 +64,8 @@ pub fn client_keys(cluster: &Cluster, secrets: &Secrets) -> ClientKeys {
             Ok(content) => Some(content),
             Err((reason, what)) => {
                 let after = match kept {
-                    Some(_) => "members go on with the last good one",
-                    None => "members stay as they are until it is corrected",
+                    Some(_) => "members keep using the last valid value",
+                    None => "members are not updated until this is fixed",
                 };
                 let message = format!("{field}: Secret {name} {what}; {after}");
                 found.fault.get_or_insert((reason, message));
@@ -95,7 +95,7 @@ pub(crate) fn content<'a>(
     let incomplete = |what: &str| ("SecretIncomplete", format!("{what} {key}"));
     match content {
         None => Err(incomplete("has no key")),
-        Some(content) if content.is_empty() => Err(incomplete("has nothing in")),
+        Some(content) if content.is_empty() => Err(incomplete("has an empty value for")),
         Some(content) if content.len() > LONGEST => Err(incomplete("has more than 65536 bytes in")),
         Some(content) => Ok(content),
     }
@@ -130,7 +130,12 @@ mod tests {
         let found = client_keys(&cluster, &secrets);
         let (reason, message) = found.fault.expect("it is missing");
         assert!(found.lacking && reason == "SecretMissing");
-        for word in ["spec.clients.token", "Secret jwt", "public.pem", "stay as"] {
+        for word in [
+            "spec.clients.token",
+            "Secret jwt",
+            "public.pem",
+            "not updated",
+        ] {
             assert!(message.contains(word), "{message}");
         }
         assert_eq!(client_keys_secret(&cluster, &secrets), None);
@@ -155,6 +160,6 @@ mod tests {
         let after = client_keys(&cluster, &secrets);
         assert!(!after.lacking && after.data == found.data);
         let (reason, message) = after.fault.expect("it is empty");
-        assert!(reason == "SecretIncomplete" && message.contains("last good one"));
+        assert!(reason == "SecretIncomplete" && message.contains("last valid"));
     }
 }

@@ -92,8 +92,8 @@ pub fn ca_fault(cluster: &Cluster, secrets: &Secrets, cas: &Cas) -> Option<(&'st
         let asked = asked?;
         let (reason, what) = read_ca(asked, secrets).err()?;
         let after = match known {
-            Ca::Known(_) => "members go on with the last good one",
-            Ca::NotAsked | Ca::Unknown => "members stay as they are until it is corrected",
+            Ca::Known(_) => "members keep using the last valid CA",
+            Ca::NotAsked | Ca::Unknown => "members are not updated until this is fixed",
         };
         let (kind, name, _) = asked.place();
         Some((reason, format!("{field}: {kind} {name}: {what}; {after}")))
@@ -126,7 +126,8 @@ pub fn read_ca(asked: &CaRef, secrets: &Secrets) -> Result<String, (&'static str
             true => "SecretIncomplete",
             false => "ConfigMapIncomplete",
         };
-        let what = format!("has no {key}: put the CA there, in PEM, or name another key");
+        let what =
+            format!("has no {key}: add the PEM-encoded CA under that key, or specify another key");
         return Err((reason, what));
     };
     let unreadable = |what: &str| Err(("CaUnreadable", format!("{key} {what}")));
@@ -147,7 +148,7 @@ pub fn read_ca(asked: &CaRef, secrets: &Secrets) -> Result<String, (&'static str
         match all.into_iter().all(|one| roots.add(one).is_ok()) {
             true => Ok(pem.clone()),
             false => unreadable(
-                "contains something other than certificates in PEM: put only the CA there",
+                "contains something other than certificates in PEM format: remove everything except the CA",
             ),
         }
     })
@@ -197,10 +198,15 @@ mod tests {
         let (known, reason, message) = said(&secrets, None);
         assert!(!known);
         assert_eq!(reason, "SecretMissing");
-        for word in ["spec.tls.bridgeCA", "Secret devices", "ca.crt", "stay as"] {
+        for word in [
+            "spec.tls.bridgeCA",
+            "Secret devices",
+            "ca.crt",
+            "not updated",
+        ] {
             assert!(message.contains(word), "{message}");
         }
-        assert!(said(&secrets, Some("old")).2.contains("last good one"));
+        assert!(said(&secrets, Some("old")).2.contains("last valid"));
         secrets
             .given
             .insert("devices".to_owned(), holding(&pair.certificate));

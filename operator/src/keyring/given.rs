@@ -41,8 +41,8 @@ pub fn certificate_fault(
     }
     let (reason, what) = fault(given, &cluster.spec.domain, now)?;
     let after = match secrets.own.contains_key(&cluster.names.certificate()) {
-        true => "members go on with the last good one",
-        false => "members start once it is corrected",
+        true => "members keep using the last valid certificate",
+        false => "members cannot start until this is fixed",
     };
     let message = format!("{}: Secret {name}: {what}; {after}", field(cluster));
     Some((reason, message))
@@ -82,7 +82,7 @@ fn field(cluster: &Cluster) -> &'static str {
 
 fn fault(given: Option<&Data>, domain: &str, now: Timestamp) -> Option<(&'static str, String)> {
     let Some(data) = given else {
-        let what = "does not exist: create it, of type kubernetes.io/tls";
+        let what = "does not exist: create it with type kubernetes.io/tls";
         return Some(("SecretMissing", what.to_owned()));
     };
     for key in ["tls.crt", "tls.key"] {
@@ -101,17 +101,19 @@ fn fault(given: Option<&Data>, domain: &str, now: Timestamp) -> Option<(&'static
     }
     let reading = reading(data);
     let Some(facts) = Facts::read_as(reading, all("tls.crt")) else {
-        let what = "tls.crt is not a certificate in PEM: put the certificate there, then its intermediates";
+        let what = "tls.crt is not a certificate in PEM format: provide the server certificate, followed by any intermediates";
         return Some(("CertificateUnreadable", what.to_owned()));
     };
     match pair(reading, data) {
         Ok(()) => {}
         Err(PairFault::Chain) => {
-            let what = "tls.crt contains something other than certificates in PEM: put the certificate there, then its intermediates";
+            let what = "tls.crt contains something other than certificates in PEM format: provide only the server \
+             certificate, followed by any intermediates";
             return Some(("CertificateUnreadable", what.to_owned()));
         }
         Err(PairFault::Key) => {
-            let what = "tls.key is not a usable private key in PEM: put the key of tls.crt there (RSA, ECDSA or Ed25519)";
+            let what = "tls.key is not a usable private key in PEM format: provide the RSA, ECDSA or Ed25519 key that \
+             matches tls.crt";
             return Some(("KeyUnreadable", what.to_owned()));
         }
         Err(PairFault::Misplaced(place)) => {
@@ -213,7 +215,7 @@ pub fn certificate_ends(cluster: &Cluster, secrets: &Secrets, now: Timestamp) ->
     let last = to - (to - from) / 10;
     (now.as_second() >= last).then(|| {
         format!(
-            "{}: Secret {name}: tls.crt expires at {}: renew it before",
+            "{}: Secret {name}: tls.crt expires at {}: renew it before then",
             field(cluster),
             facts.not_after
         )

@@ -215,7 +215,7 @@ fn members_have_a_copy_of_the_last_good_certificate_of_a_user() {
         assert!(!copied(&mut secrets, now()));
         assert_eq!(secrets.own["xmpp-certificate"], good);
         let (_, message) = certificate_fault(&cluster, &secrets, now()).expect("a fault");
-        assert!(message.contains("members go on"), "{message}");
+        assert!(message.contains("members keep using"), "{message}");
     }
     let ends = |days| certificate_ends(&cluster, &secrets, later(days));
     assert_eq!(ends(28), None, "there is nothing given that could end");
@@ -282,7 +282,7 @@ fn a_secret_of_users_that_is_missing_or_too_large_changes_nothing() {
     let (reason, message) = said(&secrets);
     assert_eq!(reason, "TooManyUsers");
     assert!(
-        message.contains("Secret users: has 1001 users, and at most 1000"),
+        message.contains("Secret users: has 1001 users, but the maximum is 1000"),
         "{message}"
     );
     secrets.given.insert("users".to_owned(), None);

@@ -59,12 +59,14 @@ impl WantedUsers {
     ) -> Result<(), (&'static str, String)> {
         let at = format!("{}: Secret {}", source.field, source.secret);
         let Some(data) = secrets.given.get(source.secret).and_then(Option::as_ref) else {
-            let what = "does not exist: create it, a key for each user; users stay as they are";
+            let what =
+                "does not exist: create it with one key per user; existing users are unchanged";
             return Err(("SecretMissing", format!("{at}: {what}")));
         };
         if data.len() > MOST_USERS {
             let what = format!(
-                "has {} users, and at most {MOST_USERS} are allowed: add the others by `xmpp user import`; users stay as they are",
+                "has {} users, but the maximum is {MOST_USERS}: add the others with `xmpp user import`; \
+                 existing users are unchanged",
                 data.len()
             );
             return Err(("TooManyUsers", format!("{at}: {what}")));
@@ -75,7 +77,7 @@ impl WantedUsers {
                 .map_or_else(|| key.clone(), |domain| format!("{key}@{domain}"));
             let name = key.to_ascii_lowercase();
             let password = match self.users.contains_key(&name) {
-                true => Err(format!("another key names the user {name} too")),
+                true => Err(format!("another key also defines the user {name}")),
                 false => password_of(password),
             };
             // A user is not removed because of a fault, and keeps the present password.
@@ -142,7 +144,8 @@ pub fn user_record(cluster: &Cluster, secrets: &Secrets) -> Result<Record, Strin
     });
     read.ok_or_else(|| {
         format!(
-            "Secret {name}: cannot be read: delete it, so that the operator creates it anew; it then no longer removes the users that it created before"
+            "Secret {name}: cannot be read: delete it so that the operator recreates it; users that the \
+             operator created earlier will then no longer be removed automatically"
         )
     })
 }

@@ -36,16 +36,17 @@ fn advice(names: &Names, view: &View, pod: &str) -> String {
     let namespace = &names.namespace;
     let then = match view.group() {
         Some(_) => format!(
-            "have it replaced with `kubectl annotate pod {pod} -n {namespace} --overwrite {REPLACE}=rescued`"
+            "replace the member with `kubectl annotate pod {pod} -n {namespace} --overwrite {REPLACE}=rescued`"
         ),
         None => format!(
-            "start the members that are away; if no majority has one state, save the stanzas of each member, choose one, \
-             and run `kubectl exec -it <pod> -n {namespace} -- xmpp cluster recover --discard`"
+            "start the members that are down. If no majority agrees on the state, save the stanzas of each \
+             member, choose the member to keep, and run `kubectl exec -it <pod> -n {namespace} -- xmpp \
+             cluster recover --discard`"
         ),
     };
     let absent = match view.named(pod) {
         Some(_) => "",
-        None => "raise spec.replicas until it has a pod, ",
+        None => "raise spec.replicas until the member has a pod, ",
     };
     format!(
         "the state of {pod} differs from that of other members, and it may hold the only copy of accepted stanzas: {absent}save \

@@ -17,7 +17,7 @@ pub(super) fn remove_ghost(names: &Names, view: &View, group: &Group) -> Option<
             id: ghost.id,
         },
         format!(
-            "no pod can have the name {}, and the member is not reachable",
+            "member {} is unreachable, and its name is not a pod name of this cluster",
             ghost.name
         ),
     ))
@@ -48,11 +48,11 @@ pub(super) fn join(_: &Names, view: &View, group: &Group) -> Option<Next> {
         let why = match group.member(&pod.name) {
             Some(old) if old.id != node.id => {
                 format!(
-                    "{} comes back with an empty volume and takes its old place",
+                    "{} has an empty volume and is rejoining the cluster",
                     pod.name
                 )
             }
-            _ => format!("{} does not vote yet", pod.name),
+            _ => format!("{} is not a voter yet", pod.name),
         };
         return Some((
             Step::Join {
@@ -81,15 +81,25 @@ pub(super) fn scale_down(names: &Names, view: &View, group: &Group) -> Option<Ne
         if let Some(weak) = stay.iter().find(|member| !member.is_good()) {
             return Some(wait(
                 Waiting::Members,
-                format!("{} is to remain, but {}", weak.name, weak.weakness()),
+                format!(
+                    "scaling down depends on {}, which {}",
+                    weak.name,
+                    weak.weakness()
+                ),
             ));
         }
         if !enough {
-            return Some(wait(Waiting::Members, "not all remaining members vote yet"));
+            return Some(wait(
+                Waiting::Members,
+                "some of the remaining members are not voters yet",
+            ));
         }
         let mut staying = view.pods.iter().filter(|pod| pod.ordinal < view.wanted);
         if let Some(pod) = staying.find(|pod| pod.claim_deleted) {
-            let why = format!("{} is to remain, but its claim was deleted", pod.name);
+            let why = format!(
+                "scaling down depends on {}, but its claim was deleted",
+                pod.name
+            );
             return Some(wait(Waiting::Members, why));
         }
         let surplus: Vec<&Pod> = view
@@ -102,14 +112,17 @@ pub(super) fn scale_down(names: &Names, view: &View, group: &Group) -> Option<Ne
         }
         if group.member(&group.leader).is_some_and(goes) {
             let to = stay.first()?.name.clone();
-            let why = format!("{} is the leader, and is to be removed", group.leader);
+            let why = format!(
+                "{} must transfer leadership before it is removed",
+                group.leader
+            );
             return Some((Step::Transfer { to }, why));
         }
         return Some((
             Step::ChangeVoters {
                 ids: stay.iter().map(|member| member.id).collect(),
             },
-            format!("{} members are wanted", view.wanted),
+            format!("the desired number of members is {}", view.wanted),
         ));
     }
     if let Some(member) = group.members.iter().find(|member| goes(member)) {
@@ -118,12 +131,12 @@ pub(super) fn scale_down(names: &Names, view: &View, group: &Group) -> Option<Ne
                 name: member.name.clone(),
                 id: member.id,
             },
-            format!("{} no longer votes, and is to be removed", member.name),
+            format!("{} is no longer a voter and will be removed", member.name),
         ));
     }
     Some((
         Step::Shrink,
-        "all surplus members have left the group".to_owned(),
+        "all surplus members have left the cluster".to_owned(),
     ))
 }
 
@@ -137,7 +150,7 @@ pub(super) fn delete_volume(names: &Names, view: &View, group: &Group) -> Option
     let pod = names.pod(volume.ordinal);
     group.others_are_good(&group.leader).then(|| {
         let why = format!(
-            "{pod} has left the cluster, and nobody uses {}",
+            "{pod} has left the cluster, and {} is no longer in use",
             volume.claim
         );
         let step = Step::DeleteVolume {
@@ -199,7 +212,7 @@ pub(super) fn replace(names: &Names, view: &View, group: &Group) -> Option<Next>
     if member.is_good() && !all_vote(names, view, group) {
         return Some(wait(
             Waiting::Members,
-            format!("{asked}, but another member is still to join"),
+            format!("{asked}, but another member must join first"),
         ));
     }
     if let Some(drain) = drain(view, &[pod]) {
@@ -262,7 +275,7 @@ pub(super) fn roll(names: &Names, view: &View, group: &Group) -> Option<Next> {
         return Some(wait(
             Waiting::Members,
             format!(
-                "{} is to be restarted, but the group has only two voters and needs both",
+                "{} needs a restart, but the cluster has only two voters and needs both for quorum",
                 pod.name
             ),
         ));
@@ -271,7 +284,7 @@ pub(super) fn roll(names: &Names, view: &View, group: &Group) -> Option<Next> {
         return Some(wait(
             Waiting::Members,
             format!(
-                "{} is to be restarted, but {} {}",
+                "{} needs a restart, but {} {}",
                 pod.name,
                 weak.name,
                 weak.weakness()
@@ -287,7 +300,7 @@ pub(super) fn roll(names: &Names, view: &View, group: &Group) -> Option<Next> {
         return Some(wait(
             Waiting::Members,
             format!(
-                "{} is to be restarted, but {} is not ready",
+                "{} needs a restart, but {} is not ready",
                 pod.name, unready.name
             ),
         ));
@@ -299,7 +312,7 @@ pub(super) fn roll(names: &Names, view: &View, group: &Group) -> Option<Next> {
         return Some(transfer_from(
             group,
             &format!(
-                "{} is the leader, and the last one to be restarted",
+                "{} is the leader and the last member that needs a restart",
                 pod.name
             ),
         ));
@@ -329,7 +342,10 @@ pub(super) fn serve(_: &Names, view: &View, _: &Group) -> Option<Next> {
             pod: pod.name.clone(),
             uid: pod.uid.clone(),
         },
-        format!("{} is to stay, but the Services do not select it", pod.name),
+        format!(
+            "{} should receive traffic, but the Services do not select it",
+            pod.name
+        ),
     ))
 }
 
@@ -355,7 +371,7 @@ fn drain(view: &View, going: &[&Pod]) -> Option<Next> {
     let fresh = |pod: &&&Pod| !pod.serving && !pod.drained && pod.node.is_some();
     let pod = going.iter().find(fresh)?;
     let why = format!(
-        "{} is about to be stopped, and name servers may still return it",
+        "{} is about to be stopped, and its address may still be in DNS caches",
         pod.name
     );
     Some(wait(Waiting::Drain, why))
@@ -372,6 +388,9 @@ fn transfer_from(group: &Group, why: &str) -> Next {
             },
             why.to_owned(),
         ),
-        None => wait(Waiting::Members, format!("{why}, but nobody can take over")),
+        None => wait(
+            Waiting::Members,
+            format!("{why}, but no other member can become the leader"),
+        ),
     }
 }

@@ -23,7 +23,7 @@ pub(super) fn guard(view: &View, group: &Group, next: Next) -> Next {
         }
         (Step::DeleteVolume { claim, .. }, _) => {
             let lack = stores.lacks(|_| false).into_iter().next();
-            lack.map(|lack| format!("claim {claim} of a former member stays, since {lack}"))
+            lack.map(|lack| format!("claim {claim} of a removed member is kept because {lack}"))
         }
         _ => None,
     };
@@ -41,7 +41,7 @@ impl Stores<'_> {
         let lacks = self.lacks(|it| it.name == pod.name);
         let lack = lacks.first().filter(|_| pod.has_complete_store())?;
         let has_majority = lacks.len() + 1 < self.group.voters().count().div_ceil(2);
-        (!has_majority).then(|| format!("{} is to be restarted, but {lack}", pod.name))
+        (!has_majority).then(|| format!("{} needs a restart, but {lack}", pod.name))
     }
 
     /// Why the pods that `goes` chooses must keep their volumes.
@@ -60,7 +60,7 @@ impl Stores<'_> {
         let is_needed = !lacks.is_empty() && (going.has_complete_store() || is_best);
         is_needed.then(|| {
             format!(
-                "{} is to lose its volume, but {}",
+                "the volume of {} is due for deletion, but {}",
                 going.name,
                 lacks.join(", and ")
             )

@@ -73,7 +73,7 @@ fn a_claim_without_volume_is_named_with_its_class_and_the_fix() {
     let (reason, message) =
         told(&unscheduled(), Some(&claim(Value::Null, "Pending")), &[]).expect("no class at all");
     assert_eq!(reason, "VolumePending");
-    assert!(message.contains("no default one"), "{message}");
+    assert!(message.contains("no default class"), "{message}");
     let (reason, _) = told(&unscheduled(), Some(&claim(json!("fast"), "Lost")), &[]).expect("lost");
     assert_eq!(reason, "VolumeLost");
     // A volume that comes once the pod has its place is no cause; where it has none is.

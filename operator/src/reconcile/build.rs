@@ -105,9 +105,10 @@ impl Reconciler {
         let turn = self.turns.ask(ctx.cluster, progress);
         Ok(match (by_itself, closed, turn) {
             (None, ..) => Waits::Owner,
-            (_, Some(window), _) => {
-                Waits::Time(format!("in the window of {}", window::describe(window)))
-            }
+            (_, Some(window), _) => Waits::Time(format!(
+                "during the update window ({})",
+                window::describe(window)
+            )),
             (.., Err(other)) => Waits::Time(other),
             (.., Ok(())) => Waits::Nothing,
         })
@@ -195,15 +196,16 @@ fn too_new(
         .filter(|it| release < *it && release >= Release::BROWSERS)
     {
         let message = format!(
-            "spec.clients.token: members of release {release} know only keyRef, jwksRef, issuer and audience, so they admit no client \
-             without a password: let them run release {needed} or later, see the condition UpdateAvailable"
+            "spec.clients.token: members of release {release} support only keyRef, jwksRef, issuer and \
+             audience, so they reject all clients without a password: upgrade to release {needed} or later; \
+             see the condition UpdateAvailable"
         );
         return Some(("NeedsUpdate".to_owned(), message));
     }
     let (field, needed) = build::newer_field(cluster, Some(release))?;
     let message = format!(
-        "{field}: members of release {release} do not know it, so it has no effect yet: let them run release {needed} or later, \
-         see the condition UpdateAvailable"
+        "{field}: members of release {release} do not support this field, so it has no effect yet: upgrade \
+         to release {needed} or later; see the condition UpdateAvailable"
     );
     Some(("NeedsUpdate".to_owned(), message))
 }

@@ -74,7 +74,7 @@ impl Reconciler {
                     Some(false),
                     (
                         reason,
-                        format!("{what}; until then, nothing changes about chat"),
+                        format!("{what}; until this is fixed, the chat settings are not updated"),
                     ),
                 ));
             }
@@ -204,7 +204,8 @@ impl Run<'_> {
         if leaves_server.is_some_and(|it| it.bytes >= chat::volume_bytes(spec)) {
             let size = spec.volume_size();
             let message = format!(
-                "spec.chat has no postgresql, and the store does not fit into a volume of {size}: raise spec.storage.size, or name the database again"
+                "spec.chat.postgresql is not set, and the store does not fit into a volume of {size}: raise \
+                 spec.storage.size, or set spec.chat.postgresql again"
             );
             return Err(("VolumeTooSmall", message));
         }
@@ -214,7 +215,7 @@ impl Run<'_> {
         if !heads_there {
             self.events.push((
                 "StoreMoves",
-                format!("the store moves to {}", wanted.backend),
+                format!("the store is moving to {}", wanted.backend),
             ));
         }
         Ok(())
@@ -238,7 +239,7 @@ impl Run<'_> {
                 creators: Vec::new(),
                 owners: Vec::new(),
             };
-            self.change("spec.chat, for its rooms", &request).await?;
+            self.change("spec.chat (room service)", &request).await?;
             self.events
                 .push(("RoomsServed", format!("chat rooms are at {domain}")));
         }
@@ -255,11 +256,11 @@ impl Run<'_> {
         })
         .await?;
         let off = Request::SetChat(Box::new(chat::off(&self.held().await?)));
-        self.change("spec.chat is gone", &off).await?;
+        self.change("spec.chat was removed", &off).await?;
         self.known = KnownChat::default();
         self.events.push((
             "ChatEnded",
-            "the services for chat are off; what is stored stays".to_owned(),
+            "the chat services are disabled; stored data is kept".to_owned(),
         ));
         Ok(())
     }
@@ -281,7 +282,7 @@ impl Run<'_> {
         let answer = self.ctx.members.call(&self.leader.name, request).await;
         answer.map_err(|error| match error {
             ClientError::Refused(refused) if refused.code == ErrorCode::NotLeader => {
-                ("NoQuorum", "the cluster changes its leader".to_owned())
+                ("NoQuorum", "a leader change is in progress".to_owned())
             }
             ClientError::Refused(error) => refused(field, &error),
             _ => (
@@ -322,12 +323,12 @@ fn record(ctx: &ReconcileContext<'_>) -> Record {
 
 /// The reason and the message of a cluster that has what it can have of `spec.chat`.
 fn served(ctx: &ReconcileContext<'_>, wanted: &Wanted) -> Fault {
-    let text = "the cluster has the services of spec.chat";
+    let text = "the services in spec.chat are configured";
     match &wanted.chat.upload {
         Some(upload) => (
             "Served",
             format!(
-                "{text}; files are below {}/upload",
+                "{text}; files are served under {}/upload",
                 upload.url.trim_end_matches('/')
             ),
         ),
@@ -335,7 +336,8 @@ fn served(ctx: &ReconcileContext<'_>, wanted: &Wanted) -> Fault {
         None => (
             "ServedWithoutFiles",
             format!(
-                "{text}, but no files: enable spec.clients.webSocket, and give it an ingress or an httpRoute, or set spec.chat.upload.url"
+                "{text}, but file uploads have no URL: enable spec.clients.webSocket with an ingress or an \
+                 httpRoute, or set spec.chat.upload.url"
             ),
         ),
     }

@@ -84,8 +84,8 @@ fn member_certificate_ends(view: &View, now: Timestamp) -> Option<String> {
         let left = i64::try_from(end.unix_ms()).ok()? - now.as_millisecond();
         (left < LATE_MS).then(|| {
             format!(
-                "{} uses an internal certificate that ends at {end}, though there is a new one: its kubelet does not refresh the pod's \
-                 Secrets: look at that machine, or delete the pod",
+                "{} still uses an old internal certificate that expires at {end}, because the kubelet has \
+                 not refreshed the pod's Secrets: check the Node, or delete the pod",
                 pod.name
             )
         })

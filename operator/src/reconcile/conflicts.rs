@@ -105,8 +105,8 @@ fn conflict(wanted: &Value, found: &Object) -> Option<Conflict> {
         let mut both = [ours, theirs.clone()];
         both.sort();
         let message = format!(
-            "{kind} {}: the operators {} both serve this cluster: uninstall one, or give it other namespaces (chart value \
-             watchNamespaces)",
+            "{kind} {}: the operators {} both manage this cluster: uninstall one, or change the namespaces \
+             that it watches (Helm value watchNamespaces)",
             found.name(),
             both.join(" and ")
         );
@@ -122,7 +122,8 @@ fn conflict(wanted: &Value, found: &Object) -> Option<Conflict> {
     };
     Some(Conflict {
         message: format!(
-            "{kind} {}: {by} keeps changing {field}, which the operator sets: let it leave this object alone",
+            "{kind} {}: {by} keeps changing {field}, which the operator sets: configure the other program to \
+             ignore this object",
             found.name()
         ),
         operator: None,

@@ -255,7 +255,7 @@ pub(super) fn needs_level(field: &str, leader: &NodeStatus) -> Fault {
     let blocked = leader.level.as_ref().map(|it| it.blocked_by.join("; "));
     let why = blocked.filter(|it| !it.is_empty());
     let message = format!(
-        "{field}: needs level {LEVEL} of the cluster, which members of release 0.3.0 reach, and it is at level {}: {}",
+        "{field}: requires cluster level {LEVEL} (release 0.3.0), but the cluster is at level {}: {}",
         level(leader),
         why.as_deref().unwrap_or("see `xmpp cluster level`")
     );
@@ -288,12 +288,12 @@ fn conditions(wanted: &[Wanted], faults: &[(Kind, Fault)], has_leader: bool) -> 
             (None, _) => {
                 let message = match kind {
                     Kind::Jitsi => {
-                        "the cluster has Jitsi's domains, services and accounts".to_owned()
+                        "the Jitsi domains, services and accounts are configured".to_owned()
                     }
                     Kind::RoomService => {
-                        format!("the cluster has the room services of the spec: {asked}")
+                        format!("the room services in the spec are configured: {asked}")
                     }
-                    Kind::Domain => format!("the cluster has the domains of the spec: {asked}"),
+                    Kind::Domain => format!("the domains in the spec are configured: {asked}"),
                 };
                 (Some(true), "Served", message)
             }

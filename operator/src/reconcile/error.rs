@@ -26,7 +26,7 @@ pub enum ReconcileError {
         error: ClientError,
     },
     /// The cluster was paused before it was made.
-    #[error("spec.paused is true, so nothing was made of this resource yet")]
+    #[error("spec.paused is true, so the cluster has not been created yet")]
     Paused,
     /// The data of an earlier resource of the same name cannot be served by this one.
     #[error("{0}")]

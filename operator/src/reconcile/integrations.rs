@@ -134,7 +134,7 @@ fn refusal(one: &Integration, error: ApiError) -> Result<(String, String), ApiEr
     if error.is_missing() {
         let of = match one.kind {
             "Certificate" => "cert-manager",
-            "DNSEndpoint" => "ExternalDNS with its CRD, and let it use the source `crd`",
+            "DNSEndpoint" => "ExternalDNS with its CRD, and enable its `crd` source",
             _ => "the Gateway API 1.4 or later, and a Gateway",
         };
         let what = format!(

@@ -59,8 +59,7 @@ impl Reconciler {
                 Ok(changed) => match limits::memory_fault(spec, &wanted) {
                     Some(message) => result(Some(false), ("MemoryLimitLow", message), changed),
                     None => {
-                        let message =
-                            "the cluster has the limits and budgets of the spec".to_owned();
+                        let message = "the limits and budgets in the spec are in effect".to_owned();
                         result(Some(true), ("Applied", message), changed)
                     }
                 },
@@ -83,12 +82,15 @@ impl Reconciler {
             return Ok(Ok(false));
         }
         let Response::Limits(held) = ctx.ask(&leader.name, &Request::ShowLimits {}).await? else {
-            return Ok(Err(("NoAnswer", "the leader shows no limits".to_owned())));
+            return Ok(Err((
+                "NoAnswer",
+                "the leader did not report its limits".to_owned(),
+            )));
         };
         if let Some(why) = limits::memory_fault(&ctx.cluster.spec, wanted)
             && limits::takes_more_memory(wanted, &held)
         {
-            let message = format!("{why}; until then, the limits stay as they are");
+            let message = format!("{why}; until this is fixed, the limits are not updated");
             return Ok(Err(("ExceedsMemory", message)));
         }
         let mut noted = limits::with_new(former, wanted, &held);
@@ -109,7 +111,7 @@ impl Reconciler {
             warning: false,
             reason: "LimitsChanged".to_owned(),
             subject: String::new(),
-            note: "the cluster now has the limits and budgets of the spec".to_owned(),
+            note: "applied the limits and budgets in the spec".to_owned(),
         };
         self.access.publish(ctx.resource, event).await;
         Ok(Ok(true))

@@ -77,7 +77,8 @@ fn state(cluster: &Cluster, set: Option<&Object>) -> (Option<bool>, &'static str
     let names = &cluster.names;
     let name = names.jitsi_proxy();
     let look = format!(
-        "see `kubectl describe -n {} daemonset/{name}` and its pods, which are ready once they reach a member",
+        "run `kubectl describe -n {} daemonset/{name}` and check the proxy pods, which become ready when \
+         they can reach a member",
         names.namespace
     );
     match ready {
@@ -87,9 +88,9 @@ fn state(cluster: &Cluster, set: Option<&Object>) -> (Option<bool>, &'static str
             format!("spec.jitsi.proxy: no pod of DaemonSet {name} is ready: {look}"),
         ),
         _ if ready < nodes => {
-            let what = "Jitsi's pods on the others cannot connect";
+            let what = "Jitsi pods on the other Nodes cannot connect";
             let message = format!(
-                "spec.jitsi.proxy: it is ready on {ready} of {nodes} Nodes, and {what}: {look}"
+                "spec.jitsi.proxy: the proxy is ready on {ready} of {nodes} Nodes, and {what}: {look}"
             );
             (Some(false), "NodesWithoutProxy", message)
         }

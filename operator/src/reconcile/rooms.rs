@@ -125,7 +125,8 @@ impl Reconciler {
         ) else {
             let domain = held.domain.unwrap_or_default();
             let message = format!(
-                "spec.rooms: the rooms stay at {domain}, since they would be erased without a grace period: see the condition {}",
+                "spec.rooms: the rooms stay at {domain}, because the change would erase them without a grace \
+                 period: see the condition {}",
                 erasure::CONDITION
             );
             return Ok(RoomsResult {
@@ -206,10 +207,10 @@ fn told(holds: Option<bool>, reason: &str, message: String) -> Told {
 
 fn waiting(level: u16, blocked: &[&str]) -> String {
     let why = match blocked {
-        [] => "it rises by itself, see `xmpp cluster level`".to_owned(),
+        [] => "the level is raised automatically; see `xmpp cluster level`".to_owned(),
         some => some.join("; "),
     };
-    format!("chat rooms need level {LEVEL} of the cluster, which is at level {level}: {why}")
+    format!("chat rooms require cluster level {LEVEL}, but the cluster is at level {level}: {why}")
 }
 
 const fn in_force(asked: &RoomsSpec) -> &'static str {
@@ -292,7 +293,7 @@ fn holder(spec: &XmppClusterSpec, asked: &RoomsSpec, leader: &NodeStatus) -> Opt
         return Some("the address of a bridge");
     }
     let has_users = wanted == spec.domain || leader.domains.iter().any(|it| it.name == wanted);
-    has_users.then_some("the XMPP domain, or another domain of users")
+    has_users.then_some("the XMPP domain or another user domain")
 }
 
 #[cfg(test)]

@@ -32,7 +32,8 @@ pub(super) fn told(route: Option<&Value>, policy: Option<&Value>) -> Told {
     match list(&route["spec"]["parentRefs"]).find(|it| !has_accepted(it)) {
         Some(silent) => {
             let message = format!(
-                "Gateway {} has not accepted HTTPRoute {} yet: check that it exists, and that its controller runs",
+                "Gateway {} has not accepted HTTPRoute {} yet: check that the Gateway exists and that its \
+                 controller is running",
                 text(&silent["name"]),
                 text(&route["metadata"]["name"])
             );
@@ -54,7 +55,7 @@ fn refusal<'a>(object: &'a Value, answers: &str, reference: &str) -> Option<(&'a
             .filter(decides)
             .find(|it| it["status"] == "False")?;
         let message = format!(
-            "spec.clients.webSocket.httpRoute: Gateway {} refuses {} {}: {}",
+            "spec.clients.webSocket.httpRoute: Gateway {} rejected {} {}: {}",
             text(&answer[reference]["name"]),
             text(&object["kind"]),
             text(&object["metadata"]["name"]),

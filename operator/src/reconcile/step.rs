@@ -52,7 +52,7 @@ impl Reconciler {
             // The next reconciliation tries again. Meanwhile the status names the obstacle.
             Err(error @ ReconcileError::Member { .. }) if error.is_race() => {
                 info!(cluster, step, %error, "not done yet");
-                let why = format!("{} (last try: {error})", plan.why);
+                let why = format!("{} (last attempt: {error})", plan.why);
                 Ok((Plan { why, ..plan }, true))
             }
             Err(error) => Err(error),
@@ -134,7 +134,7 @@ impl Reconciler {
                         && !decision.allowed
                     {
                         return Ok(Taken::NotNow(format!(
-                            "{pod} may not be restarted now: {}",
+                            "{pod} cannot be restarted now: {}",
                             decision.reason
                         )));
                     }

@@ -46,7 +46,8 @@ impl Reconciler {
                 warning: false,
                 reason: "StateRewound".to_owned(),
                 subject: String::new(),
-                note: "the cluster has an earlier state: passwords are set again, and what the spec has removed is taken out of service again"
+                note: "the cluster was reset to an earlier state: the operator is reapplying passwords and \
+                 removals from the spec"
                     .to_owned(),
             };
             self.access.publish(ctx.resource, event).await;

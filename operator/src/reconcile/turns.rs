@@ -65,7 +65,7 @@ impl Turns {
             }
             (Some(_), Progress::Rests) => *holder = None,
             (None, Progress::Waits) if self.since.elapsed() < SETTLING => {
-                return Err("once the operator has looked at all clusters".to_owned());
+                return Err("once the operator has checked all clusters".to_owned());
             }
             (None, Progress::Waits | Progress::Rolls) => {
                 *holder = Some(Holder {

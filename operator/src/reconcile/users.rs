@@ -285,7 +285,7 @@ fn faulty(cluster: &Cluster, faults: &BTreeMap<String, String>) -> Option<UsersS
     Some(UsersState::Faulty {
         reason: "UserFaulty",
         message: format!(
-            "{}: Secret {}: {key}: {rule}{more}; that user stays as it is",
+            "{}: Secret {}: {key}: {rule}{more}; that user is unchanged",
             source.field, source.secret,
         ),
     })

@@ -173,8 +173,8 @@ pub(super) fn backup_fault(ctx: &ReconcileContext<'_>) -> Option<VolumeFault> {
         return wanted.size_fault(claim);
     }
     let message = format!(
-        "claim {} is of storage class {}, though spec.backup.volume.storageClassName is {}: a claim cannot change its class, so \
-         create another one and name it in spec.backup.volume.claimName",
+        "claim {} has storage class {}, but spec.backup.volume.storageClassName is {}: the class of a claim \
+         is immutable, so create another claim and set spec.backup.volume.claimName",
         claim.name(),
         class(claim).unwrap_or("(none)"),
         wanted.class.unwrap_or_default(),
@@ -194,7 +194,8 @@ fn other_class(cluster: &Cluster, observed: &Observed) -> Option<VolumeFault> {
     }
     let pods = pods.join(" ");
     let fix = if is_template_outdated(cluster, observed) {
-        "new volumes get it once no update (condition UpdateAvailable) and no change of spec.replicas is pending".to_owned()
+        "new volumes will use the new class after any pending update (condition UpdateAvailable) or change \
+         of spec.replicas has finished".to_owned()
     } else if cluster.spec.replicas == 1 {
         "a single member cannot be replaced, so set spec.replicas to 3 first".to_owned()
     } else {
@@ -216,13 +217,13 @@ fn deleted(cluster: &Cluster, view: &View) -> Option<VolumeFault> {
     let mut pods = view.pods.iter().filter(|pod| !pod.terminating);
     let pod = pods.find(|pod| pod.claim_deleted)?;
     let remedy = match view.wanted {
-        1 => "set spec.replicas to 3, so that other members take over its data",
+        1 => "set spec.replicas to 3 so that the data is replicated to other members",
         _ => {
             "do not delete the pod: the operator gives the member a new volume while the others keep the data"
         }
     };
     let message = format!(
-        "claim {} was deleted, and its volume goes when {} ends: {remedy}",
+        "claim {} was deleted, and its volume will be lost when {} terminates: {remedy}",
         cluster.names.claim(pod.ordinal),
         pod.name
     );
@@ -242,8 +243,10 @@ fn refused(claim: &Object, wanted: &Wanted<'_>, error: &kube::Error) -> VolumeFa
     let Wanted { field, size, .. } = wanted;
     let has = capacity(claim).unwrap_or("nothing");
     let fix = match quantity(request(claim)) > quantity(size) {
-        true => "lowering a request needs the feature RecoverVolumeExpansionFailure of Kubernetes"
-            .to_owned(),
+        true => {
+            "lowering a request requires the Kubernetes feature gate RecoverVolumeExpansionFailure"
+                .to_owned()
+        }
         false => format!(
             "set allowVolumeExpansion: true in storage class {}, if its provisioner supports that, or set {field}.size to {has}",
             class(claim).unwrap_or("(none)"),

@@ -61,7 +61,7 @@ pub(super) fn all(
             "Reconciled",
             Some(true),
             "Reconciled",
-            "the last pass ended without an error",
+            "the last reconciliation succeeded",
         ),
     }
     // A second operator explains the other conflicts, which look like those of a webhook.
@@ -85,7 +85,7 @@ pub(super) fn all(
     conditions.set("Progressing", Some(progress), reason, why);
     match group {
         Some(group) => {
-            let message = format!("{} leads, a majority follows", group.leader);
+            let message = format!("{} is the leader and has a quorum", group.leader);
             conditions.set("Available", Some(true), "QuorumHolds", &message);
         }
         None => conditions.set("Available", Some(false), found.leaderless().0, why),
@@ -108,7 +108,7 @@ pub(super) fn all(
             "Degraded",
             Some(false),
             "NoTrouble",
-            "no member is in trouble",
+            "no member has a problem",
         ),
     }
     ready(found, good, trouble, &mut conditions);
@@ -134,7 +134,7 @@ pub(super) fn of_failure(
     conditions.set("Ready", Some(false), reason, message);
     conditions.set("Progressing", Some(true), reason, message);
     // The members may fail at any time, and the operator would not notice.
-    let unknown = "the last pass failed before it could report the state of the members";
+    let unknown = "the last reconciliation failed before it could report the state of the members";
     conditions.set("Available", None, "NotKnown", unknown);
     for kind in KEPT {
         let old = before.and_then(|before| before.conditions.iter().find(|old| old.type_ == kind));
@@ -144,7 +144,7 @@ pub(super) fn of_failure(
                 kind,
                 None,
                 "NotKnown",
-                "the first pass over this resource failed",
+                "the first reconciliation of this resource failed",
             ),
         }
     }
@@ -188,7 +188,7 @@ fn certificates(found: &Findings<'_>, conditions: &mut Conditions<'_>) {
     let (holds, reason, message) = match (&found.certificate, &found.certificate_ends) {
         (Some((reason, message)), _) => (false, *reason, message.as_str()),
         (None, Some(message)) => (true, "ExpiresSoon", message.as_str()),
-        (None, None) => (true, "Valid", "certificates are valid for their use"),
+        (None, None) => (true, "Valid", "all certificates are valid"),
     };
     conditions.set("CertificatesReady", Some(holds), reason, message);
 }
@@ -206,7 +206,7 @@ fn bridges(found: &Findings<'_>, group: Option<&Group>, conditions: &mut Conditi
             (Some(false), refused.reason, message)
         }
         (None, None) => {
-            let message = "the cluster accepts every bridge of the spec, and refuses none";
+            let message = "all bridges in the spec are configured, and no bridge is being rejected";
             (Some(true), "Accepted", message.to_owned())
         }
     };
@@ -220,7 +220,7 @@ fn volumes(found: &Findings<'_>, conditions: &mut Conditions<'_>) {
             "VolumesReady",
             Some(true),
             "AsDesired",
-            "every volume is there, and as large as wanted",
+            "all volumes exist and have the requested size",
         ),
     }
 }
@@ -244,7 +244,7 @@ fn dns(found: &Findings<'_>, conditions: &mut Conditions<'_>) {
             kind,
             None,
             "NotAsked",
-            "the SRV records are looked up once the cluster is at rest",
+            "the SRV records will be checked when no cluster change is in progress",
         ),
     }
 }
@@ -265,7 +265,7 @@ fn trouble(found: &Findings<'_>) -> Option<(String, String)> {
     let mut nodes = found.view.statuses().into_iter();
     if let Some(node) = nodes.find(|node| node.health().hanging().is_some()) {
         let message = format!(
-            "{}: a write to its volume does not end; look at the volume and its machine",
+            "{}: a write to its volume is stalled; check the volume and the Node",
             node.name
         );
         return Some(("DiskHangs".to_owned(), message));
@@ -334,7 +334,7 @@ fn ready(
                 (None, Some((reason, message)), _) => (false, reason.to_owned(), message),
                 (None, None, Some(told)) => (false, told.reason.clone(), told.message.clone()),
                 (None, None, None) => {
-                    let message = format!("all {wanted} members vote and accept stanzas");
+                    let message = format!("all {wanted} members are voters and accept stanzas");
                     (true, "AllMembersReady".to_owned(), message)
                 }
             }

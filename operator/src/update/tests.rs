@@ -214,7 +214,7 @@ fn an_update_that_nobody_can_mean_needs_consent_whatever_the_policy_says() {
     let mut old = cluster("small");
     old.settings.image = "xmpp-node:0.3.0".to_owned();
     old.spec.update_policy = Some(UpdatePolicy::Automatic);
-    for (image, word) in [("0.2.9", "older"), ("0.5.0", "leaves out")] {
+    for (image, word) in [("0.2.9", "downgrade"), ("0.5.0", "skips")] {
         let mut world = World::started(&old);
         let mut new = old.clone();
         new.settings.image = format!("xmpp-node:{image}");

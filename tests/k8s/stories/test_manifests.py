@@ -55,7 +55,7 @@ REFUSED = [
     ("tls", {}, "tls must have exactly one of generated, secretRef and issuerRef"),
     ("tls", {"generated": {}, "secretRef": {"name": "a"}}, "tls must have exactly one of generated, secretRef and issuerRef"),
     ("clients.webSocket", {"enabled": True, "port": 5222}, "webSocket.port must not be one of the members' other ports"),
-    ("clients.token", {"secretName": "a"}, "secretName needs exactly one of key and jwks"),
+    ("clients.token", {"secretName": "a"}, "secretName must be set together with exactly one of key and jwks"),
     ("clients.relays", [{"type": "turn", "host": "a"}], "must have a secretName"),
     ("rooms", {}, "spec.rooms.enabled: Required value"),
     ("updateWindow", {"hours": "two"}, "spec.updateWindow.hours"),

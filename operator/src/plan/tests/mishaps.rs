@@ -92,9 +92,7 @@ fn a_member_whose_disk_hangs_counts_as_missing_and_is_restarted_first() {
             let found = plan(&names(), view);
             assert_eq!(found.step, Step::Wait(Waiting::Members));
             assert!(
-                found
-                    .why
-                    .ends_with(&format!("{name} has a disk that hangs")),
+                found.why.ends_with(&format!("{name} has a stalled disk")),
                 "{}",
                 found.why
             );

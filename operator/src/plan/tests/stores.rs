@@ -110,7 +110,7 @@ fn an_update_begins_with_a_store_that_is_not_complete_and_waits_for_one_that_fil
     });
     assert_eq!(
         told,
-        ["xmpp-2 is to be restarted, but the store of xmpp-1 is being filled"; 2]
+        ["xmpp-2 needs a restart, but the store of xmpp-1 is being filled"; 2]
     );
 }
 
@@ -125,7 +125,7 @@ fn the_volume_of_a_former_member_stays_until_all_stores_are_complete() {
     };
     assert_eq!(next(with([Complete; 3]), left)[0], "DeleteVolume xmpp-3");
     assert!(
-        next(with([Gap; 3]), left)[0].starts_with("claim data-xmpp-3 of a former member stays")
+        next(with([Gap; 3]), left)[0].starts_with("claim data-xmpp-3 of a removed member is kept")
     );
 }
 

@@ -100,14 +100,14 @@ async fn vet(
     let kept = match &mut entry.request {
         Some(Request::PutDomain { keep, .. }) if has_one => {
             keep.push(DomainPart::Directory);
-            "the domain keeps the directory settings that it has".to_owned()
+            "the domain keeps its current directory settings".to_owned()
         }
         request => {
             *request = None;
-            format!("nothing changes about {}", entry.thing)
+            format!("{} is not updated", entry.thing)
         }
     };
-    entry.fault = Some((reason, format!("{what}; until then, {kept}")));
+    entry.fault = Some((reason, format!("{what}; until this is fixed, {kept}")));
     Ok(trials)
 }
 

@@ -172,8 +172,8 @@ impl Progress {
             .collect();
         Ok((!lost.is_empty()).then(|| {
             let message = format!(
-                "{}: this change would lead to the erasure of the persistent rooms {}: revert it, or first erase them by `xmpp room destroy`; \
-                 until then, nothing changes about {thing}",
+                "{}: this change would erase the persistent rooms {}: revert it, or first erase the rooms \
+                 with `xmpp room destroy`; until this is fixed, {thing} is not updated",
                 thing.field(),
                 erasure::some_of(lost.iter().cloned(), lost.len())
             );
@@ -212,13 +212,14 @@ async fn in_service(
 
 /// Why something stays that the spec no longer names.
 fn stays(ctx: &ReconcileContext<'_>, thing: &Thing, refused: &AdminError) -> Fault {
-    let what = format!("the spec no longer names {thing}, but it stays: {refused}");
+    let what = format!("{thing} is no longer in the spec, but cannot be removed: {refused}");
     if refused.code != ErrorCode::Conflict || !refused.message.contains(" user") {
         return ("Refused", what);
     }
     let names = &ctx.cluster.names;
     let message = format!(
-        "{what}; name it in spec.domains, or erase it with all its users: kubectl exec -it -n {} {} -- xmpp domain remove {} --users",
+        "{what}; add the domain to spec.domains, or erase it with all its users: kubectl exec -it -n {} {} \
+         -- xmpp domain remove {} --users",
         names.namespace,
         names.pod(0),
         thing.name

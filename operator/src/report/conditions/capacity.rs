@@ -31,7 +31,7 @@ pub(super) fn told(found: &Findings<'_>, conditions: &mut Conditions<'_>) {
     if let Some(old) = old.filter(|old| !are_all_known && !is_worse(&old.reason)) {
         return conditions.made.push(old.clone());
     }
-    let message = Vec::from_iter(low).join("; ") + "; `kubectl xmpp doctor` has the figures";
+    let message = Vec::from_iter(low).join("; ") + "; run `kubectl xmpp doctor` for details";
     match worst {
         _ if statuses.is_empty() => {
             let (reason, message) = found.leaderless();
@@ -59,11 +59,11 @@ fn advice(member: &str, capacity: &Capacity) -> Option<String> {
             format!("the budget of {}", capacity.name),
             "spec.limits.budgets",
         ),
-        Resource::State => ("the memory for waiting stanzas".to_owned(), STATE_BYTES),
+        Resource::State => ("the memory for queued stanzas".to_owned(), STATE_BYTES),
         Resource::Offline => ("offline storage".to_owned(), STATE_BYTES),
         Resource::Users => ("the list of users".to_owned(), "spec.config.clients.users"),
         Resource::Files => (
-            "the quota of all files".to_owned(),
+            "the total upload quota".to_owned(),
             "spec.chat.upload.totalSize",
         ),
         Resource::Backups => ("the backup volume".to_owned(), "spec.backup.volume.size"),

@@ -25,7 +25,7 @@ pub(super) fn told(found: &Findings<'_>, conditions: &mut Conditions<'_>) {
             // The last finding stays while a pod is replaced, or each restart would repeat its event.
             return match conditions.old(KIND).filter(|old| old.status != "Unknown") {
                 Some(old) => conditions.made.push(old.clone()),
-                None => conditions.set(KIND, None, "NotScheduled", "a pod has no machine yet"),
+                None => conditions.set(KIND, None, "NotScheduled", "a pod is not scheduled yet"),
             };
         };
         machines.entry(machine).or_default().push(&pod.name);
@@ -34,14 +34,15 @@ pub(super) fn told(found: &Findings<'_>, conditions: &mut Conditions<'_>) {
     match machines.iter().find(|(_, pods)| 2 * pods.len() >= all) {
         Some((machine, pods)) => {
             let message = format!(
-                "{} run on {machine}, so the cluster stops if that machine fails: make room on another one, then delete one of \
-                 these pods, or annotate it {REPLACE}=volume if its volume cannot move",
+                "{} run on {machine}, so the cluster loses quorum if that Node fails: free up capacity on \
+                 another Node, then delete one of these pods, or annotate the pod with {REPLACE}=volume if \
+                 its volume cannot move",
                 pods.join(", ")
             );
             conditions.set(KIND, Some(false), "SharedMachine", &message);
         }
         None => {
-            let message = "a majority of the members outlives any one machine";
+            let message = "the cluster keeps its quorum if any single Node fails";
             conditions.set(KIND, Some(true), "Spread", message);
         }
     }

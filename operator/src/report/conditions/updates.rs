@@ -21,22 +21,17 @@ pub(super) fn told(found: &Findings<'_>, conditions: &mut Conditions<'_>) {
             })),
             _,
         ) => {
-            let message = format!("{change}: the pods are replaced {when}");
+            let message = format!("{change}: the pods will be replaced {when}");
             conditions.set(kind, Some(true), "WaitsForTurn", &message);
         }
         (Some(Some(update)), _) => {
             let message = format!(
-                "{}: to replace the pods, one after the other, run `kubectl annotate xmc {} -n {} --overwrite {UPDATE}={}`",
+                "{}: to start a rolling update, run `kubectl annotate xmc {} -n {} --overwrite {UPDATE}={}`",
                 update.change, names.cluster, names.namespace, update.id
             );
             conditions.set(kind, Some(true), "WaitsForOwner", &message);
         }
-        (Some(None), _) => conditions.set(
-            kind,
-            Some(false),
-            "UpToDate",
-            "the pods are as this operator makes them",
-        ),
+        (Some(None), _) => conditions.set(kind, Some(false), "UpToDate", "the pods are up to date"),
         (None, Some(old)) => conditions.made.push(old),
         (None, None) if found.cluster.spec.paused => {
             conditions.set(kind, None, "Paused", "spec.paused is true");

@@ -7,7 +7,7 @@ pub(super) fn told(found: &Findings<'_>, conditions: &mut Conditions<'_>) {
         UsersState::NotAsked => (
             Some(true),
             "NotAsked",
-            "spec.clients.usersFrom names no Secret of users".to_owned(),
+            "spec.clients.usersFrom is not set".to_owned(),
         ),
         UsersState::Paused => (None, "Paused", "spec.paused is true".to_owned()),
         UsersState::NoQuorum => {
@@ -17,10 +17,10 @@ pub(super) fn told(found: &Findings<'_>, conditions: &mut Conditions<'_>) {
         UsersState::Changing { left } => (
             None,
             "Changing",
-            format!("{left} users are still to be changed"),
+            format!("{left} users are waiting to be updated"),
         ),
         UsersState::Settled { secret, count } => {
-            let message = format!("the cluster has the users of Secret {secret}: {count}");
+            let message = format!("users synchronized from Secret {secret}: {count}");
             (Some(true), "Accepted", message)
         }
         UsersState::Faulty { reason, message } => (Some(false), *reason, message.clone()),
