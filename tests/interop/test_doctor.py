@@ -384,7 +384,7 @@ async def test_the_doctor_plays_a_bridge_and_disturbs_none(cluster, tmp_path):
 
     stranger = Authority(tmp_path, "stranger")
     report = await play("--trust", stranger.certificate)
-    assert "--ca of callbridge" in report.one("tls_failed", f"bridge {bridge.name}")["fix"]
+    assert "--ca for callbridge" in report.one("tls_failed", f"bridge {bridge.name}")["fix"]
     report = await play("--trust", cluster.ca, "--server", "127.0.0.1:1")
     assert "step connecting" in report.one("port_unreachable", f"bridge {bridge.name}")["evidence"][0]
 
@@ -467,7 +467,7 @@ def file_faults(root, directory):
             middle.issue(directory, "mixed", domain, chain=[root, middle]),
         ),
         "no certificate": ("certificate_unreadable", 0, "PEM", (good[1], good[1])),
-        "self-signed": ("self_signed", 0, "CA of your peers", alone.issue(directory, "self", domain)),
+        "self-signed": ("self_signed", 0, "CA that your peers trust", alone.issue(directory, "self", domain)),
     }
 
 

@@ -174,7 +174,7 @@ def test_a_member_that_is_gone_for_good_is_taken_out_as_printed(hosts):
     try:
         wait_until(lambda: not reachable(hosts, leader, gone), "it is missed")
         finding = doctor(hosts, leader).one("member_unreachable", f"node {gone.name}")
-        line = finding["fix"].split("if it is gone for good: xmpp ")[1]
+        line = finding["fix"].split("if it is permanently lost: xmpp ")[1]
         leader.printed(line)
         report = doctor(hosts, leader)
         assert not report.has("member_unreachable") and report.has("few_members"), report.findings
@@ -428,7 +428,7 @@ def test_a_record_that_leads_to_no_member_is_to_be_taken_away(hosts):
     try:
         at = f"port {hosts.others.address}:5223 of former.{DOMAIN}"
         finding = doctor(hosts, hosts.nodes[0]).only("port_unreachable", at)
-        assert "take this record away" in finding["fix"] and f"IN SRV 0 0 5223 former.{DOMAIN}." in finding["fix"]
+        assert "remove this record" in finding["fix"] and f"IN SRV 0 0 5223 former.{DOMAIN}." in finding["fix"]
     finally:
         hosts.records()
 
@@ -484,7 +484,7 @@ def test_a_foreign_server_of_the_same_domain_is_told_from_members(hosts):
 
         hosts.records(both)
         finding = doctor(hosts, hosts.nodes[0]).one("foreign_server", f"record _xmpp-client._tcp.{DOMAIN} SRV")
-        assert f"chat.{DOMAIN}" in finding["what"] and "another domain" in finding["fix"]
+        assert f"chat.{DOMAIN}" in finding["what"] and "a different domain" in finding["fix"]
     finally:
         hosts.records()
         stranger.stop()

@@ -17,7 +17,7 @@ use crate::model::{Record, Restoring};
 pub const RESTORED: &str = "restored";
 
 /// The message of the condition `Restored` has the report of the Job between these two.
-const BEGAN: &str = "the cluster was restored from a backup";
+const BEGAN: &str = "the cluster began with a backup";
 const NO_EFFECT: &str = "; spec.restoreFrom has no further effect";
 
 /// *Pure.* How far the restoration is, if the spec asks for one and the cluster has no data.

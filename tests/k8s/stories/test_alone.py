@@ -83,7 +83,7 @@ def test_members_that_had_to_share_a_machine_are_named_and_can_be_moved(
         bed.kubectl("uncordon", *closed)
     said = crowded.condition("MembersSpread")
     assert (said["status"], said["reason"]) == ("False", "SharedMachine")
-    pod, machine, annotation = re.match(r"(\S+), \S+ run on (\S+),.* annotate it (\S+)", said["message"]).groups()
+    pod, machine, annotation = re.match(r"(\S+), \S+ run on (\S+),.* annotate the pod with (\S+)", said["message"]).groups()
     assert crowded.pod(pod)["spec"]["nodeName"] == machine
     bed.kubectl("annotate", "pod", pod, "--namespace", served, annotation)
     eventually(lambda: crowded.condition("MembersSpread")["status"] == "True", "the member has moved", within=CHANGE)

@@ -89,7 +89,7 @@ pub async fn observe(scope: Scope, progress: &mut dyn FnMut(&str)) -> Facts {
         srv: scope.srv.clone(),
         ..Facts::default()
     };
-    progress("asking nodes");
+    progress("querying nodes");
     let named = scope.node.iter().cloned();
     let others = scope.members.iter().filter_map(|at| scope.at_port(at));
     let named = join_all(named.chain(others).take(MAX_NODES).map(|at| ask(at, true)));
@@ -100,7 +100,7 @@ pub async fn observe(scope: Scope, progress: &mut dyn FnMut(&str)) -> Facts {
         .clone()
         .or_else(|| facts.statuses().find_map(serves));
     if let Some(domain) = facts.domain.clone() {
-        progress("asking DNS servers");
+        progress("querying DNS servers");
         let servers: Vec<Option<SocketAddr>> = match scope.dns.as_slice() {
             [] => vec![None],
             some => some.iter().copied().take(MAX_RESOLVERS).map(Some).collect(),
@@ -116,11 +116,11 @@ pub async fn observe(scope: Scope, progress: &mut dyn FnMut(&str)) -> Facts {
     ask_others(&scope, &mut facts).await;
     facts.directories = directories::try_all(&scope, &facts).await;
     if let Some(domain) = facts.domain.clone() {
-        progress("trying ports");
+        progress("checking ports");
         facts.ports = try_ports(&facts, &domain, roots).await;
         facts.relays = relays::ask_all(&facts).await;
         if let Some(role) = &scope.role {
-            progress("playing the bridge");
+            progress("testing the bridge connection");
             let servers = places::of_bridge(&scope.servers, &facts).await;
             let trial = trial::play(role, &domain, servers, scope.servers.len(), roots).await;
             let refused = |outcome: &Outcome| matches!(outcome, Outcome::Refused(_));

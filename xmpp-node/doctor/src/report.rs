@@ -86,7 +86,7 @@ impl Report {
             }
         };
         let line = match self.findings.is_empty() {
-            true => "Nothing is wrong with what was looked at.".to_owned(),
+            true => "No problems found.".to_owned(),
             false => format!(
                 "Found: {}, {}, {}.",
                 count(Severity::Fault, "fault"),
@@ -98,7 +98,7 @@ impl Report {
         // Writing to a string cannot fail.
         let _ = writeln!(
             text,
-            "{line}\nLooked at: {} of {} nodes, {} DNS servers, {} of {} ports, {} certificates in files.",
+            "{line}\nChecked: {} of {} nodes, {} DNS servers, {} of {} ports, {} certificates in files.",
             at.nodes,
             at.nodes_asked,
             at.dns_servers,
@@ -109,7 +109,7 @@ impl Report {
         if at.servers_tried > 0 {
             let _ = writeln!(
                 text,
-                "The bridge is let in by {} of {} servers.",
+                "The bridge is accepted by {} of {} servers.",
                 at.servers, at.servers_tried
             );
         }

@@ -49,17 +49,18 @@ fn quorum(status: &NodeStatus) -> Option<Finding> {
     let (seen, needed) = (status.votes_seen, status.votes_needed);
     status.quorum_lost_since().map(|since| {
         let away = status.peers.iter().filter(|peer| !peer.reachable);
-        let mut fixes = vec!["mend each of these; this member keeps its state and queues".to_owned()];
+        let mut fixes = vec!["fix each unreachable member; this member keeps its state and queues".to_owned()];
         fixes.extend(away.clone().map(|peer| reached_again(peer, status)));
         fixes.push(
-            "if they have other addresses now: xmpp cluster reach <address>; if their disks are lost for good: xmpp cluster recover"
+            "if their addresses have changed: xmpp cluster reach <address>; if their disks are permanently \
+             lost: xmpp cluster recover"
                 .to_owned(),
         );
         Finding {
             code: Code::QuorumLost.text().to_owned(),
             severity: Severity::Fault,
             what: format!(
-                "the quorum is lost: {seen} of the {needed} votes that it needs are here"
+                "the quorum is lost: {seen} of the {needed} required voters are reachable"
             ),
             object: format!(
                 "cluster {}",
@@ -69,7 +70,7 @@ fn quorum(status: &NodeStatus) -> Option<Finding> {
                 .map(|peer| {
                     let since = peer.since.shown();
                     format!(
-                        "{} ({}) is unreachable since {since}{}",
+                        "{} ({}) has been unreachable since {since}{}",
                         peer.name,
                         peer.address,
                         reason(peer)
@@ -88,7 +89,7 @@ fn ledger(status: &NodeStatus) -> Option<Finding> {
         code: Code::Ledger.text().to_owned(),
         severity: Severity::Fault,
         what: format!(
-            "{} accepted stanzas are unaccounted for, which is a defect of the server",
+            "{} accepted stanzas are unaccounted for, which is a bug in the server",
             ledger.unaccounted
         ),
         object: format!("node {}", status.name),
@@ -96,7 +97,7 @@ fn ledger(status: &NodeStatus) -> Option<Finding> {
             "accepted {}, applied index {}",
             ledger.accepted, status.applied
         )],
-        fix: "report it with `xmpp support-bundle`".to_owned(),
+        fix: "report this as a bug, and attach the archive from `xmpp support-bundle`".to_owned(),
         since: None,
     })
 }
@@ -110,7 +111,7 @@ fn unreachable(status: &NodeStatus) -> impl Iterator<Item = Finding> {
     peers.map(|peer| Finding {
         code: Code::MemberUnreachable.text().to_owned(),
         severity: without_link(peer.leader),
-        what: format!("{} does not answer {}", peer.name, status.name),
+        what: format!("{} is unreachable from {}", peer.name, status.name),
         object: format!("node {}", peer.name),
         evidence: vec![format!(
             "no connection with {} since {}{}",
@@ -147,18 +148,20 @@ pub(crate) fn reached_again(peer: &PeerStatus, status: &NodeStatus) -> String {
             let or = match status.has_quorum() {
                 false => String::new(),
                 true => format!(
-                    "; xmpp rescue <file> there saves the stanzas in its directory; if it is gone for good: xmpp cluster remove {to}"
+                    "; to save the stanzas in its data directory, run xmpp rescue <file> on it; if it is \
+                     permanently lost: xmpp cluster remove {to}"
                 ),
             };
             let (host, port) = (at.host(), at.port());
             format!("start {to} (`xmpp enable` there), or open TCP port {port} to {host}{or}")
         }
         Some(LinkCause::NoAddress) => format!(
-            "give {} an address that {from} finds: a record A or AAAA, or a line in its /etc/hosts",
+            "add an A or AAAA record for {}, or an entry in /etc/hosts on {from}",
             at.host()
         ),
         Some(LinkCause::OtherNode) if !status.has_quorum() => format!(
-            "{to} lost its state or was reset, and can come back only when there is a quorum: start the other members that have their state"
+            "{to} lost its state or was reset, and can rejoin only when there is a quorum: start the other \
+             members that still have their state"
         ),
         Some(LinkCause::OtherNode) => {
             format!(
@@ -168,7 +171,7 @@ pub(crate) fn reached_again(peer: &PeerStatus, status: &NodeStatus) -> String {
         }
         Some(LinkCause::Certificate) => certified_again(peer, status),
         Some(LinkCause::Refused) => format!(
-            "mend what one of them says of the other; `journalctl -u 'xmpp-node@*'` on {from} and {to} has it from both"
+            "fix the reported connection error; `journalctl -u 'xmpp-node@*'` on {from} and {to} shows the details"
         ),
     }
 }
@@ -180,11 +183,11 @@ fn certified_again(peer: &PeerStatus, status: &NodeStatus) -> String {
     let bundle = failure.and_then(|failure| failure.reason.rsplit_once(" is not in "));
     match bundle {
         Some((_, bundle)) => format!(
-            "on {from}: append the certificate of {to}, the file of `peer.certificate` there, to {bundle}; then: xmpp reload"
+            "on {from}: append the certificate of {to} (its `peer.certificate` file) to {bundle}; then: xmpp reload"
         ),
         None => format!(
-            "compare the clocks of {from} and {to} (`date -u`) and what each shows with what the other trusts (`peer.ca` or \
-             `peer.trust` in node.toml): xmpp doctor on {to} says more"
+            "compare the clocks of {from} and {to} (`date -u`), and check that each trusts the other's \
+             certificate (`peer.ca` or `peer.trust` in node.toml); run xmpp doctor on {to} for details"
         ),
     }
 }
@@ -205,7 +208,8 @@ pub(crate) fn expiry(status: &NodeStatus, now: Timestamp) -> impl Iterator<Item 
             },
             object: format!("file {}", known.certificate_file),
             evidence: vec![format!("serial {}, valid until {}", known.serial, known.not_after.shown())],
-            fix: "put a renewed certificate into that file; it is taken within ten seconds, or at once by `xmpp reload`".to_owned(),
+            fix: "put a renewed certificate into that file; the node loads it within ten seconds, or immediately \
+             after `xmpp reload`".to_owned(),
             since: (left == 0).then_some(known.not_after),
         })
     });

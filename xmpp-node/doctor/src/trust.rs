@@ -14,7 +14,7 @@ use crate::facts::{Certificate, Distrust};
 /// [`Distrust`].
 pub(crate) fn judge(chain: &[Certificate], roots: &RootCertStore) -> Result<(), Distrust> {
     let Some((leaf, rest)) = chain.split_first() else {
-        return Err(Distrust::Other("no certificate was shown".to_owned()));
+        return Err(Distrust::Other("no certificate was presented".to_owned()));
     };
     let der = CertificateDer::from(leaf.der.as_slice());
     let rest: Vec<CertificateDer<'_>> = rest

@@ -89,7 +89,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Wire<S> {
     async fn frame(&mut self) -> Result<Frame, WireError> {
         loop {
             let found = self.framer.next_frame();
-            if let Some(frame) = found.map_err(|_| WireError::Odd("what comes is no XMPP"))? {
+            if let Some(frame) = found.map_err(|_| WireError::Odd("the response is not XMPP"))? {
                 return Ok(frame);
             }
             let buffer = self.framer.buffer();
@@ -117,10 +117,10 @@ pub(crate) enum WireError {
 impl fmt::Display for WireError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Closed => f.write_str("the connection was closed without a word"),
+            Self::Closed => f.write_str("the connection was closed without a response"),
             Self::Io(error) => error.fmt(f),
             Self::Stream(condition) => {
-                write!(f, "the stream was ended with {}", condition.as_str())
+                write!(f, "the stream was closed with {}", condition.as_str())
             }
             Self::Odd(what) => f.write_str(what),
         }

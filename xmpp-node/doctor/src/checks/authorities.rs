@@ -24,7 +24,7 @@ pub(super) fn findings(facts: &Facts) -> Option<Finding> {
         Code::DifferentAuthorities,
         Severity::Warning,
         format!("domain {domain}"),
-        "nodes show certificates of different CAs: who trusts one of them is refused by none, and refuses some",
+        "the nodes present certificates from different CAs, so a peer that trusts only one CA rejects some nodes",
     );
     let line = |(port, leaf, last): &(&Port, &Certificate, &Certificate)| {
         format!(
@@ -35,6 +35,6 @@ pub(super) fn findings(facts: &Facts) -> Option<Finding> {
         )
     };
     Some(finding.all_seen(leaves.iter().map(line)).mended_by(
-        "have all nodes' certificates issued by one CA, or give every peer all of these CAs in one file",
+        "issue all node certificates from one CA, or give every peer a bundle with all of these CAs",
     ))
 }

@@ -39,10 +39,10 @@ fn configuration(facts: &Facts) -> Vec<Finding> {
         Code::Configuration,
         Severity::Fault,
         format!("file {path}"),
-        "the configuration cannot be used, so the node does not start with it",
+        "the configuration is invalid, so the node cannot start with it",
     );
     let lines = faults.iter().map(Fault::to_string);
-    let check = format!("mend these keys, then: xmpp-node --config {path} --check");
+    let check = format!("correct these keys, then run: xmpp-node --config {path} --check");
     vec![finding.all_seen(lines).mended_by(check)]
 }
 
@@ -53,12 +53,12 @@ fn of_files(files: &KeyFiles, now: Timestamp) -> Vec<Finding> {
         let what = format!("the {} certificate cannot be used", files.section);
         let finding = Finding::new(Code::CertificateUnreadable, Severity::Fault, object, what);
         finding.seen(reason).mended_by(format!(
-            "put a certificate in PEM into {certificate}, its key into {}",
+            "put a PEM certificate into {certificate} and its key into {}",
             files.key_file
         ))
     };
     let skipped = |(path, reason): &(String, String)| {
-        let what = "a block in it may be skipped";
+        let what = "the file contains a PEM block that may be ignored";
         Finding::new(
             Code::BlockSkipped,
             Severity::Warning,
@@ -80,8 +80,8 @@ fn of_files(files: &KeyFiles, now: Timestamp) -> Vec<Finding> {
             )
             .seen(format!("{}.certificate is {certificate}, {}.key is {}", files.section, files.section, files.key_file))
             .mended_by(format!(
-                "put the key that the certificate was requested with into {}, or request a certificate for this key: \
-                 openssl req -new -key {} -subj /CN={} -addext 'subjectAltName={}'",
+                "put the matching private key into {}, or request a certificate for this key: openssl req \
+                 -new -key {} -subj /CN={} -addext 'subjectAltName={}'",
                 files.key_file,
                 files.key_file,
                 files.name,
@@ -89,9 +89,10 @@ fn of_files(files: &KeyFiles, now: Timestamp) -> Vec<Finding> {
             )),
         ),
         Err(reason) if reason.ends_with(MISPLACED) => found.push(
-            Finding::new(Code::ChainOrder, Severity::Fault, format!("file {certificate}"), "its own certificate is not its first one")
+            Finding::new(Code::ChainOrder, Severity::Fault, format!("file {certificate}"), "the node's certificate is not the first one in the file")
                 .seen(reason)
-                .mended_by(format!("order {certificate} so: the certificate of the key, then its issuer, then the issuer of that")),
+                .mended_by(format!("reorder {certificate}: put the node's certificate first, and follow each certificate with \
+                 its issuer")),
         ),
         Err(reason) => found.push(unreadable(&files.key_file, reason)),
     }
@@ -104,9 +105,9 @@ fn of_files(files: &KeyFiles, now: Timestamp) -> Vec<Finding> {
     };
     let place = Place {
         object: format!("file {certificate}"),
-        seen: format!("{certificate}, named by {}.certificate", files.section),
+        seen: format!("{certificate}, set in {}.certificate", files.section),
         renewed: format!(
-            "into {certificate}; the node takes it within ten seconds, or at once by `xmpp reload`"
+            "into {certificate}; the node loads it within ten seconds, or immediately after `xmpp reload`"
         ),
         chain_file: files.chain_file.as_deref(),
         name: if files.pinned { "" } else { &files.name },
@@ -157,7 +158,11 @@ fn of_port(
     };
     let place = Place {
         object: format!("certificate {}", leaf.shown()),
-        seen: format!("shown at {}{of}, to {}", port.address, port.service.shown()),
+        seen: format!(
+            "presented at {}{of}, to {}",
+            port.address,
+            port.service.shown()
+        ),
         renewed: format!("into the files of the node{of}, then: xmpp reload"),
         chain_file: None,
         name,
@@ -201,7 +206,7 @@ fn of_chain(
 fn dates(place: &Place<'_>, certificate: &Certificate, now: Timestamp) -> Option<Finding> {
     let renewed = &place.renewed;
     let dates = format!(
-        "{} is valid from {} to {}; it is {} here",
+        "{} is valid from {} to {}; the time on this machine is {}",
         certificate.shown(),
         certificate.not_before.shown(),
         certificate.not_after.shown(),
@@ -218,7 +223,8 @@ fn dates(place: &Place<'_>, certificate: &Certificate, now: Timestamp) -> Option
             ),
         );
         return Some(finding.seen(dates).seen(&*place.seen).mended_by(format!(
-            "set the clock (`timedatectl set-ntp true`) of whichever machine is wrong; else put a certificate that is valid now {renewed}"
+            "if a clock is wrong, synchronize it (`timedatectl set-ntp true`); otherwise put a currently \
+             valid certificate {renewed}"
         )));
     }
     let left = certificate
@@ -253,7 +259,7 @@ fn name(place: &Place<'_>, leaf: &Certificate) -> Option<Finding> {
         return None;
     }
     let names = match leaf.names.is_empty() {
-        true => "no name at all".to_owned(),
+        true => "no names".to_owned(),
         false => leaf.names.join(", "),
     };
     let what = format!("the certificate is not valid for {name}");
@@ -290,7 +296,7 @@ fn self_signed(
         ),
         Some(Ok(())) | None => (
             Severity::Warning,
-            "the certificate is self-signed: every peer must be given this very certificate, and the next one too",
+            "the certificate is self-signed, so every peer needs a copy of it, and a new copy after each renewal",
         ),
     };
     let finding = Finding::new(Code::SelfSigned, severity, &*place.object, what);
@@ -299,7 +305,7 @@ fn self_signed(
             .seen(leaf.shown())
             .seen(&*place.seen)
             .mended_by(format!(
-                "put a certificate that a CA of your peers signed {}",
+                "get a certificate from a CA that your peers trust, and put it {}",
                 place.renewed
             )),
     )
@@ -318,14 +324,14 @@ fn order(place: &Place<'_>, chain: &[Certificate]) -> Option<Finding> {
         Code::ChainOrder,
         Severity::Warning,
         &*place.object,
-        "the certificates of the chain do not follow one another, so some programs refuse it",
+        "the certificate chain is out of order, so some programs reject it",
     );
     Some(
         finding
             .all_seen(chain.iter().enumerate().map(line))
             .seen(&*place.seen)
             .mended_by(format!(
-                "put them in this order, and no others: {}; {}",
+                "include only these certificates, in this order: {}; {}",
                 right.join(" | "),
                 place.renewed
             )),
@@ -361,13 +367,15 @@ fn distrust(
                 Severity::Fault,
                 &*place.object,
                 format!(
-                    "the certificate of {issuer} is missing: it is neither shown nor among the trusted CAs"
+                    "the certificate of {issuer} is missing: it is neither in the chain nor among the trusted CAs"
                 ),
             );
-            let file = place.chain_file.unwrap_or("the file of `component.chain`");
+            let file = place
+                .chain_file
+                .unwrap_or("the file set in `component.chain`");
             Some(evidence(finding).mended_by(format!(
-                "append the certificate of {issuer} to {file}, the issuer of the last one first and the root last, then: xmpp reload; \
-                 or have it trusted, if it is a root"
+                "append the certificate of {issuer} to {file}, so that each certificate is followed by its \
+                 issuer, then run: xmpp reload; if it is a root CA, add it to the trusted CAs instead"
             )))
         }
         Some(Err(Distrust::UnknownIssuer)) => {
@@ -378,7 +386,8 @@ fn distrust(
                 format!("the chain ends at {}, which is not trusted", last.subject),
             );
             Some(evidence(finding).mended_by(format!(
-                "give your peers the certificate of {} as a CA (`--ca` of callbridge), or take a certificate of a CA that they trust",
+                "add the certificate of {} to your peers' trusted CAs (`callbridge --ca`), or use a \
+                 certificate from a CA that they already trust",
                 last.subject
             )))
         }
@@ -389,10 +398,10 @@ fn distrust(
                 &*place.object,
                 "the certificate is not accepted by the trusted CAs",
             );
-            Some(
-                evidence(finding.seen(reason))
-                    .mended_by(format!("have it issued anew, and put it {}", place.renewed)),
-            )
+            Some(evidence(finding.seen(reason)).mended_by(format!(
+                "reissue the certificate, and put it {}",
+                place.renewed
+            )))
         }
     }
 }

@@ -70,8 +70,8 @@ fn strangers(facts: &Facts) -> Vec<Finding> {
     let seen = strangers.iter().filter_map(|node| node.said.as_ref().err());
     let finding = |object: &str, whose: &str| {
         let what = format!(
-            "the clock of {whose} is off, unless a certificate between the nodes has expired: they take each other's for one of another \
-             time"
+            "the nodes reject each other's certificates as expired or not yet valid: either the clock of \
+             {whose} is wrong, or a peer certificate has expired"
         );
         Finding::new(Code::ClockSkew, Severity::Warning, object, what).mended_by(format!(
             "compare `date -u` on the nodes; on {whose}: timedatectl set-ntp true"
@@ -115,14 +115,16 @@ pub(super) fn blame(found: &mut Vec<Finding>, facts: &Facts) {
             Severity::Fault,
             early_seen,
             format!(
-                "the clock of this machine is behind: by it, it is {now}, before several certificates were issued"
+                "the clock of this machine is behind: it shows {now}, which is before several certificates \
+                 were issued"
             ),
         ),
         (_, 2..) => (
             Severity::Notice,
             over_seen,
             format!(
-                "several certificates are over at once: it may be the clock of this machine, by which it is {now}"
+                "several certificates appear to have expired: the clock of this machine, which shows {now}, \
+                 may be wrong"
             ),
         ),
         _ => return,
@@ -132,7 +134,7 @@ pub(super) fn blame(found: &mut Vec<Finding>, facts: &Facts) {
     }
     let finding = Finding::new(Code::ClockSkew, severity, "this machine", what);
     found.push(finding.all_seen(seen).mended_by(
-        "compare `date -u` with another machine's; if this one is off: timedatectl set-ntp true",
+        "compare `date -u` with another machine; if this machine's clock is wrong: timedatectl set-ntp true",
     ));
 }
 
@@ -153,12 +155,12 @@ fn finding(object: &str, whose: &str, off: i64, by: &str, clocks: &[Clock<'_>]) 
     let what = format!("the clock of {whose} is {seconds} s {way} {by}");
     let seen = clocks.iter().map(|clock| {
         let (there, here) = (clock.said.shown(), clock.node.asked.shown());
-        format!("{}: {there}, when it was {here} here", clock.name)
+        format!("{}: {there}; this machine: {here}", clock.name)
     });
     Finding::new(Code::ClockSkew, Severity::Warning, object, what)
         .all_seen(seen)
         .mended_by(format!(
-            "on {whose}: timedatectl set-ntp true; certificates and stamps go by the clock"
+            "on {whose}: timedatectl set-ntp true; certificate checks and timestamps depend on the clock"
         ))
 }
 

@@ -31,7 +31,7 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
         ]
         .map(Code::text);
         for finding in found.iter_mut().filter(|it| changes.contains(&&*it.code)) {
-            finding.fix = "first restore the quorum, as the finding `quorum_lost` says; then run xmpp doctor again".to_owned();
+            finding.fix = "first restore the quorum (see the finding `quorum_lost`), then run xmpp doctor again".to_owned();
         }
     }
     found.extend(releases::skew(&all));
@@ -85,7 +85,7 @@ fn links(all: &[&NodeStatus]) -> Vec<Finding> {
         let mut finding = match leads || lives(peer.id) {
             true => {
                 let (one, two) = if from < to { (from, to) } else { (to, from) };
-                let what = format!("{one} and {two} live and do not reach each other");
+                let what = format!("{one} and {two} are running but cannot reach each other");
                 let object = format!("link {one} - {two}");
                 let finding = Finding::new(Code::LinkDown, without_link(leads), object, what);
                 // One of the two may know the cause when the other only sees that nobody answers.
@@ -100,13 +100,13 @@ fn links(all: &[&NodeStatus]) -> Vec<Finding> {
                 finding.mended_by(match known {
                     Some((status, peer)) => reached_again(peer, status),
                     None => format!(
-                        "open TCP port {} between {one} and {two} both ways",
+                        "open TCP port {} between {one} and {two} in both directions",
                         address.port()
                     ),
                 })
             }
             false => {
-                let what = format!("{to} does not answer the others");
+                let what = format!("{to} is unreachable from the other members");
                 let object = format!("node {to}");
                 let finding =
                     Finding::new(Code::MemberUnreachable, Severity::Warning, object, what);
@@ -141,7 +141,8 @@ fn duplicates(status: &NodeStatus) -> Vec<Finding> {
             let object = key.replace("name ", "node ");
             let finding = Finding::new(Code::DuplicateMember, Severity::Fault, object, what);
             finding.all_seen(members).mended_by(
-                "give each node a name and a peer.advertise of its own; a member that is gone: xmpp rescue <file> on it, then xmpp cluster remove <name>",
+                "give each node a unique name and peer.advertise; to remove an obsolete member: xmpp rescue \
+                 <file> on it, then xmpp cluster remove <name>",
             )
         })
         .collect()
@@ -160,20 +161,21 @@ fn learners(status: &NodeStatus) -> Vec<Finding> {
         .map(|peer| {
             let name = &peer.name;
             if peer.caught_up == Some(true) {
-                let what = format!("{name} holds the whole log, and does not vote");
+                let what = format!("{name} has caught up with the Raft log but is not a voter");
                 let finding = Finding::new(Code::LearnerIdle, Severity::Warning, format!("node {name}"), what);
                 return finding
                     .seen(format!("{}: {name} is a learner at {}", status.name, peer.address))
                     .mended_by(format!("on {name}: xmpp cluster join {}", status.address));
             }
-            let what = format!("{name} receives the log since {}, and has not caught up", peer.since.shown());
+            let what = format!("{name} has been receiving the Raft log since {} and has not caught up", peer.since.shown());
             let object = format!("node {name}");
             let finding = Finding::new(Code::LearnerBehind, Severity::Warning, object, what);
             finding
                 .seen(format!("{}: {name} is a learner at {}", status.name, peer.address))
                 .mended_by(format!(
-                    "see the log of {name}, and its disk and link: it must take in more than comes anew; to begin again: \
-                     xmpp rescue <file> on it, xmpp cluster remove {name}, then on it xmpp cluster join {}",
+                    "check the log, disk and network of {name}: it must replicate entries faster than the \
+                     cluster writes them; to start over: xmpp rescue <file> on it, xmpp cluster remove \
+                     {name}, then on it xmpp cluster join {}",
                     status.address
                 ))
         })
@@ -212,10 +214,10 @@ fn outsiders(all: &[&NodeStatus]) -> Vec<Finding> {
             let mut listed = members.iter().flat_map(|member| &member.peers);
             let former = listed.find(|peer| peer.name == *name && peer.id != status.id);
             let how = match former {
-                Some(_) => "it lost its state, or was reset, while it was one",
+                Some(_) => "it lost its state or was reset while it was a member",
                 None => "it was removed, or never joined",
             };
-            let what = format!("{name} runs and is no member of the cluster: {how}");
+            let what = format!("{name} is running but is not a member of the cluster: {how}");
             let object = format!("node {name}");
             let finding = Finding::new(Code::NotAMember, Severity::Warning, object, what);
             let mut lines = vec![format!(
@@ -226,11 +228,11 @@ fn outsiders(all: &[&NodeStatus]) -> Vec<Finding> {
             lines.extend(members.iter().map(|member| {
                 let shown =
                     |peer: &PeerStatus| match former.is_some_and(|former| former.id == peer.id) {
-                        true => format!("{} by the id {}", peer.name, peer.id),
+                        true => format!("{} with the id {}", peer.name, peer.id),
                         false => peer.name.clone(),
                     };
                 let names: Vec<String> = member.peers.iter().map(shown).collect();
-                format!("{} knows {}", member.name, names.join(", "))
+                format!("{} lists {}", member.name, names.join(", "))
             }));
             finding
                 .all_seen(lines)
@@ -285,13 +287,14 @@ fn clusters(facts: &Facts, all: &[&NodeStatus]) -> Option<Finding> {
         Severity::Fault,
         format!("domain {domain}"),
         format!(
-            "{} clusters serve {domain}: who is at one does not hear who is at another",
+            "{} clusters serve {domain}: users and bridges on different clusters cannot reach each other",
             clusters.len()
         ),
     );
     Some(finding.all_seen(clusters.iter().map(line)).mended_by(
-        "decide for one and take the records of the others out of DNS; to take their nodes in: `xmpp rescue <file>` and `xmpp reset` on each, \
-         then set it up again and `xmpp cluster join <a member>`",
+        "choose one cluster and remove the DNS records of the others; to move a node to the chosen cluster, \
+         run `xmpp rescue <file>` and `xmpp reset` on it, configure it again, and run `xmpp cluster join <a \
+         member>`",
     ))
 }
 
@@ -305,14 +308,14 @@ fn size(all: &[&NodeStatus]) -> Option<Finding> {
     let (severity, what) = match voters {
         1 => (
             Severity::Notice,
-            "one node: when it is lost, nothing is served".to_owned(),
+            "the cluster has only one node: if it fails, the service is unavailable".to_owned(),
         ),
         2 => (
             Severity::Warning,
-            "two voters are worse than one: when either is lost, nothing is served".to_owned(),
+            "the cluster has two voters: if either fails, the service is unavailable".to_owned(),
         ),
         even if even.is_multiple_of(2) => {
-            let what = format!("{even} voters survive no more losses than {}", even - 1);
+            let what = format!("{even} voters tolerate no more failures than {}", even - 1);
             (Severity::Notice, what)
         }
         _ => return None,
@@ -359,11 +362,13 @@ fn difference(nodes: &[&NodeStatus]) -> Option<Finding> {
         same.count()
     };
     let most = nodes.iter().find(|node| 2 * same(node) > nodes.len());
-    let mut fixes = vec!["report it, with an `xmpp support-bundle` of each".to_owned()];
+    let mut fixes =
+        vec!["report this as a bug, and attach the `xmpp support-bundle` of each node".to_owned()];
     match most {
         // The states may differ by rule, and the odd node may be the first one that was upgraded.
         _ if nodes.iter().any(|node| node.version != first.version) => fixes.push(
-            "remove no node for it: they run different releases; let all run the same one, and look again"
+            "do not remove a node: the nodes run different releases; upgrade all of them to the same \
+             release, and check again"
                 .to_owned(),
         ),
         Some(most) => {
@@ -372,7 +377,7 @@ fn difference(nodes: &[&NodeStatus]) -> Option<Finding> {
             fixes.extend(wrong.map(|node| replacement(&node.name, &address)));
         }
         None => fixes.push(format!(
-            "ask more members to learn which one is wrong, then: {}",
+            "query more members to find out which one differs, then: {}",
             replacement("<name>", "<a member>")
         )),
     }

@@ -46,7 +46,7 @@ fn foreign(facts: &Facts) -> Vec<Finding> {
     let found = strangers.map(|port| {
         let (owner, of) = (facts.owner(port.service), port.of.join(", "));
         let shown = port.service.shown();
-        let what = format!("DNS leads {shown} to {of}, which serves the domain and is no member of this cluster");
+        let what = format!("DNS directs {shown} to {of}, which serves the domain but is not a member of this cluster");
         let object = format!("record {owner} SRV");
         let finding = Finding::new(Code::ForeignServer, Severity::Warning, object, what);
         let resolvers = facts.resolvers.iter();
@@ -56,9 +56,10 @@ fn foreign(facts: &Facts) -> Vec<Finding> {
             .map(|record| zone::seen(&owner, record))
             .collect();
         lines.dedup();
-        let line = format!("{} shows a certificate that no member has", port.address);
+        let line = format!("{} presents a certificate that no member has", port.address);
         finding.seen(line).mended_by(format!(
-            "give one of the two systems another domain; or take it out of DNS, if it is a former one:\n{}",
+            "use a different domain for one of the two systems; if the other server is obsolete, remove its \
+             DNS record:\n{}",
             lines.join("\n")
         ))
     });
@@ -95,7 +96,7 @@ fn incomplete(facts: &Facts, service: Service) -> Option<Finding> {
     }
     let names: Vec<&str> = missing.iter().map(|node| node.node).collect();
     let what = format!(
-        "no SRV record leads to {}, so nobody goes there when the others are lost",
+        "no SRV record points to {}, so connections cannot fail over to it",
         names.join(", ")
     );
     let severity = match service {
@@ -115,7 +116,7 @@ fn incomplete(facts: &Facts, service: Service) -> Option<Finding> {
     hosts.dedup();
     Some(
         finding
-            .seen(format!("they lead to {}", hosts.join(", ")))
+            .seen(format!("the records point to {}", hosts.join(", ")))
             .mended_by(zone::leading_to(facts, service, &missing)),
     )
 }

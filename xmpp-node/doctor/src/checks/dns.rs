@@ -76,7 +76,7 @@ fn unanswered(resolver: &Resolver) -> Option<Finding> {
         what,
     );
     Some(finding.all_seen(failed).mended_by(
-        "start the DNS server, or mend the way to it (UDP and TCP); another one is asked with --dns IP:PORT",
+        "start the DNS server, or allow UDP and TCP traffic to it; to query another server, use --dns IP:PORT",
     ))
 }
 
@@ -127,7 +127,7 @@ fn missing(facts: &Facts, resolver: &Resolver, service: Service) -> Vec<Finding>
     };
     let severity = severity(facts, service);
     let what = format!(
-        "No DNS A or AAAA records for {right}: the SRV record is at {wrong}, where nobody looks for {}",
+        "No DNS A or AAAA records for {right}: the SRV record is at {wrong}, which is the wrong name for {}",
         service.shown()
     );
     // The port of another service would be wrong in this record too.
@@ -172,8 +172,10 @@ fn no_service(facts: &Facts, service: Service, all: &[Srv]) -> Vec<Finding> {
     }
     let right = facts.owner(service);
     let what = match alone {
-        true => format!("DNS says that there is no service at {right}"),
-        false => format!("DNS says that there is no service at {right}, beside where it is"),
+        true => format!("the SRV record at {right} marks the service as unavailable"),
+        false => format!(
+            "one SRV record at {right} marks the service as unavailable, but others point to servers"
+        ),
     };
     let seen = all.iter().filter(|record| record.target.is_empty());
     let others: Vec<&Srv> = all
@@ -188,7 +190,7 @@ fn no_service(facts: &Facts, service: Service, all: &[Srv]) -> Vec<Finding> {
     });
     let fix = match others.is_empty() {
         true => zone::wanted(facts, service),
-        false => "take the record with the target `.` away".to_owned(),
+        false => "remove the record with the target `.`".to_owned(),
     };
     let severity = if alone {
         severity(facts, service)
@@ -216,11 +218,11 @@ fn of_records(facts: &Facts, resolver: &Resolver, service: Service, domain: &str
 fn ttl(right: &str, record: &Srv) -> Option<Finding> {
     const WEEK: u32 = 604_800;
     let effect = match record.ttl {
-        0 => "every attempt asks again, which makes DNS a place to fail at",
-        ttl if ttl > WEEK => "a change is known everywhere only after that",
+        0 => "answers are not cached, so every connection attempt depends on the DNS server",
+        ttl if ttl > WEEK => "a change can take that long to reach all resolvers",
         _ => return None,
     };
-    let what = format!("the time to live is {} s: {effect}", record.ttl);
+    let what = format!("the TTL is {} s: {effect}", record.ttl);
     let finding = Finding::new(Code::SrvTtl, Severity::Notice, object(right), what);
     Some(
         finding
@@ -271,12 +273,12 @@ fn no_address(
                 ..record.clone()
             };
             (
-                ": its final dot is missing in the zone's file, so the domain was put behind it",
+                ": the target has no final dot in the zone file, so the domain was appended to it",
                 zone::mended(&right, &mended),
             )
         }
         (None, Some(_)) => (
-            ": a target is a name, never an address",
+            ": an SRV target must be a host name, not an IP address",
             zone::wanted(facts, service),
         ),
         (None, None) => {
@@ -313,7 +315,7 @@ fn wrong_port(facts: &Facts, service: Service, record: &Srv) -> Option<Finding> 
     })?;
     let right = facts.owner(service);
     let what = format!(
-        "port {} of {} is not that of {}, which is {}",
+        "port {} of {} is the wrong port for {}; the correct port is {}",
         record.port,
         record.target,
         service.shown(),
@@ -375,10 +377,11 @@ fn differing(facts: &Facts, service: Service) -> Option<Finding> {
         Code::DnsDiffers,
         Severity::Warning,
         object(&right),
-        format!("DNS servers differ on {right}"),
+        format!("DNS servers return different records for {right}"),
     );
     Some(finding.all_seen(answers.iter().map(line)).mended_by(format!(
-        "give all of them the same records (raise the zone's serial, or wait for their caches):\n{}",
+        "publish the same records on all servers (increase the zone's serial number, or wait for caches to \
+         expire):\n{}",
         zone::wanted(facts, service)
     )))
 }

@@ -64,11 +64,11 @@ fn unreachable(facts: &Facts) -> Vec<Finding> {
                 let object = format!("node {at}");
                 let finding = Finding::new(Code::NodeUnreachable, Severity::Fault, object, what);
                 let fix = match reason.contains("Permission denied") {
-                    true => "only the user of the node and root may ask it there: sudo xmpp doctor",
-                    false if reason.contains("the node is halted") => "run `xmpp cluster skip` with that step on one halted member",
+                    true => "only root and the user that runs the node can access the admin socket: sudo xmpp doctor",
+                    false if reason.contains("the node is halted") => "on one halted member, run `xmpp cluster skip` with the step shown in the error",
                     false => {
-                        "start it (`xmpp enable`, or `xmpp-node --config FILE`), or name it rightly by --socket, --node or \
-                         --admin; its log says why it ended"
+                        "start the node (`xmpp enable` or `xmpp-node --config FILE`), or correct --socket, \
+                         --node or --admin; if the node has exited, its log shows why"
                     }
                 };
                 return Some(finding.seen(reason).mended_by(fix));
@@ -79,13 +79,13 @@ fn unreachable(facts: &Facts) -> Vec<Finding> {
                 .find(|peer| at.as_str() == peer.address.with_port(port(at)).to_string())
                 .filter(|peer| peer.reachable)?;
             let what = format!(
-                "{} was not asked: only the others' word for it is known",
+                "{} was not queried directly: its status is reported by peers",
                 member.name
             );
             let object = format!("node {}", member.name);
             let finding = Finding::new(Code::NotAsked, Severity::Notice, object, what);
             Some(finding.seen(reason).mended_by(format!(
-                "open its admin port to this machine ({host}), or ask it there: xmpp doctor"
+                "allow this machine to reach the node's admin port ({host}), or run on that node: xmpp doctor"
             )))
         })
         .collect()

@@ -41,8 +41,8 @@ fn opened(facts: &Facts, port: &Port) -> String {
     if elsewhere {
         let key = port.service.key();
         return format!(
-            "have the node listen there too (`{key} = \"[::]:{number}\"` in its node.toml, then `xmpp disable` and `xmpp enable`), or \
-             take the address {ip} of that name out of DNS"
+            "configure the node to listen on that address too (`{key} = \"[::]:{number}\"` in its node.toml, \
+             then `xmpp disable` and `xmpp enable`), or remove the DNS record for {ip}"
         );
     }
     let open = format!("open TCP port {number} to {ip} in firewalls and network policies");
@@ -66,7 +66,7 @@ fn opened(facts: &Facts, port: &Port) -> String {
     if let Some(node) = members.iter().find(moved) {
         let right = zone::address(&node.host, node.ip.as_slice());
         return format!(
-            "{} is at another address; in place of the record of {ip}:\n{right}",
+            "{} is at another address; replace the record for {ip} with:\n{right}",
             node.node
         );
     }
@@ -80,7 +80,7 @@ fn opened(facts: &Facts, port: &Port) -> String {
     let mut stale: Vec<String> = stale.map(|record| zone::seen(&owner, record)).collect();
     stale.dedup();
     format!(
-        "no member is there: take this record away\n{}",
+        "no member has that address: remove this record\n{}",
         stale.join("\n")
     )
 }
@@ -103,19 +103,18 @@ fn finding(facts: &Facts, port: &Port) -> Option<Finding> {
     match &port.reach {
         Reach::Served { .. } => None,
         Reach::Closed(reason) => {
-            let what = format!("the port for {shown} of {of} cannot be reached from here");
+            let what = format!("the port for {shown} on {of} is unreachable from this machine");
             let finding = Finding::new(Code::PortUnreachable, severity, object, what);
             let finding = finding.seen(format!("{at}: {reason}"));
             Some(finding.mended_by(opened(facts, port)))
         }
         Reach::Odd(reason) => {
-            let what = format!(
-                "what answers at the port for {shown} of {of} is something else, or is stuck"
-            );
+            let what =
+                format!("the port for {shown} on {of} is open, but does not respond as expected");
             let finding = Finding::new(Code::WrongService, severity, object, what);
             Some(finding.seen(format!("{at}: {reason}")).mended_by(format!(
-                "see what listens there (`ss -ltnp 'sport = :{}'` on that machine): it should be xmpp-node, with this domain, and its \
-                 log says what it is doing",
+                "check which program listens on the port (`ss -ltnp 'sport = :{}'` on that machine); if it \
+                 is xmpp-node, check its domain and its log",
                 at.port()
             )))
         }

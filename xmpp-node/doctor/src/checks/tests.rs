@@ -132,7 +132,7 @@ fn no_node_is_to_be_removed_for_its_state_while_releases_differ() {
     let found = findings(&facts);
     let state = found.iter().find(|it| it.code == Code::StateDiffers.text());
     let fix = &state.expect("the states differ").fix;
-    assert!(fix.contains("remove no node"), "{fix}");
+    assert!(fix.contains("do not remove a node"), "{fix}");
     assert!(!fix.contains("xmpp cluster remove"), "{fix}");
 }
 
@@ -221,7 +221,11 @@ fn digests_are_compared_where_the_same_was_applied() {
     let mut two = with(2, |status| status.digest = "other".to_owned());
     two.nodes.pop();
     let finding = only(&two, Code::StateDiffers, "cluster c1");
-    assert!(finding.fix.contains("ask more members"), "{}", finding.fix);
+    assert!(
+        finding.fix.contains("query more members"),
+        "{}",
+        finding.fix
+    );
 }
 
 #[test]

@@ -16,7 +16,7 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
     let domain = facts.domain.as_deref().unwrap_or_default();
     if trial.attempts.is_empty() {
         let owner = facts.owner(Service::Component);
-        let what = format!("{bridge} finds no server: No DNS A or AAAA records for {owner}");
+        let what = format!("{bridge} cannot find a server: No DNS A or AAAA records for {owner}");
         let finding = Finding::new(Code::SrvMissing, Severity::Fault, object, what);
         let fix = zone::wanted(facts, Service::Component);
         return vec![finding.seen("step: resolving").mended_by(fix)];
@@ -33,10 +33,10 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
 fn no_failover(trial: &Trial, object: &str) -> Option<Finding> {
     let attempt = trial.attempts.first().filter(|_| trial.given == 1)?;
     let (bridge, server) = (&trial.bridge, &attempt.server);
-    let what = format!("{bridge} is told one server, so it goes nowhere else when that fails");
+    let what = format!("{bridge} is configured with only one server, so it cannot fail over");
     let finding = Finding::new(Code::NoFailover, Severity::Notice, object, what);
     Some(finding.seen(format!("--server {server}")).mended_by(
-        "leave the server address of the bridge blank, so that it asks DNS; or give it the addresses of several",
+        "leave the bridge's server address blank so that it uses DNS, or configure several server addresses",
     ))
 }
 
@@ -67,24 +67,25 @@ fn judge(
         Outcome::NotConnected(_) => (
             Code::PortUnreachable,
             "connecting",
-            format!("{bridge} cannot connect to every server"),
-            "start the node there, or open its port to this machine".to_owned(),
+            format!("{bridge} cannot connect to one or more servers"),
+            "start the node at that address, or allow this machine to reach its port".to_owned(),
         ),
         Outcome::NotTls(_) => (
             Code::WrongService,
             "TLS",
-            format!("{bridge} is sent to a port where nobody speaks TLS, such as that of clients"),
+            format!("{bridge} is directed to a port without direct TLS, such as the client port"),
             format!(
-                "have {bridge} go to the port for components, `component.listen` of the node, which is usually {}",
+                "point {bridge} to the node's component port (`component.listen`), which is usually {}",
                 Service::Component.usual_port()
             ),
         ),
         Outcome::NotSecured(_) => (
             Code::TlsFailed,
             "TLS",
-            format!("{bridge} would refuse the server's certificate"),
+            format!("{bridge} would reject the server's certificate"),
             format!(
-                "give the node a certificate that is valid for {domain}, and {bridge} the CA that issued it (--trust here, --ca of callbridge)"
+                "install a certificate that is valid for {domain} on the node, and configure {bridge} to \
+                 trust its CA (--trust for xmpp doctor, --ca for callbridge)"
             ),
         ),
         Outcome::NotOpened(Some(StreamCondition::HostUnknown), _) => (
@@ -92,34 +93,35 @@ fn judge(
             "stream",
             format!("the server does not serve {bridge}.{domain}"),
             format!(
-                "give the bridge the domain that the nodes have (`xmpp.domain`); it says {domain} now"
+                "configure the bridge with the domain of the nodes (`xmpp.domain`); the bridge currently \
+                 uses {domain}"
             ),
         ),
         Outcome::NotOpened(Some(StreamCondition::SystemShutdown), _) => (
             Code::StreamRefused,
             "stream",
-            "the server sends bridges elsewhere: it stops, or has no quorum".to_owned(),
-            "xmpp cluster status on that node says who is missing".to_owned(),
+            "the server redirects bridges because it is shutting down or has no quorum".to_owned(),
+            "run xmpp cluster status on that node to see which members are unreachable".to_owned(),
         ),
         Outcome::NotOpened(..) => (
             Code::StreamRefused,
             "stream",
             "the server rejected the component stream".to_owned(),
-            "see that xmpp-node listens there, and its log".to_owned(),
+            "check that xmpp-node listens at that address, and check its log".to_owned(),
         ),
         Outcome::Refused(StreamCondition::PolicyViolation) => (
             Code::TooManyFailures,
             "handshake",
-            format!("{bridge} has to wait: too many attempts from this machine failed"),
-            "mend the secrets of what connects from here, then wait half a minute".to_owned(),
+            format!("{bridge} is rate limited: too many attempts from this machine failed"),
+            "correct the secrets of the bridges on this machine, then wait 30 seconds".to_owned(),
         ),
         Outcome::Refused(_) => (
             Code::SecretRefused,
             "handshake",
-            format!("the secret that was tried for {bridge} is refused"),
+            format!("the server rejected the secret for {bridge}"),
             format!(
-                "put the secret that `xmpp callbridge list --reveal` shows for {bridge} into the file; if it shows none: \
-                 xmpp callbridge add {bridge}"
+                "put the secret that `xmpp callbridge list --reveal` shows for {bridge} into the secret \
+                 file; if the bridge is not listed: xmpp callbridge add {bridge}"
             ),
         ),
     };

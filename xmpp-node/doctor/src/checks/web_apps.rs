@@ -27,10 +27,10 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
 fn differences(nodes: &[(&NodeStatus, &WebAppStatus)]) -> impl Iterator<Item = Finding> {
     type Offer = fn(&WebAppStatus) -> String;
     let offers: [(&str, &str, Offer); 4] = [
-        ("clients.websocket_listen", "a WebSocket", |offer| {
+        ("clients.websocket_listen", "WebSocket", |offer| {
             word(offer.websocket.is_some())
         }),
-        ("clients.anonymous", "log-in without a password", |offer| {
+        ("clients.anonymous", "anonymous login", |offer| {
             word(offer.anonymous)
         }),
         ("clients.token", "tokens", |offer| word(offer.tokens)),
@@ -51,13 +51,13 @@ fn differences(nodes: &[(&NodeStatus, &WebAppStatus)]) -> impl Iterator<Item = F
             Code::WebAppsDiffer,
             Severity::Warning,
             format!("key {key}"),
-            format!("nodes differ in what they offer to web apps: {what}"),
+            format!("the nodes have different settings for web apps: {what}"),
         );
         let lines = nodes
             .iter()
             .map(|(status, offer)| format!("{}: {}", status.name, shown(offer)));
         Some(finding.all_seen(lines).mended_by(format!(
-            "give `{key}` the same value in the configuration of all nodes, and restart them one by one"
+            "set `{key}` to the same value on all nodes, and restart them one at a time"
         )))
     })
 }
@@ -72,9 +72,7 @@ fn too_early(nodes: &[(&NodeStatus, &WebAppStatus)]) -> Option<Finding> {
         Code::LevelTooLow,
         Severity::Warning,
         "key clients.anonymous",
-        format!(
-            "clients cannot log in without a password before the cluster has level {ANONYMOUS_LEVEL}"
-        ),
+        format!("anonymous login requires cluster level {ANONYMOUS_LEVEL}"),
     );
     Some(
         finding
@@ -89,19 +87,21 @@ fn nearly_full(limit: &LimitUsage) -> Option<Finding> {
     if used.saturating_mul(5) < most.saturating_mul(4) {
         return None;
     }
-    let destroy = "`xmpp abuse top` shows who has created them; end rooms that nobody needs: xmpp room list, then xmpp room destroy NAME";
+    let destroy = "`xmpp abuse top` shows who created the rooms; to remove unused rooms: xmpp room list, then xmpp room \
+     destroy NAME";
     let (what, fix) = match name.as_str() {
         "anonymous_users" => (
-            "users without a password",
-            "raise `clients.anonymous_users` in the configuration of all nodes, and restart them one by one",
+            "anonymous users",
+            "raise `clients.anonymous_users` on all nodes, and restart them one at a time",
         ),
         "room_occupants" => (
             "occupants of the largest room",
-            "spread the people over several rooms; xmpp room list shows the size of each",
+            "split the occupants across several rooms; xmpp room list shows the size of each room",
         ),
         "kept_bytes" => (
-            "bytes of the budget of rooms",
-            "`xmpp abuse top` shows who uses it; raise it by xmpp cluster limits --budget muc=SIZE, or end rooms that nobody needs by xmpp room destroy NAME",
+            "bytes of the memory budget for rooms",
+            "`xmpp abuse top` shows the heaviest users; raise the budget with xmpp cluster limits --budget \
+             muc=SIZE, or remove unused rooms with xmpp room destroy NAME",
         ),
         other => (other, destroy),
     };
@@ -109,7 +109,7 @@ fn nearly_full(limit: &LimitUsage) -> Option<Finding> {
         Code::ConferencesNearlyFull,
         Severity::Warning,
         format!("limit {name}"),
-        "a limit is near or reached, at which newcomers are refused",
+        "usage is near or at a limit; requests that exceed the limit are rejected",
     );
     Some(
         finding
@@ -130,10 +130,11 @@ fn relay(asked: &Relay) -> Vec<Finding> {
             Code::RelayUnreachable,
             Severity::Warning,
             object.clone(),
-            "a server that clients are told of for their calls does not answer",
+            "a STUN or TURN server that is advertised to clients is unreachable",
         );
         finding.seen(format!("{relay}: {reason}")).mended_by(format!(
-            "start it, or open port {} for {} in firewalls; if there is none, take its section [[relay]] out of the configuration",
+            "start the server, or open port {} for {} in firewalls; if the server no longer exists, remove \
+             its [[relay]] section from the configuration",
             relay.port, relay.transport
         ))
     });
@@ -142,10 +143,10 @@ fn relay(asked: &Relay) -> Vec<Finding> {
             Code::RelayWithoutPassword,
             Severity::Notice,
             object,
-            "clients get no password for this server",
+            "clients receive no password for this TURN server",
         );
         finding.seen(relay.to_string()).mended_by(
-            "name the file with its `static-auth-secret` as `secret` in its section [[relay]]",
+            "in the server's [[relay]] section, set `secret` to a file that contains its `static-auth-secret`",
         )
     });
     silent.into_iter().chain(open).collect()

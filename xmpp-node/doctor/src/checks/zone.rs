@@ -104,8 +104,9 @@ fn by_kubernetes(owner: &str) -> Option<String> {
         return None;
     };
     Some(format!(
-        "see which pods the Service has: kubectl get endpointslices -n {namespace} -l kubernetes.io/service-name={service}; \
-         where it has none, kubectl xmpp doctor -n {namespace} says why"
+        "list the endpoints of the Service: kubectl get endpointslices -n {namespace} -l \
+         kubernetes.io/service-name={service}; if there are none, kubectl xmpp doctor -n {namespace} shows \
+         why"
     ))
 }
 

@@ -98,7 +98,7 @@ async fn speak(
                 // With `peer.trust` the certificate names no node, and may also be used at the component port.
                 Some(first) if nodes.contains(&&*first.serial) => Ok(chain),
                 Some(first) if first.names.iter().any(is_node) => Ok(chain),
-                _ => Err("its certificate is no node's".to_owned()),
+                _ => Err("the server's certificate does not belong to any node".to_owned()),
             }
         }
     }
@@ -120,7 +120,7 @@ async fn browse<S: AsyncRead + AsyncWrite + Unpin>(
     let _ = some.read_to_end(&mut answer).await;
     match String::from_utf8_lossy(&answer).contains("urn:xmpp:alt-connections:websocket") {
         true => Ok(()),
-        false => Err("it does not say where the WebSocket of XMPP is".to_owned()),
+        false => Err("the server does not advertise an XMPP WebSocket URL".to_owned()),
     }
 }
 
@@ -134,14 +134,16 @@ async fn greet<S: AsyncRead + AsyncWrite + Unpin>(
     let (mut wire, header) = opened.map_err(|error| error.to_string())?;
     if header.content_ns != content_ns {
         let found = header.content_ns;
-        return Err(format!("its streams are for {found}, not for {content_ns}"));
+        return Err(format!(
+            "the stream namespace is {found} instead of {content_ns}"
+        ));
     }
     // A header with an id means success. For components an error may follow at once, and nothing else does.
     if content_ns == ns::CLIENT || header.id.is_none() || header.from.as_deref() != Some(to) {
         match wire.element().await {
             Ok(_) | Err(WireError::Stream(StreamCondition::SystemShutdown)) => {}
             Err(WireError::Stream(StreamCondition::HostUnknown)) => {
-                return Err(format!("it does not serve {to}"));
+                return Err(format!("the server does not serve {to}"));
             }
             Err(error) => return Err(error.to_string()),
         }
@@ -153,20 +155,22 @@ async fn greet<S: AsyncRead + AsyncWrite + Unpin>(
 /// Negotiates TLS. `None` if the server offers it and then sends the client away, as a node does that is not ready.
 async fn starttls(tcp: TcpStream, domain: &str) -> Result<Option<TcpStream>, String> {
     let failed = |error: WireError| match error {
-        WireError::Stream(StreamCondition::HostUnknown) => format!("it does not serve {domain}"),
+        WireError::Stream(StreamCondition::HostUnknown) => {
+            format!("the server does not serve {domain}")
+        }
         error => error.to_string(),
     };
     let opened = Wire::open(tcp, ns::CLIENT, domain, false).await;
     let (mut wire, header) = opened.map_err(failed)?;
     if header.content_ns != ns::CLIENT {
-        return Err(format!("its streams are for {}", header.content_ns));
+        return Err(format!("the stream namespace is {}", header.content_ns));
     }
     let features = wire.element().await.map_err(failed)?;
     if !features
         .children()
         .any(|(_, namespace)| namespace == ns::TLS)
     {
-        return Err("it offers no STARTTLS".to_owned());
+        return Err("the server does not offer STARTTLS".to_owned());
     }
     let asked = element("starttls").ns(ns::TLS).empty();
     wire.send(&asked).await.map_err(failed)?;
@@ -177,7 +181,7 @@ async fn starttls(tcp: TcpStream, domain: &str) -> Result<Option<TcpStream>, Str
         answer => answer.map_err(failed)?,
     };
     if !answer.is("proceed", ns::TLS) {
-        return Err("it refuses STARTTLS".to_owned());
+        return Err("the server rejected STARTTLS".to_owned());
     }
     Ok(Some(wire.into_inner()))
 }

@@ -47,7 +47,8 @@ async fn ask(relay: &RelayStatus) -> Result<(), String> {
     let address = (relay.host.as_str(), relay.port);
     let asking = async {
         let found = lookup_host(address).await?.next();
-        let found = found.ok_or_else(|| io::Error::other("the name has no address"))?;
+        let found = found
+            .ok_or_else(|| io::Error::other("the host name does not resolve to an address"))?;
         match relay.transport.as_str() {
             // What comes after TCP may be inside TLS.
             "tcp" => TcpStream::connect(found).await.map(drop),
@@ -73,7 +74,7 @@ async fn bind(socket: &UdpSocket) -> io::Result<()> {
         socket.send(&REQUEST).await?;
         match timeout(PATIENCE, socket.recv(&mut answer)).await {
             Ok(Ok(length)) if is_answer(&answer[..length]) => return Ok(()),
-            Ok(Ok(_)) => return Err(io::Error::other("what answers there does not speak STUN")),
+            Ok(Ok(_)) => return Err(io::Error::other("the response is not a STUN message")),
             Ok(Err(error)) => return Err(error),
             Err(_) => {}
         }
@@ -113,6 +114,6 @@ mod tests {
         let good = b"\x01\x01\x00\x00\x21\x12\xa4\x42xmpp-doctor.";
         assert_eq!(asked(good).await, Ok(()));
         let other = asked(b"HTTP/1.1 400").await.expect_err("another service");
-        assert!(other.contains("does not speak STUN"), "{other}");
+        assert!(other.contains("not a STUN message"), "{other}");
     }
 }

@@ -104,7 +104,7 @@ async fn attempt(
     };
     // As a bridge does, this sends the handshake only to a trusted server.
     let Some(leaf) = chain.first() else {
-        return Outcome::NotSecured("the server shows no certificate".to_owned());
+        return Outcome::NotSecured("the server presented no certificate".to_owned());
     };
     if !leaf.covers(domain) {
         return Outcome::NotSecured(format!("its certificate is not valid for {domain}"));
@@ -127,7 +127,7 @@ async fn attempt(
     let unopened = |error: WireError| match error {
         WireError::Stream(condition) => Outcome::NotOpened(
             Some(condition),
-            format!("the stream was ended with {}", condition.as_str()),
+            format!("the stream was closed with {}", condition.as_str()),
         ),
         error => Outcome::NotOpened(None, error.to_string()),
     };
@@ -157,7 +157,7 @@ async fn attempt(
             wire.close().await;
             Outcome::Accepted
         }
-        Ok(_) => Outcome::NotOpened(None, "the handshake is not answered".to_owned()),
+        Ok(_) => Outcome::NotOpened(None, "the server did not answer the handshake".to_owned()),
         Err(WireError::Stream(
             condition @ (StreamCondition::NotAuthorized | StreamCondition::PolicyViolation),
         )) => Outcome::Refused(condition),

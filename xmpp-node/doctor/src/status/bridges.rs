@@ -35,51 +35,54 @@ pub(super) fn findings(status: &NodeStatus, now: Timestamp) -> impl Iterator<Ite
 }
 
 fn refused_bridge(name: &str, refusal: &RefusalStatus) -> Finding {
-    let reveal =
-        format!("give the bridge the secret that `xmpp callbridge list --reveal` shows for {name}");
+    let reveal = format!(
+        "configure the bridge with the secret that `xmpp callbridge list --reveal` shows for {name}"
+    );
     let (code, what, fix) = match (refusal.reason, &refusal.secret_of) {
         (RefusalReason::WrongSecret, Some(other)) => (
             Code::SecretOfAnotherBridge,
             format!("it has the secret of {other}"),
-            format!("{reveal}, or name it {other} if it is that one"),
+            format!("{reveal}, or rename the bridge to {other} if its name is wrong"),
         ),
-        (RefusalReason::WrongSecret, None) => (
-            Code::WrongSecret,
-            "its secret is none of the bridge's".to_owned(),
-            reveal,
-        ),
+        (RefusalReason::WrongSecret, None) => {
+            (Code::WrongSecret, "its secret is wrong".to_owned(), reveal)
+        }
         (RefusalReason::WrongCertificate, _) => (
             Code::WrongCertificate,
-            "it showed no certificate that is valid for its name".to_owned(),
-            format!("give {name} a certificate of `component.client_ca` for its address"),
+            "it presented no certificate that is valid for its name".to_owned(),
+            format!(
+                "give {name} a certificate for its address, issued by the CA in `component.client_ca`"
+            ),
         ),
         (RefusalReason::UnknownBridge, Some(other)) => (
             Code::UnknownBridge,
             format!("no bridge has that name, and it has the secret of {other}"),
             format!(
-                "set the unique name in the bridge's form to {other}, or: xmpp callbridge add {name}"
+                "set the unique name in the bridge's settings to {other}, or: xmpp callbridge add {name}"
             ),
         ),
         (RefusalReason::UnknownBridge, None) => (
             Code::UnknownBridge,
             "no bridge has that name".to_owned(),
-            format!("xmpp callbridge add {name}, or mend the unique name in the bridge's form"),
+            format!(
+                "xmpp callbridge add {name}, or correct the unique name in the bridge's settings"
+            ),
         ),
         (RefusalReason::Conflict, _) => (
             Code::Conflict,
-            "another stream serves that name".to_owned(),
+            "another connection already uses that name".to_owned(),
             format!("stop one of the two programs that are configured as {name}"),
         ),
         (RefusalReason::TooManyFailures, _) => (
             Code::TooManyFailures,
-            "too many attempts before it failed, so its secret was not looked at".to_owned(),
+            "too many previous attempts failed, so its secret was not checked".to_owned(),
             format!(
-                "mend the secrets of what connects from {}, then wait half a minute",
+                "correct the secrets of the bridges that connect from {}, then wait 30 seconds",
                 refusal.from
             ),
         ),
     };
-    let what = format!("{name} is refused: {what}");
+    let what = format!("{name} is rejected: {what}");
     let finding = Finding::new(code, Severity::Fault, format!("bridge {name}"), what);
     let mut finding = finding
         .seen(format!(
@@ -102,17 +105,17 @@ fn detached(bridge: &BridgeStatus, now: Timestamp) -> Option<Finding> {
         return None;
     }
     let name = &bridge.name;
-    let what = format!("{name} lost its connection and does not come back");
+    let what = format!("{name} lost its connection and has not reconnected");
     let object = format!("bridge {name}");
     let finding = Finding::new(Code::BridgeDetached, Severity::Warning, object, what);
     let mut finding = finding
         .seen(format!(
-            "{} stanzas wait for it; after timing.detach_timeout they are answered with errors",
+            "{} stanzas are queued for it; after timing.detach_timeout they are returned as errors",
             bridge.queue.stanzas
         ))
         .mended_by(format!(
-            "start {name}, and see its log; on its machine this says in which step it fails: xmpp doctor --domain {} --bridge {name} \
-             --secret-file FILE --trust FILE",
+            "start {name} and check its log; to find the step that fails, run on its machine: xmpp doctor \
+             --domain {} --bridge {name} --secret-file FILE --trust FILE",
             bridge.jid.strip_prefix(name).map_or("DOMAIN", |rest| rest.trim_start_matches('.'))
         ));
     finding.since = Some(since);
@@ -125,7 +128,7 @@ fn unconfirmed(bridge: &BridgeStatus) -> Option<Finding> {
     }
     let name = &bridge.name;
     let what = format!(
-        "{name} answers no ping, so what is written to it counts as delivered, read or not"
+        "{name} does not answer pings, so stanzas sent to it count as delivered without confirmation"
     );
     let object = format!("bridge {name}");
     let finding = Finding::new(Code::BridgeUnconfirmed, Severity::Warning, object, what);
@@ -136,11 +139,11 @@ fn unconfirmed(bridge: &BridgeStatus) -> Option<Finding> {
     Some(
         finding
             .seen(format!(
-                "attached to {at}, {} stanzas wait",
+                "attached to {at}, {} stanzas queued",
                 bridge.queue.stanzas
             ))
             .mended_by(format!(
-                "let {name} answer pings (XEP-0199), or put `callbridge --sidecar` before it"
+                "configure {name} to answer pings (XEP-0199), or connect it through `callbridge --sidecar`"
             )),
     )
 }
@@ -154,7 +157,7 @@ fn behind(bridge: &BridgeStatus) -> Option<Finding> {
     }
     let name = &bridge.name;
     let what = format!(
-        "what waits for {name} nears its bound, beyond which senders get errors (resource-constraint)"
+        "the queue of {name} is nearly full; when it is full, senders get resource-constraint errors"
     );
     let object = format!("bridge {name}");
     let finding = Finding::new(Code::QueueNearlyFull, Severity::Warning, object, what);
@@ -165,8 +168,8 @@ fn behind(bridge: &BridgeStatus) -> Option<Finding> {
                 queue.stanzas, room.stanzas, queue.bytes, room.bytes
             ))
             .mended_by(format!(
-                "let {name} read faster, or come back; or give it more room: xmpp callbridge limit {name}, up to \
-                 limits.session_queue_stanzas of the cluster"
+                "check whether {name} is slow or disconnected; to enlarge its queue: xmpp callbridge limit \
+                 {name}, up to the cluster's limits.session_queue_stanzas"
             )),
     )
 }

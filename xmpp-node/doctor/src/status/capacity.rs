@@ -18,56 +18,57 @@ fn finding(node: &str, capacity: &Capacity) -> Option<Finding> {
             Code::DiskNearlyFull,
             format!("node {node}"),
             format!("the disk of {node}"),
-            "a store on it stops at the reserve, and a node that cannot write exits",
+            "a store on this disk stops writing when only the reserved space is left, and the node exits if \
+             it cannot write",
             format!("free space on the disk of node.dir, or enlarge it; {SMALLER_STORE}"),
         ),
         Resource::StoreDisk => (
             Code::StoreDiskNearlyFull,
             format!("node {node}"),
-            format!("the disk of the store of {node}"),
-            "the store stops at the reserve",
+            format!("the store disk of {node}"),
+            "the store stops writing when only the reserved space is left",
             format!("free space on the disk of store.dir, or enlarge it; {SMALLER_STORE}"),
         ),
         Resource::Budget => (
             Code::BudgetNearlyFull,
             format!("module {module}"),
             format!("the budget of {module}"),
-            "beyond it, clients get resource-constraint",
+            "at the limit, clients get resource-constraint errors",
             format!("{TOP_USERS}; {IF_MEMORY} --budget {module}=SIZE"),
         ),
         Resource::State => (
             Code::StateNearlyFull,
             "limit state_bytes".to_owned(),
-            "the memory for waiting stanzas".to_owned(),
-            "beyond it, all stanzas bounce",
-            format!("reconnect the bridges whose queues `xmpp status` shows; {IF_MEMORY} --state-bytes SIZE"),
+            "the memory for queued stanzas".to_owned(),
+            "at the limit, all stanzas bounce",
+            format!("reconnect the bridges that have queued stanzas in `xmpp status`; {IF_MEMORY} --state-bytes SIZE"),
         ),
         Resource::Offline => (
             Code::OfflineNearlyFull,
             "limit state_bytes".to_owned(),
             "offline storage, which is half of state_bytes,".to_owned(),
-            "beyond it, messages for offline users bounce",
+            "at the limit, messages for offline users bounce",
             format!("{TOP_USERS}; {IF_MEMORY} --state-bytes SIZE"),
         ),
         Resource::Users => (
             Code::UsersNearlyFull,
             "limit clients.users".to_owned(),
             "the list of users".to_owned(),
-            "beyond the limit, no user can be added",
+            "at the limit, no user can be added",
             "raise clients.users in node.toml of all nodes, and restart them one at a time".to_owned(),
         ),
         Resource::Files => (
             Code::FilesNearlyFull,
             "module upload".to_owned(),
-            "the quota of all files".to_owned(),
-            "beyond it, nobody can upload a file",
-            format!("{TOP_USERS}; if the disks or the bucket have the space: xmpp chat enable --total-bytes SIZE"),
+            "the total upload quota".to_owned(),
+            "at the limit, uploads are rejected",
+            format!("{TOP_USERS}; if the disks or the S3 bucket have enough space: xmpp chat enable --total-bytes SIZE"),
         ),
         Resource::Backups => (
             Code::BackupVolumeNearlyFull,
             "backup volume".to_owned(),
             "the backup volume".to_owned(),
-            "without space for the backups to keep and the next one, backups fail",
+            "backups fail if the volume cannot hold the retained backups plus a new one",
             "enlarge the volume, or lower --keep, which deletes the oldest backups; the next backup updates this finding".to_owned(),
         ),
         // The findings about stores include the journal.
@@ -83,10 +84,10 @@ fn finding(node: &str, capacity: &Capacity) -> Option<Finding> {
     Some(finding.seen(capacity_text(capacity)).mended_by(fix))
 }
 
-const TOP_USERS: &str = "`xmpp abuse top` shows who uses it";
-const IF_MEMORY: &str = "if the nodes have the memory: xmpp cluster limits";
+const TOP_USERS: &str = "`xmpp abuse top` shows the heaviest users";
+const IF_MEMORY: &str = "if the nodes have enough memory: xmpp cluster limits";
 const SMALLER_STORE: &str =
-    "for a store, \"All disks are full\" in docs/how-to/capacity.md has further options";
+    "to shrink a store, see \"All disks are full\" in docs/how-to/capacity.md";
 
 #[cfg(test)]
 mod tests {

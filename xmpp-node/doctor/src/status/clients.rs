@@ -27,40 +27,46 @@ fn finding(refusal: &ClientRefusal) -> Finding {
     } = refusal;
     let fix = match cause {
         Cause::UnknownDomain => {
-            "give the client or the bridge the domain of the cluster, not the name of a host or of a web site"
+            "configure the client or bridge with the cluster's XMPP domain, not a host name or web site name"
         }
         Cause::Token => {
             "compare [clients.token] with the settings of the issuer: key, algorithm, issuer and audience"
         }
         Cause::MissingTls => {
-            "let the proxy or the client use TLS there; a proxy that ends TLS can use clients.http_listen, and clients with STARTTLS need clients.listen"
+            "configure the proxy or client to use TLS on that port; a proxy that terminates TLS can use \
+             clients.http_listen, and STARTTLS clients must use clients.listen"
         }
         Cause::UnexpectedTls => {
             "send direct TLS to clients.direct_listen, and HTTPS to clients.websocket_listen"
         }
         Cause::Tls => {
-            "give the peer the CA of the node's certificate, or the node a certificate that the peer trusts; TLS 1.2 is the oldest version"
+            "configure the peer to trust the node's CA, or install a certificate that the peer trusts; the \
+             minimum version is TLS 1.2"
         }
         Cause::ProxyProtocol => {
-            "name the proxy in clients.trusted_proxies and the listener in clients.proxy_protocol (for bridges: component.trusted_proxies), or switch the PROXY protocol off in the proxy"
+            "add the proxy to clients.trusted_proxies and the listener to clients.proxy_protocol (for \
+             bridges: component.trusted_proxies), or disable the PROXY protocol in the proxy"
         }
         Cause::UntrustedProxy => {
-            "if that address is a proxy of yours, add it to clients.trusted_proxies"
+            "if that address is one of your proxies, add it to clients.trusted_proxies"
         }
-        Cause::Origin => "if that page is yours, add its origin to clients.websocket_origins",
+        Cause::Origin => "if you trust that web page, add its origin to clients.websocket_origins",
         Cause::Upgrade => {
-            "let the proxy speak HTTP/1.1, keep the path /xmpp-websocket, and pass on the headers Upgrade, Connection and Sec-WebSocket-*"
+            "configure the proxy to use HTTP/1.1, preserve the path /xmpp-websocket, and forward the headers \
+             Upgrade, Connection and Sec-WebSocket-*"
         }
         Cause::Limit => {
-            "raise that limit on all nodes; if the address is that of a proxy, add it to clients.trusted_proxies"
+            "raise that limit on all nodes; if the address belongs to a proxy, add it to clients.trusted_proxies"
         }
         Cause::JitsiPassword => {
-            "give the program and the cluster the same password: `xmpp jitsi setup` takes it from Jitsi's .env, and spec.jitsi from a Secret"
+            "set the same password in the Jitsi component and in the cluster: `xmpp jitsi setup` reads it \
+             from Jitsi's .env, and spec.jitsi reads it from a Secret"
         }
         Cause::TooManyFailures => {
-            "find the client at that address that has a wrong password; if the address is that of a proxy, add it to clients.trusted_proxies"
+            "find the client at that address that uses a wrong password; if the address belongs to a proxy, \
+             add it to clients.trusted_proxies"
         }
-        Cause::Other => "the log of the node says more",
+        Cause::Other => "check the node's log for details",
     };
     let severity = match cause {
         Cause::Limit | Cause::JitsiPassword => Severity::Warning,
@@ -68,7 +74,7 @@ fn finding(refusal: &ClientRefusal) -> Finding {
         _ if *logins == 0 => Severity::Warning,
         _ => Severity::Notice,
     };
-    let what = format!("connections are refused: {detail}");
+    let what = format!("connections are rejected: {detail}");
     let finding = Finding::new(
         Code::ClientsRefused,
         severity,
@@ -76,7 +82,7 @@ fn finding(refusal: &ClientRefusal) -> Finding {
         what,
     );
     let seen = format!(
-        "{count} since {}, the last from {from} at {}; {logins} log-ins meanwhile",
+        "{count} since {}, the last from {from} at {}; {logins} logins in the same period",
         since.shown(),
         at.shown()
     );

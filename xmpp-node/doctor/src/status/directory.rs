@@ -25,10 +25,12 @@ pub(crate) fn fails(
 ) -> Finding {
     let what = match severity {
         Severity::Fault => {
-            format!("the users in the directory of {domain} cannot log in; their sessions go on")
+            format!(
+                "the users in the directory of {domain} cannot log in; existing sessions are not affected"
+            )
         }
         Severity::Warning | Severity::Notice => {
-            format!("the directory of {domain} does not work as it should")
+            format!("the directory of {domain} is only partly working")
         }
     };
     Finding::new(
@@ -50,7 +52,7 @@ fn skipped(domain: &DomainStatus) -> Option<Finding> {
             .filter(|it| !it.skipped.is_empty())?
             .skipped,
     );
-    let what = format!("some users of {name} are not as the directory has them");
+    let what = format!("some users of {name} could not be synchronized with the directory");
     let finding = Finding::new(
         Code::DirectorySkipped,
         Severity::Warning,
@@ -60,7 +62,7 @@ fn skipped(domain: &DomainStatus) -> Option<Finding> {
     Some(
         finding
             .all_seen(skipped.clone())
-            .mended_by("remove these causes; the next comparison does the rest"),
+            .mended_by("fix the listed errors; the next synchronization then updates these users"),
     )
 }
 
@@ -72,10 +74,11 @@ fn without_offer(domain: &DomainStatus) -> Option<Finding> {
         ..
     } = domain;
     (!without_offer.is_empty() && domain.directory.is_none()).then(|| {
-        let what = format!("{name} offers only SCRAM-SHA-1, for which {lack_sha1} users have no keys: they can log in only if their clients say who they are");
+        let what = format!("{name} offers only SCRAM-SHA-1, for which {lack_sha1} users have no keys: they can log in only if \
+         their clients send the user's address in the stream header");
         Finding::new(Code::MechanismMissing, Severity::Warning, format!("domain {name}"), what)
             .all_seen(without_offer.clone())
-            .mended_by("give them new passwords, or the same ones again: xmpp user password <name>")
+            .mended_by("set the password of each affected user again (it may be the same): xmpp user password <name>")
     })
 }
 

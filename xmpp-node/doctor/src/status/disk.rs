@@ -18,11 +18,12 @@ fn hanging(status: &NodeStatus) -> impl Iterator<Item = Finding> {
     let peers = peers.filter_map(|peer| Some((&peer.name, peer.health.as_ref()?.hanging()?)));
     let own = status.health().hanging().map(|it| (&status.name, it));
     own.into_iter().chain(peers).map(|(name, pending)| {
-        let what = format!("the disk of {name} hangs, so {name} counts as missing");
+        let what = format!("the disk of {name} is stalled, so {name} is treated as unavailable");
         let finding = Finding::new(Code::DiskHangs, Severity::Fault, format!("node {name}"), what);
         finding.seen(pending.to_string()).mended_by(format!(
-            "stop no other member meanwhile; repair the disk or volume of node.dir on {name} (`dmesg` there may say why), and it \
-             goes on by itself; if the disk is lost for good: xmpp cluster remove {name}"
+            "keep all other members running; repair the disk or volume of node.dir on {name} (check \
+             `dmesg`), and the node resumes automatically; if the disk is permanently lost: xmpp cluster \
+             remove {name}"
         ))
     })
 }
@@ -44,21 +45,22 @@ fn slow(status: &NodeStatus) -> Option<Finding> {
         Severity::Warning,
         format!("node {}", status.name),
         format!(
-            "the disk of {} takes longer to sync than a heartbeat, so elections may begin without need",
+            "disk syncs on {} take longer than the heartbeat interval, which can cause unnecessary elections",
             status.name
         ),
     );
     Some(
         finding
             .seen(format!(
-                "the last {} syncs took {} ms, one of 100 took {} ms or more; the heartbeat in force is {} ms",
+                "the last {} syncs took {} ms (median) and {} ms (99th percentile); the current heartbeat \
+                 interval is {} ms",
                 disk.syncs,
                 ms(disk.sync_p50_us),
                 ms(disk.sync_p99_us),
                 ms(heartbeat_us)
             ))
             .mended_by(format!(
-                "put node.dir on a faster disk, or one that nothing else writes to{}",
+                "put node.dir on a faster or dedicated disk{}",
                 timing(disk.sync_p99_us, times.configured_quorum_grace_ms)
             )),
     )
@@ -73,8 +75,9 @@ fn timing(sync_us: u64, grace_ms: u64) -> String {
     let heartbeat = sync_us.div_ceil(50_000) * 100;
     let election = heartbeat * 3;
     format!(
-        "; else this into node.toml of all nodes, which makes failovers slower, and restart them one at a time:\n[timing]\nheartbeat = \"{heartbeat}ms\"\nelection_min = \"{election}ms\"\nelection_max = \"{}ms\"\nsilence = \"{}ms\"\n\
-         quorum_grace = \"{}ms\"",
+        "; alternatively, accept slower failovers: add this to node.toml on all nodes, and restart them one \
+         at a time:\n[timing]\nheartbeat = \"{heartbeat}ms\"\nelection_min = \"{election}ms\"\nelection_max \
+         = \"{}ms\"\nsilence = \"{}ms\"\nquorum_grace = \"{}ms\"",
         election * 2,
         election * 2,
         (election * 10).max(5_000).max(grace_ms)

@@ -42,11 +42,12 @@ fn advice(timing: &TimingStatus, round_trip_us: u64) -> String {
         .div_ceil(timing.round_trip_limit_us.max(1))
         .div_ceil(1_000);
     if seconds > MOST_GRACE_SECONDS {
-        return "no setting allows for that: repair the network, or move the members closer together".to_owned();
+        return "no setting supports such a high latency: repair the network, or move the members closer together".to_owned();
     }
     format!(
-        "set timing.quorum_grace to \"{seconds}s\" or more in node.toml of all nodes, with no detach_timeout below it, and restart \
-         them one at a time; or move the members closer together"
+        "set timing.quorum_grace to \"{seconds}s\" or more in node.toml on all nodes, ensure that every \
+         detach_timeout is at least as long, and restart the nodes one at a time; or move the members closer \
+         together"
     )
 }
 

@@ -23,10 +23,10 @@ pub(super) fn findings(status: &NodeStatus) -> Vec<Finding> {
         let differing = status.peers.iter().filter(|peer| peer.differs);
         let found = differing.map(|peer| {
             finding(&peer.name)
-                .seen(format!("{} counts as missing", peer.name))
+                .seen(format!("{} is treated as unavailable", peer.name))
                 .mended_by(match status.ready.ok {
                     true => removal(&peer.name),
-                    false => format!("`xmpp doctor` on {} says what to do", peer.name),
+                    false => format!("run `xmpp doctor` on {} for instructions", peer.name),
                 })
         });
         return found.collect();
@@ -34,13 +34,14 @@ pub(super) fn findings(status: &NodeStatus) -> Vec<Finding> {
     let name = &status.name;
     let fix = match divergence.decided {
         true => format!(
-            "{}\nif no member serves, choose one state, and on the member that has it: xmpp cluster recover --discard",
+            "{}\nif no member is serving, choose the state to keep, and run on the member that has it: xmpp \
+             cluster recover --discard",
             removal(name)
         ),
         false => format!(
-            "on {name}: {RESCUE}\n\
-             start the members that are away, so that a majority decides\n\
-             if they do not, choose one state, and on the member that has it: xmpp cluster recover --discard"
+            "on {name}: {RESCUE}\nstart the members that are down, so that a majority can determine the \
+             correct state\nif that fails, choose the state to keep, and run on the member that has it: xmpp \
+             cluster recover --discard"
         ),
     };
     let found = finding(name).seen(divergence.to_string());
@@ -53,8 +54,8 @@ pub(super) fn findings(status: &NodeStatus) -> Vec<Finding> {
 /// The same lines from each member, so that a report with several of them has them once.
 fn removal(name: &str) -> String {
     format!(
-        "on {name}: {RESCUE}\n\
-         if the others serve, on one of them: xmpp cluster remove {name}; then on {name}: xmpp cluster join <a member>"
+        "on {name}: {RESCUE}\nif the other members are serving, on one of them: xmpp cluster remove {name}; \
+         then on {name}: xmpp cluster join <a member>"
     )
 }
 

@@ -11,9 +11,10 @@ use crate::finding::{Finding, Severity};
 pub(super) fn keys(status: &NodeStatus) -> impl Iterator<Item = Finding> {
     status.domains.iter().filter_map(|domain| {
         let (name, fault) = (&domain.name, domain.keys_fault.as_ref()?);
-        let what = format!("the keys for the tokens of {name} cannot be fetched, so tokens with a new key are refused");
+        let what = format!("the token verification keys of {name} cannot be fetched, so tokens signed with a new key are rejected");
         let finding = Finding::new(Code::TokenKeysUnavailable, Severity::Warning, format!("domain {name}"), what);
-        Some(finding.seen(fault).mended_by("let every node reach that URL and trust its certificate, or correct the URL; `xmpp domain list` shows it"))
+        Some(finding.seen(fault).mended_by("check that every node can reach the key URL and trusts its certificate, or correct the URL; `xmpp \
+         domain list` shows the URL"))
     })
 }
 
@@ -29,7 +30,7 @@ pub(super) fn certificates(status: &NodeStatus) -> impl Iterator<Item = Finding>
     lacking.map(|domain| {
         let name = &domain.name;
         let what = format!(
-            "the node's certificate is not valid for {name}, so clients of this domain refuse it"
+            "the node's certificate is not valid for {name}, so clients of this domain reject it"
         );
         Finding::new(
             Code::WrongName,
@@ -38,7 +39,8 @@ pub(super) fn certificates(status: &NodeStatus) -> impl Iterator<Item = Finding>
             what,
         )
         .mended_by(format!(
-            "give it one: xmpp domain set {name} --certificate-file <file> --key-file <file>"
+            "install a certificate for the domain: xmpp domain set {name} --certificate-file <file> \
+             --key-file <file>"
         ))
     })
 }
@@ -54,7 +56,7 @@ pub(super) fn expiry(status: &NodeStatus, now: Timestamp) -> impl Iterator<Item 
         };
         let finding = Finding::new(Code::CertificateExpiry, severity, format!("domain {name}"), what)
             .seen(format!("valid until {}", end.shown()))
-            .mended_by(format!("give it a renewed one: xmpp domain set {name} --certificate-file <file> --key-file <file>"));
+            .mended_by(format!("install a renewed certificate: xmpp domain set {name} --certificate-file <file> --key-file <file>"));
         Some(Finding { since: (left == 0).then_some(end), ..finding })
     })
 }

@@ -21,7 +21,7 @@ pub(super) fn finding(status: &NodeStatus) -> Option<Finding> {
     let each = erasures.next.iter().map(|it| {
         let (since, due) = (it.since.shown(), it.due.shown());
         format!(
-            "{}: out of service since {since}, erased at {due}",
+            "{}: disabled since {since}, to be erased at {due}",
             it.target
         )
     });

@@ -28,11 +28,11 @@ fn ports(status: &NodeStatus) -> Option<Finding> {
     let missing = [
         (
             serves.client.is_none(),
-            "clients.listen is off, where jicofo and the videobridges connect",
+            "clients.listen is disabled, but jicofo and the videobridges require it",
         ),
         (
             serves.http.is_none() && !has_websocket,
-            "clients.http_listen and clients.websocket_listen are off, where browsers connect",
+            "clients.http_listen and clients.websocket_listen are disabled, but browsers require one of them",
         ),
     ];
     let missing: Vec<String> = missing
@@ -61,9 +61,9 @@ fn focus(jitsi: &JitsiStatus) -> Option<Finding> {
             Code::JicofoMissing,
             Severity::Fault,
             format!("user {}", jitsi.focus),
-            "jicofo is not connected, so no conference can begin",
+            "jicofo is not connected, so no conference can start",
         )
-        .seen(format!("{} has no stream at any node", jitsi.focus))
+        .seen(format!("{} is not connected to any node", jitsi.focus))
         .mended_by(format!("start jicofo; {CONNECT}"))
     })
 }
@@ -71,7 +71,7 @@ fn focus(jitsi: &JitsiStatus) -> Option<Finding> {
 fn videobridges(jitsi: &JitsiStatus) -> Vec<Finding> {
     let connected = || jitsi.videobridges.iter().filter(|it| it.connected);
     if connected().next().is_none() {
-        let what = "no videobridge is connected, so conferences of more than two have no picture and sound";
+        let what = "no videobridge is connected, so conferences with more than two participants have no audio or video";
         let user = &jitsi.videobridge_user;
         let finding = Finding::new(
             Code::VideobridgeMissing,
@@ -81,7 +81,9 @@ fn videobridges(jitsi: &JitsiStatus) -> Vec<Finding> {
         );
         return vec![
             finding
-                .seen(format!("no stream of {user} has announced a videobridge"))
+                .seen(format!(
+                    "no connection of {user} has announced a videobridge"
+                ))
                 .mended_by(format!("start a videobridge; {CONNECT}")),
         ];
     }
@@ -90,11 +92,11 @@ fn videobridges(jitsi: &JitsiStatus) -> Vec<Finding> {
         false => Severity::Fault,
     };
     let unseen = |bridge: &Videobridge| {
-        let what =
-            "jicofo is not in the room where a videobridge announces itself, and does not use it";
+        let what = "jicofo cannot use a videobridge because the two are in different rooms";
         Finding::new(Code::VideobridgeUnseen, severity, format!("videobridge {}", bridge.name), what)
             .seen(format!("the videobridge is in {}", bridge.brewery))
-            .mended_by("give both the same JVB_BREWERY_MUC and XMPP_INTERNAL_MUC_DOMAIN; if they have, restart jicofo")
+            .mended_by("set the same JVB_BREWERY_MUC and XMPP_INTERNAL_MUC_DOMAIN for both; if the values already \
+             match, restart jicofo")
     };
     // Without jicofo, that finding says it all.
     connected()
@@ -103,7 +105,8 @@ fn videobridges(jitsi: &JitsiStatus) -> Vec<Finding> {
         .collect()
 }
 
-const CONNECT: &str = "if it runs, its log says why it cannot log in: XMPP_SERVER must lead to port 5222 of the nodes, and XMPP_AUTH_DOMAIN and the password must be those of the cluster";
+const CONNECT: &str = "if it is already running, check its log for login errors: XMPP_SERVER must point to port 5222 of the nodes, \
+ and XMPP_AUTH_DOMAIN and the password must match the cluster's settings";
 
 #[cfg(test)]
 mod tests {

@@ -13,8 +13,8 @@ pub(super) fn findings(status: &NodeStatus) -> impl Iterator<Item = Finding> {
             _ => Severity::Notice,
         };
         let fix = format!(
-            "to change the value of the cluster: {}\n\
-             to keep it: remove {} from the configuration file, and restart the node",
+            "to change the cluster-wide value: {}\nto keep it: remove {} from the configuration file, and \
+             restart the node",
             it.fix, it.key
         );
         let subject = format!("node {}", status.name);

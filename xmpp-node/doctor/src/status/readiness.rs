@@ -31,20 +31,24 @@ fn advice(status: &NodeStatus) -> String {
             "xmpp cluster initialize on the first node, xmpp cluster join <first node> on the others"
         }
         _ if status.draining => {
-            "wait until the node stopped or left, or end draining by the request `drain`"
+            "wait until the node has stopped or left the cluster, or cancel draining with the admin request `drain`"
         }
         _ if why == OUTDATED => {
-            "start the members that ran last: once the others have a leader, it joins them as a new member by itself"
+            "start the members that ran last: after they elect a leader, this node rejoins automatically as \
+             a new member"
         }
         _ if why == reason::DISK_HANGS || status.health().hanging().is_some() => {
-            "repair its disk, that of node.dir (`dmesg` may say why it hangs); the node then goes on by itself"
+            "repair the disk of node.dir (check `dmesg` for the cause); the node then resumes automatically"
         }
-        _ if !status.has_quorum() => "xmpp cluster status on each node shows who is missing",
+        _ if !status.has_quorum() => {
+            "run xmpp cluster status on each node to see which members are unreachable"
+        }
         _ if status.too_far().next().is_some() => {
-            "raise timing.quorum_grace, as the finding `round_trip_too_long` says"
+            "raise timing.quorum_grace; see the finding `round_trip_too_long`"
         }
         _ if why == reason::NO_COMMIT || healths.any(|it| it.hanging().is_some()) => {
-            "repair the disks of the other members, and start those that are missing; xmpp cluster status names both"
+            "repair the disks of the other members, and start any members that are down; xmpp cluster status \
+             lists the affected members"
         }
         // With a quorum, only the link to the leader matters, and a node without that link may not know who leads.
         _ if away()
@@ -54,16 +58,16 @@ fn advice(status: &NodeStatus) -> String {
             return fixes.join("\n");
         }
         _ if why == reason::NO_PROGRESS => {
-            "see the log and the load of the leader; xmpp cluster transfer-leader lets another member lead"
+            "check the leader's log and load; to move leadership to another member: xmpp cluster transfer-leader"
         }
         _ if why == reason::NO_CONTACT || why == reason::NOT_REACHED => {
             let (host, port) = (status.address.host(), status.address.port());
             return format!(
-                "it reaches a majority, so look again in some seconds; if it stays so, the others may not reach it: open TCP port \
-                 {port} to {host}"
+                "the node can reach a majority, so check again in a few seconds; if the problem persists, \
+                 incoming connections may be blocked: open TCP port {port} to {host}"
             );
         }
-        _ => "look again in some seconds; if it stays so, its log says more",
+        _ => "check again in a few seconds; if the problem persists, check the node's log",
     };
     fix.to_owned()
 }
@@ -80,14 +84,14 @@ fn others(status: &NodeStatus) -> impl Iterator<Item = Finding> {
             return None;
         }
         let name = &peer.name;
-        let what = format!("{name} answers the others, but accepts no stanzas");
+        let what = format!("{name} is reachable from the other members, but accepts no stanzas");
         let object = format!("node {name}");
         let finding = Finding::new(Code::MemberNotReady, Severity::Warning, object, what);
         Some(
             finding
-                .seen(format!("{name} says: {}", health.ready.reason))
+                .seen(format!("{name} reports: {}", health.ready.reason))
                 .mended_by(format!(
-                    "stop no other member meanwhile; xmpp doctor on {name} says what to do"
+                    "keep all other members running; run xmpp doctor on {name} for instructions"
                 )),
         )
     })

@@ -24,32 +24,36 @@ fn store((name, store): (&str, &StoreStatus)) -> Option<Finding> {
     };
     let fix = match (store.state, store.backend) {
         (StoreState::Filling, _) => {
-            "this ends by itself; remove no other member meanwhile".to_owned()
+            "no action is required; do not remove another member until the copy has finished".to_owned()
         }
         (StoreState::Gap, StoreBackend::Postgresql) => {
-            "if a restore is running, wait for it; otherwise start the server that has the newest copy, or name it: xmpp store move postgresql; \
-             only if no copy has the records, give them up: xmpp store accept-gap"
+            "if a restore is running, wait for it; otherwise start the database server that has the newest \
+             copy, or switch to it: xmpp store move postgresql; only if no copy has the records, accept \
+             their loss: xmpp store accept-gap"
                 .to_owned()
         }
         (StoreState::Gap, StoreBackend::Sqlite) => {
-            "start the members that are away; only if none can return, copy any directory store/damaged to a safe place, and give the records up: \
-             xmpp store accept-gap"
+            "start the members that are down; only if none of them can be started, copy any store/damaged \
+             directory to a safe place, and accept the loss of the records: xmpp store accept-gap"
                 .to_owned()
         }
         (_, StoreBackend::Postgresql) => {
-            "repair the PostgreSQL server, or the network to it; the store then goes on by itself. If the server is lost, restore its backup \
-             on another one, and name that: xmpp store move postgresql"
+            "repair the PostgreSQL server or the network connection; the store then resumes automatically. \
+             If the server is lost, restore its backup on a new server, and switch to it: xmpp store move \
+             postgresql"
                 .to_owned()
         }
         (StoreState::Full, _) => format!(
-            "enlarge the disk of {name}, or name another one in store.dir; the store then goes on by itself. Erasing frees space too: \
-             see xmpp erasure list, and the retention in xmpp chat"
+            "enlarge the disk of {name}, or set store.dir to another disk; the store then resumes \
+             automatically. To free space by erasing data, see xmpp erasure list and the retention settings \
+             of xmpp chat"
         ),
         (StoreState::Failed, _) => format!(
-            "correct what the cause names; {name} tries again by itself, and replaces a damaged file while another member's store is complete"
+            "fix the reported error; {name} retries automatically, and replaces a damaged file if another \
+             member has a complete store"
         ),
         (StoreState::Slow | StoreState::Complete, _) => {
-            format!("give {name} a faster disk, or its store one of its own by store.dir")
+            format!("give {name} a faster disk, or set store.dir to a dedicated disk")
         }
     };
     let words = match (store.state, store.backend) {
@@ -82,17 +86,18 @@ fn journal(status: &NodeStatus) -> Option<Finding> {
     let (severity, what) = match journal.used >= journal.most / 10 * 9 {
         true => (
             Severity::Fault,
-            "the journal is nearly or wholly full; beyond it, what would be stored is refused",
+            "the journal of pending store writes is full or nearly full; when it is full, new writes are rejected",
         ),
         false => (
             Severity::Warning,
-            "the stores do not keep up, and half of the journal waits for them",
+            "the stores are falling behind, and the journal of pending writes is half full",
         ),
     };
     let finding = Finding::new(Code::JournalFills, severity, "module store", what);
     Some(finding.seen(format!("{} of {} bytes", journal.used, journal.most)).mended_by(
-        "repair the stores, which `xmpp store status` shows on each member; to gain time, if the nodes have the memory: xmpp cluster \
-         limits --budget store=SIZE; to let messages pass unarchived: xmpp chat enable --without archive",
+        "repair the stores (run `xmpp store status` on each member); to gain time, if the nodes have enough \
+         memory: xmpp cluster limits --budget store=SIZE; to deliver messages without archiving them: xmpp \
+         chat enable --without archive",
     ))
 }
 

@@ -19,13 +19,13 @@ pub(super) fn skew(all: &[&NodeStatus]) -> Option<Finding> {
         Code::VersionSkew,
         Severity::Notice,
         cluster(all.first()?),
-        "nodes run different releases, which is for the time of an upgrade only",
+        "the nodes run different releases, which is expected only during an upgrade",
     );
     let lines = releases
         .iter()
         .map(|(name, version)| format!("{name}: {version}"));
     Some(finding.all_seen(lines).mended_by(format!(
-        "upgrade the others to {newest}, one at a time, the leader last"
+        "upgrade the other nodes to {newest}, one at a time, with the leader last"
     )))
 }
 

@@ -64,7 +64,7 @@ fn the_advice_for_a_node_that_is_not_ready_follows_the_cause() {
     let cases: [(Change, &str); 11] = [
         (
             |it| it.ready.reason = reason::DISK_HANGS.into(),
-            "repair its disk",
+            "repair the disk of node.dir",
         ),
         (
             |it| it.ready.reason = reason::NO_COMMIT.into(),
@@ -75,9 +75,9 @@ fn the_advice_for_a_node_that_is_not_ready_follows_the_cause() {
             "transfer-leader",
         ),
         (|_| (), "open TCP port 7222 to xmpp2.example.test"),
-        (hang, "repair its disk"),
-        (|it| it.draining = true, "end draining"),
-        (|it| it.votes_seen = 1, "who is missing"),
+        (hang, "repair the disk of node.dir"),
+        (|it| it.draining = true, "cancel draining"),
+        (|it| it.votes_seen = 1, "which members are unreachable"),
         (
             |it| it.peers[0].round_trip_us = Some(900_000),
             "quorum_grace",
