@@ -1,7 +1,7 @@
-//! `kubectl xmpp`: shows and examines an `XmppCluster` with the permissions of its user. Each command has a file of its own.
+//! `kubectl xmpp`: inspects and administers an `XmppCluster` with the permissions of its user. Each command has a file of its own.
 //!
-//! The plugin changes nothing except the leader. It reads no Secret, except that of a bridge for `bridge secret --reveal`. If a
-//! permission is missing, it reports that and shows the rest.
+//! The plugin reads no Secret, except that of a bridge for `bridge secret --reveal`. If a permission is missing, it reports that and
+//! shows the rest.
 //!
 //! **The plugin asks members by running the `xmpp` command line in their pods.** The admin port accepts only certificates of the internal
 //! CA, and its users would have to read that CA's key to make one. An aggregated API server would be one more component that must be
@@ -15,22 +15,27 @@
 //! | 3 | the API server was not reached |
 
 mod access;
+mod backup;
 mod bridge;
 mod doctor;
 mod failure;
+mod kubectl;
 mod leader;
 mod next;
 mod picture;
+mod remote;
 mod report;
 mod status;
+mod syntax;
 mod text;
+mod web;
 
 use std::ffi::OsString;
 use std::io::Write as _;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use clap::{Args, CommandFactory as _, Parser, Subcommand, ValueEnum};
+use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand, ValueEnum};
 use clap_complete::Shell;
 use serde::Serialize;
 use xmpp_node_client::arguments;
@@ -38,9 +43,13 @@ use xmpp_node_client::progress::told;
 
 use self::access::Access;
 pub use self::access::RIGHTS;
+use self::backup::BackupCommand;
 use self::bridge::BridgeCommand;
 use self::failure::Failure;
+use self::kubectl::Kubectl;
 use self::picture::Picture;
+use self::remote::{Import, Passed, Remote};
+use self::web::WebCommand;
 
 /// Shows and examines XMPP clusters, with the permissions of kubectl.
 #[derive(Debug, Parser)]
@@ -72,6 +81,9 @@ struct Target {
     /// The kubeconfig file. Default: $KUBECONFIG, else ~/.kube/config, else the pod's service account.
     #[arg(long, global = true, value_name = "FILE")]
     kubeconfig: Option<PathBuf>,
+    /// Name of the XmppCluster. Default: the only one in the namespace.
+    #[arg(long, global = true, value_name = "NAME")]
+    xmpp_cluster: Option<String>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -128,7 +140,24 @@ enum Command {
         #[arg(long, value_name = "FILE")]
         file: Option<PathBuf>,
     },
-    /// Print completions for a shell.
+    /// Open the web pages in a browser, through a port forward.
+    Web(WebCommand),
+    /// Manage users: list, show, add, set, remove and more.
+    #[command(alias = "users")]
+    User(Passed),
+    /// Manage chat rooms: list, show, add, set, remove and more.
+    #[command(alias = "rooms")]
+    Room(Passed),
+    /// Import users and rooms from a local Prosody or ejabberd directory or file.
+    Import(Import),
+    /// List, show or create backups.
+    #[command(subcommand, alias = "backups")]
+    Backup(BackupCommand),
+    /// List or complete pending erasures.
+    Erasure(Passed),
+    /// Show the top resource users, and delete abusive messages, files or rooms.
+    Abuse(Passed),
+    /// Print a shell completion script.
     Completions {
         /// The shell.
         shell: Shell,
@@ -145,7 +174,8 @@ pub fn main() -> ExitCode {
 /// Runs a command line, the program's name first.
 pub fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     let arguments: Vec<OsString> = arguments.into_iter().collect();
-    let cli = match Cli::try_parse_from(&arguments) {
+    let matches = syntax::command().try_get_matches_from(syntax::options_first(&arguments));
+    let cli = match matches.and_then(|it| Cli::from_arg_matches(&it)) {
         Ok(cli) => cli,
         Err(error) => return unparsed(&error, &arguments),
     };
@@ -158,13 +188,19 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Err(error) => Err(Failure::refused(format!("no runtime: {error}"), "")),
     };
     match outcome {
-        Ok(answer) => {
-            // An error here means that the reader closed the pipe, since it has read enough.
-            let _ = std::io::stdout().lock().write_all(answer.text.as_bytes());
-            ExitCode::from(u8::from(answer.found))
-        }
+        Ok(code) => ExitCode::from(code),
         Err(failure) => fail(&failure, output),
     }
+}
+
+/// Prints an answer, and returns its exit code.
+fn finish(answer: &Answer) -> u8 {
+    let mut output = std::io::stdout().lock();
+    // An error here means that the reader closed the pipe, since it has read enough.
+    let _ = output
+        .write_all(answer.text.as_bytes())
+        .and_then(|()| output.flush());
+    u8::from(answer.found)
 }
 
 /// Prints why a command line cannot be parsed, or the help that it asks for.
@@ -189,18 +225,39 @@ fn fail(failure: &Failure, output: Output) -> ExitCode {
 }
 
 impl Cli {
-    async fn execute(self) -> Result<Answer, Failure> {
+    async fn execute(self) -> Result<u8, Failure> {
         let output = self.output;
         if let Command::Completions { shell } = self.command {
             let mut script = Vec::new();
             clap_complete::generate(shell, &mut Self::command(), "kubectl-xmpp", &mut script);
-            return Ok(Answer::new(String::from_utf8_lossy(&script).into_owned()));
+            return Ok(finish(&Answer::new(
+                String::from_utf8_lossy(&script).into_owned(),
+            )));
         }
         let access = Access::open(&self.target).await?;
         let look = async |name: Option<String>| {
             told(ASKING, Picture::look(&access, name.as_deref())).await
         };
-        match self.command {
+        let remote = async || {
+            let kubectl = Kubectl {
+                target: &self.target,
+                namespace: &access.namespace,
+                output,
+            };
+            access.cluster(None).await.map(|resource| Remote {
+                access: &access,
+                kubectl,
+                resource,
+            })
+        };
+        let answer = match self.command {
+            Command::Web(command) => return command.execute(&access, output).await,
+            Command::User(passed) => return remote().await?.pass("user", passed).await,
+            Command::Room(passed) => return remote().await?.pass("room", passed).await,
+            Command::Erasure(passed) => return remote().await?.pass("erasure", passed).await,
+            Command::Abuse(passed) => return remote().await?.pass("abuse", passed).await,
+            Command::Import(import) => return remote().await?.import(import).await,
+            Command::Backup(command) => return command.execute(&remote().await?).await,
             Command::Status { name } => Ok(status::answer(&look(name).await?, output)),
             Command::Plan { name } => Ok(next::answer(&look(name).await?, output)),
             Command::Doctor { name } => Ok(doctor::answer(&look(name).await?, output)),
@@ -215,7 +272,8 @@ impl Cli {
                 told("reading the members' logs", written).await
             }
             Command::Completions { .. } => Ok(Answer::new(String::new())),
-        }
+        };
+        answer.map(|it| finish(&it))
     }
 }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use k8s_openapi::api::core::v1::{Pod, Secret};
 use k8s_openapi::api::events::v1::Event;
-use kube::api::{ApiResource, AttachParams, DynamicObject, ListParams, LogParams};
+use kube::api::{ApiResource, AttachParams, DynamicObject, ListParams, LogParams, Portforwarder};
 use kube::config::{KubeConfigOptions, Kubeconfig};
 use kube::core::GroupVersionKind;
 use kube::{Api, Client, Config};
@@ -16,20 +16,25 @@ use tokio::io::AsyncReadExt as _;
 
 use super::Target;
 use super::failure::Failure;
+use super::picture::unknown_settings;
 use crate::api::{KINDS, Object, Right};
+use crate::cluster::Cluster;
 use crate::crd::XmppCluster;
+use crate::observe::{is_ready, is_running};
 
 /// The permissions that the plugin needs, as the chart's ClusterRole grants them. `bridge secret --reveal` also needs the permission
 /// to read that one Secret.
 pub const RIGHTS: &[Right] = &[
     ("xmppcluster.dev", "xmppclusters", &["get", "list"]),
-    ("", "pods", &["list"]),
+    ("", "pods", &["get", "list"]),
     // A WebSocket begins with a GET; newer API servers ask for both.
     ("", "pods/exec", &["create", "get"]),
+    ("", "pods/portforward", &["create", "get"]),
     ("", "pods/log", &["get"]),
     ("", "configmaps", &["get"]),
     ("", "persistentvolumeclaims", &["list"]),
     ("apps", "statefulsets", &["get"]),
+    ("batch", "jobs", &["list"]),
     ("events.k8s.io", "events", &["list"]),
 ];
 
@@ -42,18 +47,20 @@ const LIST: u32 = 500;
 /// Most bytes of a member's answer.
 const ANSWER: u64 = 16 << 20;
 /// Time for a member to answer.
-const PATIENCE: Duration = Duration::from_secs(20);
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(20);
 /// Time to connect to the API server.
 const CONNECT: Duration = Duration::from_secs(10);
 /// Name of the container in a member's pod.
 const CONTAINER: &str = "xmpp-node";
 /// Directory with a member's admin socket.
-const NODE_DIR: &str = "/var/lib/xmpp/node";
+pub(super) const NODE_DIR: &str = "/var/lib/xmpp/node";
 
 /// The client of the API server, and the namespace to look at.
 pub(super) struct Access {
     client: Client,
     pub(super) namespace: String,
+    /// The cluster of commands that name none.
+    default_cluster: Option<String>,
 }
 
 /// The output of a command in a pod.
@@ -97,7 +104,11 @@ impl Access {
         let client = Client::try_from(config).map_err(|error| {
             Failure::usage(format!("the kubeconfig cannot be used: {error}"), "")
         })?;
-        Ok(Self { client, namespace })
+        Ok(Self {
+            client,
+            namespace,
+            default_cluster: target.xmpp_cluster.clone(),
+        })
     }
 
     fn api<K>(&self) -> Api<K>
@@ -113,7 +124,7 @@ impl Access {
 
     /// The `XmppCluster` of that name. The name may be left out if the namespace has only one.
     pub(super) async fn cluster(&self, name: Option<&str>) -> Result<XmppCluster, Failure> {
-        if let Some(name) = name {
+        if let Some(name) = name.or(self.default_cluster.as_deref()) {
             let what = self.place("get", &format!("XmppCluster {name}"));
             let found = self.api::<XmppCluster>().get(name).await;
             return found.map_err(|error| Failure::of(&what, &error));
@@ -138,7 +149,7 @@ impl Access {
                     names.len(),
                     self.namespace
                 ),
-                format!("name one of {}", names.join(", ")),
+                format!("select one with --xmpp-cluster: {}", names.join(", ")),
             )),
         }
     }
@@ -148,6 +159,44 @@ impl Access {
         let params = ListParams::default().labels(labels).limit(LIST);
         let found = self.api::<Pod>().list(&params).await;
         Ok(self.result("list", "pods", found)?.items)
+    }
+
+    /// The pod of a ready member, preferably the leader.
+    pub(super) async fn ready_pod(&self, resource: &XmppCluster) -> Result<String, Failure> {
+        let leader = resource.status.as_ref().and_then(|it| it.leader.as_deref());
+        self.ready_pod_preferring(resource, leader).await
+    }
+
+    /// The pod of a ready member. If there is none, a running one, which can explain why.
+    pub(super) async fn ready_pod_preferring(
+        &self,
+        resource: &XmppCluster,
+        preferred: Option<&str>,
+    ) -> Result<String, Failure> {
+        let names = Cluster::new(resource, &unknown_settings()).names;
+        let pods = self.pods(&names.selector_text()).await?.into_iter();
+        let running = pods.filter(|it| is_running(it) && it.metadata.deletion_timestamp.is_none());
+        let best =
+            running.max_by_key(|it| (is_ready(it), it.metadata.name.as_deref() == preferred));
+        best.and_then(|it| it.metadata.name).ok_or_else(|| {
+            Failure::refused(
+                format!("XmppCluster {} has no running member", names.cluster),
+                "run `kubectl xmpp doctor` to find the cause",
+            )
+        })
+    }
+
+    /// Opens one connection to a port on the loopback address of a pod.
+    pub(super) async fn forward(&self, pod: &str, port: u16) -> Result<Portforwarder, Failure> {
+        let what = self.place("forward", &format!("port {port} of pod {pod}"));
+        let opened =
+            match tokio::time::timeout(ANSWER_TIMEOUT, self.api::<Pod>().portforward(pod, &[port]))
+                .await
+            {
+                Ok(opened) => opened.map_err(|error| Failure::of(&what, &error)),
+                Err(_) => Err(Failure::late(format!("{what}: timed out"), "")),
+            };
+        opened.map_err(|failure| failure.of_pod(pod))
     }
 
     /// Recent events of the namespace.
@@ -203,10 +252,10 @@ impl Access {
     ) -> Result<CommandOutput, Failure> {
         let what = self.place("run", &format!("xmpp in pod {pod}"));
         let run = self.exec(pod, arguments);
-        match tokio::time::timeout(PATIENCE, run).await {
+        match tokio::time::timeout(ANSWER_TIMEOUT, run).await {
             Ok(output) => output.map_err(|error| Failure::of(&what, &error).of_pod(pod)),
             Err(_) => Err(Failure::late(
-                format!("{what}: no answer within {} s", PATIENCE.as_secs()),
+                format!("{what}: no answer within {} s", ANSWER_TIMEOUT.as_secs()),
                 format!("see `kubectl describe pod {pod}` and `kubectl logs {pod}`"),
             )),
         }

@@ -118,7 +118,7 @@ fn conditions(picture: &Picture) -> impl Iterator<Item = Finding> {
 
 const FOLLOW: &str = "correct what the message names; the operator tries again by itself";
 /// For each condition: the status that means a fault, its severity, and the remedy beside the one in the message.
-const FIXES: [(&str, &str, Severity, &str); 15] = [
+const FIXES: [(&str, &str, Severity, &str); 16] = [
     (
         "Available",
         "False",
@@ -143,6 +143,7 @@ const FIXES: [(&str, &str, Severity, &str); 15] = [
         Severity::Fault,
         "correct the Secret of users, as the message says; it takes effect at once",
     ),
+    ("WebReady", "False", Severity::Warning, FOLLOW),
     ("ChatReady", "False", Severity::Fault, FOLLOW),
     ("DomainsReady", "False", Severity::Fault, FOLLOW),
     ("RoomServicesReady", "False", Severity::Fault, FOLLOW),

@@ -1,4 +1,4 @@
-//! `kubectl xmpp transfer-leader`: runs `xmpp cluster transfer-leader` in a member's pod. No other command changes anything.
+//! `kubectl xmpp transfer-leader`: runs `xmpp cluster transfer-leader` in a member's pod.
 
 use serde::Serialize;
 use xmpp_node_api::admin::AdminError;

@@ -1,0 +1,215 @@
+//! The commands that `xmpp` executes in a ready member. Local files travel through its standard input and output.
+
+use std::fs::File;
+use std::io::{self, IsTerminal as _, Seek as _};
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+
+use clap::Args;
+use xmpp_node_client::progress::say;
+
+use super::access::Access;
+use super::failure::Failure;
+use super::kubectl::{Input, Kubectl, run};
+use crate::crd::{XmppCluster, XmppClusterSpec};
+
+/// A directory on the member's volume. The rest of its file system is read-only.
+const TEMP_DIR: &str = "/var/lib/xmpp";
+
+/// The rest of the command line, which only `xmpp` parses.
+#[derive(Args, Debug)]
+#[command(disable_help_flag = true)]
+pub(super) struct Passed {
+    /// The subcommand and its arguments; --help lists them.
+    #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
+    pub(super) arguments: Vec<String>,
+}
+
+#[derive(Args, Debug)]
+pub(super) struct Import {
+    /// A local Prosody data directory, ejabberd dump, or XEP-0227 file or directory; `-` for standard input.
+    source: PathBuf,
+    /// Report what would be imported, without changing anything.
+    #[arg(long)]
+    dry_run: bool,
+    /// Import only this domain. Can be repeated.
+    #[arg(long)]
+    domain: Vec<String>,
+    /// Domain of the users in an ejabberd database that has no `server_host` column.
+    #[arg(long, value_name = "DOMAIN")]
+    database_domain: Option<String>,
+    /// Import as much as possible, even if the cluster lacks a domain, a service or space for the rest.
+    #[arg(long)]
+    force: bool,
+}
+
+/// A cluster, and the ways to reach it.
+pub(super) struct Remote<'a> {
+    pub(super) access: &'a Access,
+    pub(super) kubectl: Kubectl<'a>,
+    pub(super) resource: XmppCluster,
+}
+
+impl Remote<'_> {
+    /// Runs `xmpp` in a ready member, and returns its exit code.
+    pub(super) async fn xmpp(
+        &self,
+        arguments: &[String],
+        input: Input,
+        output: Stdio,
+    ) -> Result<u8, Failure> {
+        let pod = self.access.ready_pod(&self.resource).await?;
+        let mut command = self.kubectl.xmpp(&pod, arguments, input);
+        command.stdout(output);
+        run(command).await
+    }
+
+    pub(super) async fn pass(
+        &self,
+        noun: &str,
+        Passed { mut arguments }: Passed,
+    ) -> Result<u8, Failure> {
+        arguments.insert(0, noun.to_owned());
+        let input = match take_file(&mut arguments) {
+            Some(file) => open(&file)?,
+            None if !io::stdin().is_terminal() => Input::Stream(Stdio::inherit()),
+            None if io::stdout().is_terminal() => Input::Terminal,
+            // Without a terminal in the pod, a typed password would be echoed.
+            None => Input::None,
+        };
+        if let Some(note) = managed(&self.resource.spec, &arguments)
+            .filter(|_| self.kubectl.output == super::Output::Text)
+        {
+            say(format_args!("Note: {note}\n"));
+        }
+        self.xmpp(&arguments, input, Stdio::inherit()).await
+    }
+
+    pub(super) async fn import(&self, import: Import) -> Result<u8, Failure> {
+        let source = &import.source;
+        let input = match source.is_dir() {
+            true => Input::Stream(pack(source).map_err(|it| unusable(source, &it))?.into()),
+            false => open(source)?,
+        };
+        let mut arguments = words(&["data", "import", "-", "--temp-dir", TEMP_DIR]);
+        arguments.extend(import.dry_run.then(|| "--dry-run".to_owned()));
+        arguments.extend(import.force.then(|| "--force".to_owned()));
+        arguments.extend(import.domain.iter().map(|it| format!("--domain={it}")));
+        arguments.extend(
+            import
+                .database_domain
+                .map(|it| format!("--database-domain={it}")),
+        );
+        self.xmpp(&arguments, input, Stdio::inherit()).await
+    }
+}
+
+pub(super) fn words(words: &[&str]) -> Vec<String> {
+    words.iter().copied().map(str::to_owned).collect()
+}
+
+/// A local file as the input of a command; `-` is the plugin's own input.
+pub(super) fn open(path: &Path) -> Result<Input, Failure> {
+    if path == Path::new("-") {
+        return Ok(Input::Stream(Stdio::inherit()));
+    }
+    let file = match path.is_dir() {
+        true => Err(io::ErrorKind::IsADirectory.into()),
+        false => File::open(path),
+    };
+    Ok(Input::Stream(
+        file.map_err(|it| unusable(path, &it))?.into(),
+    ))
+}
+
+pub(super) fn unusable(path: &Path, error: &io::Error) -> Failure {
+    Failure::usage(
+        format!("{}: {error}", path.display()),
+        "check the path and its permissions on this machine",
+    )
+}
+
+/// Packs a directory into an unnamed file, so that a read error cannot lead to a partial import.
+fn pack(directory: &Path) -> io::Result<File> {
+    let directory = directory.canonicalize()?;
+    let mut archive = tar::Builder::new(tempfile::tempfile()?);
+    archive.sparse(false);
+    archive.append_dir_all(directory.file_name().unwrap_or_default(), &directory)?;
+    let mut file = archive.into_inner()?;
+    file.rewind()?;
+    Ok(file)
+}
+
+/// Replaces the argument that names an input file with `-`, and returns the file.
+fn take_file(arguments: &mut [String]) -> Option<PathBuf> {
+    let is_import = arguments.starts_with(&words(&["user", "import"]));
+    let mut is_next = false;
+    for argument in arguments.iter_mut().skip(2) {
+        if let Some(file) = argument.strip_prefix("--password-file=").map(PathBuf::from) {
+            "--password-file=-".clone_into(argument);
+            return Some(file);
+        }
+        if is_next || (is_import && !argument.starts_with("--") && argument != "-h") {
+            return Some(std::mem::replace(argument, "-".to_owned()).into());
+        }
+        is_next = argument == "--password-file";
+    }
+    None
+}
+
+/// Why the operator may undo a command.
+fn managed(spec: &XmppClusterSpec, arguments: &[String]) -> Option<&'static str> {
+    match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
+        ["user", "remove" | "delete", ..] if spec.manages_users() => Some(
+            "if a usersFrom Secret lists this user, the operator creates the user again. Delete the key from that Secret instead.",
+        ),
+        ["room", "service"] | ["room", "service", "list" | "show", ..] => None,
+        ["room", "serve" | "service" | "enable" | "disable", ..] => Some(
+            "the operator reverts changes to room services that the XmppCluster defines. Edit spec.rooms or spec.roomServices instead.",
+        ),
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_local_file_becomes_standard_input() {
+        for (line, sent, file) in [
+            (
+                "user add a --password-file p",
+                "user add a --password-file -",
+                Some("p"),
+            ),
+            (
+                "room set --password-file=p a",
+                "room set --password-file=- a",
+                Some("p"),
+            ),
+            (
+                "user import --replace p",
+                "user import --replace -",
+                Some("p"),
+            ),
+            ("user import -h", "user import -h", None),
+            ("user show import", "user show import", None),
+        ] {
+            let mut arguments: Vec<_> = line.split(' ').map(str::to_owned).collect();
+            assert_eq!(take_file(&mut arguments), file.map(PathBuf::from));
+            assert_eq!(arguments.join(" "), sent);
+        }
+    }
+
+    #[test]
+    fn a_directory_is_packed_completely_or_not_at_all() {
+        let directory = tempfile::tempdir().expect("a directory");
+        std::fs::write(directory.path().join("ann.dat"), "x").expect("written");
+        let mut archive = tar::Archive::new(pack(directory.path()).expect("packed"));
+        let mut entries = archive.entries().expect("an archive").flatten();
+        assert!(entries.any(|it| it.path_bytes().ends_with(b"/ann.dat")));
+        std::os::unix::fs::symlink("missing", directory.path().join("bob.dat")).expect("a link");
+        assert!(pack(directory.path()).is_err());
+    }
+}
