@@ -1,6 +1,6 @@
 apiVersion: v2
 name: xmpp-operator
-description: Operator of resilient XMPP clusters for Call Bridges
+description: Operator for highly available XMPP clusters for chat, Jitsi Meet and Call Bridges
 type: application
 version: 0.4.0
 appVersion: 0.4.0

@@ -1,60 +1,60 @@
-# Every value of the chart, with its default. values.schema.json refuses what is not here.
+# All chart values and their defaults. values.schema.json rejects unknown values.
 
-# Replicas of the operator; one acts, the others wait for its Lease.
+# Number of operator replicas. One replica holds the leader Lease; the others are on standby.
 replicas: 2
 
-# Where the two images come from, xmpp-operator and xmpp-node: a registry, or a folder in it such as registry.example.test/calls.
-# Images of `localhost` are never pulled: they must have been loaded into every machine, as `kind load` does.
+# Registry for the xmpp-operator and xmpp-node images, optionally with a path, such as registry.example.test/calls.
+# With `localhost`, images are never pulled: load them onto every Node first, for example with `kind load`.
 registry: localhost
 
 image:
-  # Name of the operator's image with its registry; empty: xmpp-operator of the registry above.
+  # Operator image repository, including the registry. Default: <registry>/xmpp-operator.
   repository: ""
-  # Tag; empty: the chart's appVersion. Not used with a digest.
+  # Image tag. Default: the chart's appVersion. Ignored if a digest is set.
   tag: ""
-  # Digest such as sha256:...; empty: the tag.
+  # Image digest, such as sha256:... If empty, the tag is used.
   digest: ""
   # Always, IfNotPresent or Never.
   pullPolicy: IfNotPresent
 
-# Names of Secrets to pull the operator's image with. `helm test` needs them also in the first namespace that is served.
+# Names of pull Secrets for the operator image. For `helm test`, they must also exist in the first watched namespace.
 imagePullSecrets: []
 
-# Image of members whose XmppCluster names none; empty: xmpp-node of the registry above and the chart's appVersion.
+# Member image for XmppClusters that do not set spec.image. Default: <registry>/xmpp-node:<appVersion>.
 nodeImage: ""
 
-# Namespaces whose XmppClusters are served. Empty: only the release's own. Rights are granted in these alone. One that does not
-# exist is left out until the next `helm upgrade`.
+# Namespaces in which the operator manages XmppClusters. Default: the release namespace. The operator is granted
+# permissions only in these namespaces. A namespace that does not exist is skipped until the next `helm upgrade`.
 watchNamespaces: []
 
-# Serve the XmppClusters of all namespaces; watchNamespaces must be empty then. The operator gets its rights by a ClusterRole: it can read
-# every Secret of the Kubernetes cluster.
+# Manage XmppClusters in all namespaces. Requires watchNamespaces to be empty. This grants the operator a ClusterRole
+# that can read every Secret in the Kubernetes cluster.
 watchAllNamespaces: false
 
-# Domain of the Kubernetes cluster.
+# DNS domain of the Kubernetes cluster.
 clusterDomain: cluster.local
 
-# What the operator logs.
+# Log filter of the operator, such as `info` or `warn,xmpp_operator=debug`.
 logFilter: info
 
 crds:
-  # Install the CRD with the chart. It stays when the chart is uninstalled, and so do all clusters.
+  # Install the CRD with the chart. Uninstalling the chart keeps the CRD and all clusters.
   create: true
 
 rbac:
   # Create Roles and RoleBindings.
   create: true
-  # Let whoever has the ClusterRole `view` or `edit` in a namespace see or change its XmppClusters.
+  # Add XmppCluster permissions to the built-in ClusterRoles `view` (read) and `edit` (write).
   aggregate: true
 
 plugin:
-  # Create the ClusterRole <release>-plugin, for users of `kubectl xmpp`; binding it is yours.
+  # Create the ClusterRole <release>-plugin for users of `kubectl xmpp`. You must create the bindings yourself.
   role: false
 
 serviceAccount:
   # Create the ServiceAccount.
   create: true
-  # Its name; empty: the release's.
+  # Name of the ServiceAccount. Default: the release name.
   name: ""
   annotations: {}
 
@@ -70,27 +70,27 @@ nodeSelector: {}
 tolerations: []
 affinity: {}
 priorityClassName: ""
-# More variables of the operator's environment, as in a container's env.
+# Additional environment variables for the operator, in the format of a container's `env`.
 extraEnv: []
 
-# What the Prometheus Operator and Grafana find in the cluster; docs/how-to/monitoring.md explains it. All need the CRDs of the
-# Prometheus Operator, except the dashboard.
+# Resources for Prometheus and Grafana; see docs/how-to/monitoring.md. All except the dashboard require the Prometheus
+# Operator CRDs.
 monitoring:
-  # PodMonitor of the members of all clusters in the served namespaces.
+  # Create a PodMonitor for the members of all clusters in the watched namespaces.
   podMonitor: false
-  # ServiceMonitor of the operator, and a Service for it.
+  # Create a Service and a ServiceMonitor for the operator.
   serviceMonitor: false
-  # PrometheusRule with alerts.
+  # Create a PrometheusRule with the alerts.
   rules: false
-  # ConfigMap with a dashboard, which Grafana's side-car loads.
+  # Create a ConfigMap with a dashboard for the Grafana sidecar to load.
   dashboard: false
-  # Labels of these objects, by which your Prometheus selects them, such as release: kube-prometheus-stack.
+  # Labels that your Prometheus uses to select these resources, such as `release: kube-prometheus-stack`.
   labels: {}
-  # Time between two scrapes.
+  # Scrape interval.
   interval: 30s
-  # Where the folder `docs` of this release is on the web, for links in alerts to their runbooks.
+  # Base URL of this release's `docs` directory, used for the runbook links in alerts.
   docs: ""
 
 tests:
-  # Domain of the cluster that `helm test` makes, registers a bridge with, and takes away again.
+  # XMPP domain of the temporary cluster that `helm test` creates to test a bridge connection.
   domain: helm-test.example

@@ -1,4 +1,4 @@
-# Three members, and a backup each night on a volume of its own. Make the Secret first:
+# Three members with nightly backups to a dedicated volume. Create the Secret first:
 #   kubectl create secret generic backup-passphrase --from-file=secret=passphrase
 apiVersion: xmppcluster.dev/v1alpha1
 kind: XmppCluster

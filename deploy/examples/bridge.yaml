@@ -1,5 +1,6 @@
-# A bridge inside Kubernetes, of the cluster in minimal.yaml: it reads its Secret and finds the members by SRV alone.
-# Readiness is not asked for: a bridge opens no port.
+# A bridge that runs in Kubernetes and connects to the cluster from minimal.yaml. It reads its settings from its
+# Secret and discovers the members through SRV records. It has no readiness probe because it does not listen on a
+# port.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -8,7 +9,7 @@ metadata:
     app.kubernetes.io/name: callbridge
     app.kubernetes.io/instance: cb1
 spec:
-  # A name is served by one stream: the old bridge must be gone before the new one comes.
+  # Only one connection can use a bridge name, so the old pod must stop before the new pod starts.
   replicas: 1
   strategy:
     type: Recreate

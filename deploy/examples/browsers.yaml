@@ -1,4 +1,4 @@
-# Conferences of browsers: chat rooms, clients without a password, and TURN for calls. The TURN server's shared secret comes from
+# Browser conferences with chat rooms, anonymous login and TURN. Create the TURN server's Secret first:
 #   kubectl create secret generic turn --from-file=secret=turn.secret
 apiVersion: xmppcluster.dev/v1alpha1
 kind: XmppCluster
@@ -9,13 +9,13 @@ spec:
   replicas: 3
   clients:
     enabled: true
-    # wss://meet.example.test/xmpp-websocket, by way of a Gateway.
+    # Serves wss://meet.example.test/xmpp-websocket through a Gateway.
     webSocket:
       enabled: true
-      # Only pages from here may connect.
+      # Only web pages from these origins may connect.
       origins:
         - https://meet.example.test
-      # Or `ingress`, for an ingress controller.
+      # To use an ingress controller, set `ingress` instead.
       httpRoute:
         parentRefs:
           - name: public
@@ -30,10 +30,10 @@ spec:
         ttl: 12h
   rooms:
     enabled: true
-    # These JIDs may create rooms, and only these.
+    # Only these JIDs may create rooms.
     creators:
       - focus@meet.example.test
       - jvb@meet.example.test
-    # These own every room.
+    # These JIDs have owner permissions in every room.
     owners:
       - focus@meet.example.test

@@ -1,4 +1,4 @@
-# A chat server with history, OMEMO, avatars, files, push and rooms. Its users come from
+# A chat server with history, OMEMO, avatars, file uploads, push and rooms. Create the Secret with its users first:
 #   kubectl create secret generic users --from-file=juliet=juliet.password
 apiVersion: xmppcluster.dev/v1alpha1
 kind: XmppCluster
@@ -8,13 +8,13 @@ spec:
   domain: example.test
   replicas: 3
   chat: {}
-  # All that follows is optional.
+  # The remaining fields are optional.
   clients:
     enabled: true
     usersFrom:
       secretRef:
         name: users
-    # Files are below https://chat.example.test/upload. By default, the Ingress has the XMPP domain as its host.
+    # Files are served under https://chat.example.test/upload. The Ingress host defaults to the XMPP domain.
     webSocket:
       enabled: true
       ingress:

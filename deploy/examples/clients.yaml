@@ -1,7 +1,7 @@
-# XMPP clients beside the bridges. Their users are in a Secret: names are the keys, passwords the values.
-# Who is taken out of it is removed; a changed value is a new password. Better than a file like this one is
+# A cluster for both XMPP clients and bridges. Users are defined in a Secret: each key is a user name, and its value
+# is the password. Deleting a key removes the user. In production, keep passwords out of manifests. Run
 #   kubectl create secret generic users --from-file=juliet --from-file=romeo
-# or what your store of secrets writes.
+# or create the Secret with your secret manager.
 apiVersion: v1
 kind: Secret
 metadata:

@@ -1,5 +1,5 @@
-# Bridges are machines outside of Kubernetes: each member has a port on its Node. `status.dns.zone` has the lines for
-# the zone of the domain, by which the bridges find the members.
+# For bridges outside Kubernetes: each member is exposed on a port of its Node. Add the records in `status.dns.zone`
+# to the domain's DNS zone so that the bridges can discover the members.
 apiVersion: xmppcluster.dev/v1alpha1
 kind: XmppCluster
 metadata:

@@ -1,73 +1,73 @@
-# Every field there is, but for those of `clients` that concern browsers: they are in browsers.yaml.
-# Of `jitsi` and of a room service's `defaults` there are only some: docs/reference/crd.md has all.
+# Shows all fields except the browser settings under `clients`, which are in browsers.yaml. Only some fields of
+# `jitsi` and of a room service's `defaults` are shown; see docs/reference/crd.md for the rest.
 apiVersion: xmppcluster.dev/v1alpha1
 kind: XmppCluster
 metadata:
   name: xmpp
 spec:
-  # Bridges are cb1.calls.example.test and so on. Immutable.
+  # Bridges get addresses such as cb1.calls.example.test. Immutable.
   domain: calls.example.test
   # 1, 3, 5 or 7.
   replicas: 5
   bridges:
-    # The operator makes the Secret xmpp-bridge-cb1 with all that the bridge needs.
+    # The operator creates the Secret xmpp-bridge-cb1 with the bridge's connection settings.
     - name: cb1
-    # A secret that the bridge has already; the operator only reads this Secret.
+    # This bridge uses an existing Secret, which the operator never changes.
     - name: cb2
       secretRef:
         name: legacy-bridge
         key: password
-      # It waits when it is faster; 5000 stanzas may wait for it.
+      # Traffic above the rate limit is delayed. Up to 5000 stanzas can be queued for this bridge.
       limits:
         stanzasPerSecond: 500
         bytesPerSecond: 1048576
         queueStanzas: 5000
         queueBytes: 8388608
-    # Up to 16 connections of this name at once; each conversation stays at one of them.
+    # Up to 16 replicas can connect with this name. Each conversation is routed to one replica.
     - name: cb3
       shared: true
   storage:
-    # May grow where the class allows it.
+    # Can be increased if the storage class allows volume expansion.
     size: 2Gi
     storageClassName: fast
-    # Retain (default) keeps volumes and CA for a new resource of the same name; Delete does not.
+    # Retain (default) keeps the volumes and CA for a new XmppCluster with the same name. Delete removes them.
     whenDeleted: Delete
-  # Exactly one of `generated: {}` (default), `secretRef`, and `issuerRef` for a certificate of cert-manager.
+  # Set exactly one of `generated: {}` (default), `secretRef` and `issuerRef` (cert-manager).
   tls:
     secretRef:
       name: calls-tls
-    # Bridges must show a certificate of this CA beside their secret; a Secret or a ConfigMap.
+    # Bridges must also present a certificate issued by this CA, which can be in a Secret or a ConfigMap.
     bridgeCA:
       secretRef:
         name: device-ca
         key: tls.crt
-  # none (default), nodePort or loadBalancer: one Service a member.
+  # none (default), nodePort or loadBalancer. The operator creates one Service per member.
   expose:
     type: loadBalancer
     annotations:
       example.com/load-balancer-kind: internal
-    # Entry n is for the member xmpp-n: the name or address outside, and annotations of its Service alone.
+    # Entry n sets the external host name or address, and the Service annotations, of the member xmpp-n.
     members:
       - host: xmpp-0.calls.example.test
         annotations:
           external-dns.kubernetes.io/hostname: xmpp-0.calls.example.test
   # ExternalDNS publishes the records of status.dns.zone.
     dnsEndpoint: true
-  # XMPP clients beside the bridges, on 5222 and 5221.
+  # Accept XMPP clients on ports 5222 (STARTTLS) and 5221 (direct TLS).
   clients:
     enabled: true
-    # Passwords may be sent as they are, inside TLS.
+    # Allow SASL PLAIN, which sends the password over the TLS connection.
     plain: true
-    # Who shows a certificate of this CA with a user's JID needs no password.
+    # Users can log in without a password by presenting a certificate for their JID, issued by this CA.
     clientCA:
       configMapRef:
         name: people-ca
         key: ca.crt
-    # Names of users and their passwords; others by `xmpp user add` in a member's pod.
+    # User names and passwords. You can also add users with `xmpp user add` in a member pod.
     usersFrom:
       secretRef:
         name: users
-  # Chat rooms at conference.calls.example.test; a domain can be given.
+  # Chat rooms. The domain defaults to conference.calls.example.test.
   rooms:
     enabled: true
     domain: rooms.calls.example.test
@@ -75,7 +75,7 @@ spec:
       - juliet@calls.example.test
     owners:
       - admin@calls.example.test
-  # History, OMEMO, avatars, files, push and the change of passwords. `chat: {}` is enough.
+  # History, OMEMO, avatars, file uploads, push and password changes. `chat: {}` enables all of them.
   chat:
     archive: true
     archiveDays: 365
@@ -89,19 +89,19 @@ spec:
       dailySize: 1Gi
       totalSize: 1Ti
       days: 90
-      # Without it, files are in the store.
+      # Without an S3 bucket, files are kept in the store.
       s3:
         bucket: files
         endpoint: https://s3.example.test
         credentialsRef:
           name: files-s3
-    # Without it, each member has the store on its volume.
+    # Without PostgreSQL, each member keeps the store in SQLite on its volume.
     postgresql:
       secretName: chat-db-app
       ca:
         secretRef:
           name: chat-db-ca
-  # Further domains of users. Each allows passwords, anonymous users, tokens, or several of these.
+  # Additional user domains. Each can allow any combination of password, anonymous and token login.
   domains:
     - name: staff.example.test
       tls:
@@ -123,7 +123,7 @@ spec:
         issuers: [portal]
         audiences: [xmpp]
         roomOptional: true
-  # Further domains of chat rooms.
+  # Additional chat room services.
   roomServices:
     - domain: rooms.staff.example.test
       creators: [staff.example.test]
@@ -134,7 +134,7 @@ spec:
       fixed: [persistentroom]
       unlocked: true
       wildcard: rooms.*.staff.example.test
-  # Jitsi Meet in the same namespace; jitsi/kubernetes has a whole example.
+  # Jitsi Meet in the same namespace. See jitsi/kubernetes for a complete example.
   jitsi:
     release: jitsi
     secrets:
@@ -155,7 +155,7 @@ spec:
     limits:
       cpu: "2"
       memory: 2Gi
-  # Merged over the members' pods, as `kubectl patch` does.
+  # Applied to the member pods as a strategic merge patch.
   podTemplate:
     metadata:
       labels:
@@ -169,12 +169,12 @@ spec:
       tolerations:
         - key: example.com/pool
           value: calls
-      # Never two members on one Node.
+      # Never schedule two members on the same Node.
       topologySpreadConstraints:
         - topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: DoNotSchedule
       containers:
-        # The member's own container.
+        # The main container.
         - name: xmpp-node
           env:
             - name: TZ
@@ -184,11 +184,11 @@ spec:
     metadata:
       labels:
         example.com/team: calls
-  # As long as name servers keep the address of a pod that is about to be stopped.
+  # Delay before a pod is stopped. Set it to the cache TTL of the Kubernetes DNS server.
   drainSeconds: 30
   image: registry.example.test/xmpp-node:0.2.0
   imagePullPolicy: Always
-  # OnRequest (default) waits for your consent; Automatic updates one cluster after another, in these hours.
+  # OnRequest (default) waits for your approval. Automatic updates one cluster at a time during updateWindow.
   updatePolicy: Automatic
   updateWindow:
     days: Sat,Sun
@@ -211,7 +211,7 @@ spec:
     readOnlyFrom:
       secretRef:
         name: web-viewers
-  # Any other key of a node's configuration, see docs/reference/configuration.md.
+  # Additional node settings; see docs/reference/configuration.md.
   config:
     limits:
       connections_per_address: 2000
@@ -220,7 +220,7 @@ spec:
     schedule: "0 3 * * *"
     timeZone: Europe/Oslo
     keep: 30
-    # Only the private keys of these open the backups: `xmpp backup key` makes a pair.
+    # Public keys used to encrypt the backups. Create a key pair with `xmpp backup key`.
     recipients:
       - age1sp59yq44dxcgcefsek5w0hjav5g7nlj8p7pm63xqg7xpxz5gts2qqka0lk
     s3:
@@ -234,7 +234,7 @@ spec:
       ca:
         configMapRef:
           name: store-ca
-  # Only a new cluster begins with a backup: by default with the newest one there.
+  # Initializes a new cluster from a backup, by default the newest one. Ignored if the cluster has data.
   restoreFrom:
     name: xmpp-20261221T030000Z-0123456789abcdef.backup
     identityRef:
@@ -242,7 +242,7 @@ spec:
       key: backup.key
     volume:
       claimName: former-backups
-  # true: there are no pods, and everything else stays.
+  # Set to true to stop all pods and keep the data.
   hibernated: false
-  # true: the operator changes nothing; the cluster runs on.
+  # Set to true to pause reconciliation. The cluster keeps running.
   paused: false

@@ -1,4 +1,5 @@
-# The cluster of `make cluster`: chat, two bridges, and two users with dummy passwords. You reach it by `kubectl port-forward`.
+# The cluster that `make cluster` creates: chat, two bridges, and two users with dummy passwords. Connect to it with
+# `kubectl port-forward`.
 apiVersion: v1
 kind: Secret
 metadata:

@@ -1,4 +1,4 @@
-# The certificate that bridges are shown comes from your own CA, such as cert-manager keeps in a Secret.
+# Uses your own server certificate from a Secret, for example one that cert-manager maintains.
 apiVersion: xmppcluster.dev/v1alpha1
 kind: XmppCluster
 metadata:

@@ -1,4 +1,4 @@
-# A new cluster that begins with the newest backup of backup.yaml.
+# A new cluster that is restored from the newest backup of the cluster in backup.yaml.
 apiVersion: xmppcluster.dev/v1alpha1
 kind: XmppCluster
 metadata:

@@ -1,4 +1,4 @@
-# One member: it survives a restart, but is down meanwhile. For trying out.
+# A single member, for evaluation. Data survives a restart, but the service is unavailable during the restart.
 apiVersion: xmppcluster.dev/v1alpha1
 kind: XmppCluster
 metadata:

@@ -16,7 +16,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: calls, xmpp_cluster: xmpp, severity: critical}
             exp_annotations:
-              summary: The XMPP cluster xmpp has no majority and accepts nothing.
+              summary: The XMPP cluster xmpp has lost quorum and does not accept stanzas.
               runbook_url: how-to/monitoring.md#xmppnomajority
 
   # One member is cut off: the others are the majority.
@@ -41,7 +41,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: calls, xmpp_cluster: xmpp, severity: critical}
             exp_annotations:
-              summary: No member of the XMPP cluster xmpp answers Prometheus any more.
+              summary: No member of the XMPP cluster xmpp can be scraped by Prometheus.
               runbook_url: how-to/monitoring.md#xmppclustersilent
 
   # A restart of two minutes is none of its business.
@@ -55,7 +55,7 @@ tests:
         exp_alerts:
           - exp_labels: {instance: a, namespace: calls, xmpp_cluster: xmpp, severity: warning}
             exp_annotations:
-              summary: The XMPP node a has accepted no stanzas for five minutes.
+              summary: The XMPP node a has been unable to accept stanzas for five minutes.
               runbook_url: how-to/monitoring.md#xmppmembernotready
 
   # One link is broken for long, then nobody reaches the member.
@@ -70,7 +70,7 @@ tests:
         exp_alerts:
           - exp_labels: {peer: xmpp-2, namespace: calls, xmpp_cluster: xmpp, severity: warning}
             exp_annotations:
-              summary: The member xmpp-2 of the XMPP cluster xmpp is reached by no other, or cannot serve.
+              summary: The member xmpp-2 of the XMPP cluster xmpp is unhealthy or unreachable from all other members.
               runbook_url: how-to/monitoring.md#xmppmembermissing
 
   # A member answers all the time. Its disk stalls for a moment, and later hangs.
@@ -87,14 +87,14 @@ tests:
         exp_alerts:
           - exp_labels: {instance: c, severity: critical}
             exp_annotations:
-              summary: The disk of the XMPP node c hangs, so the cluster cannot rely on this member.
+              summary: The disk of the XMPP node c is stalled, so the member is treated as unavailable.
               runbook_url: how-to/monitoring.md#xmppdiskhangs
       - eval_time: 20m
         alertname: XmppMemberMissing
         exp_alerts:
           - exp_labels: {peer: xmpp-2, xmpp_cluster: xmpp, severity: warning}
             exp_annotations:
-              summary: The member xmpp-2 of the XMPP cluster xmpp is reached by no other, or cannot serve.
+              summary: The member xmpp-2 of the XMPP cluster xmpp is unhealthy or unreachable from all other members.
               runbook_url: how-to/monitoring.md#xmppmembermissing
 
   - interval: 1m
@@ -158,7 +158,7 @@ tests:
         exp_alerts:
           - exp_labels: {instance: a, namespace: calls, xmpp_cluster: xmpp, severity: warning}
             exp_annotations:
-              summary: A bridge of the XMPP cluster xmpp does not read, and 9000 stanzas wait for it.
+              summary: A bridge of the XMPP cluster xmpp is not reading fast enough, and 9000 stanzas are queued for it.
               runbook_url: how-to/monitoring.md#xmppqueuefills
 
   - interval: 1m
@@ -172,7 +172,7 @@ tests:
         exp_alerts:
           - exp_labels: {name: roster, namespace: calls, xmpp_cluster: xmpp, severity: warning}
             exp_annotations:
-              summary: The module roster of the XMPP cluster xmpp has used most of its budget.
+              summary: The module roster of the XMPP cluster xmpp has used more than 80% of its memory budget.
               runbook_url: how-to/monitoring.md#xmppbudgetfills
 
   # One disk fills. The budget of pep grows quickly; that of roster and the journal have alerts of their own.
@@ -193,11 +193,11 @@ tests:
         exp_alerts:
           - exp_labels: {resource: disk, namespace: calls, xmpp_cluster: xmpp, severity: warning}
             exp_annotations:
-              summary: The resource disk of the XMPP cluster xmpp is mostly used, or will be full within 30 days.
+              summary: The resource disk of the XMPP cluster xmpp is running low, or will be full within 30 days.
               runbook_url: how-to/monitoring.md#xmppcapacitylow
           - exp_labels: {resource: budget, name: pep, namespace: calls, xmpp_cluster: xmpp, severity: warning}
             exp_annotations:
-              summary: The resource budget (pep) of the XMPP cluster xmpp is mostly used, or will be full within 30 days.
+              summary: The resource budget (pep) of the XMPP cluster xmpp is running low, or will be full within 30 days.
               runbook_url: how-to/monitoring.md#xmppcapacitylow
       - eval_time: 40m
         alertname: XmppCapacityCritical
@@ -231,7 +231,7 @@ tests:
         exp_alerts:
           - exp_labels: {instance: a, severity: warning}
             exp_annotations:
-              summary: The XMPP node a cannot use its new certificate files, and goes on with the old ones.
+              summary: The XMPP node a cannot load its new certificate files and is still using the previous certificates.
               runbook_url: how-to/monitoring.md#xmppcertificatenotloaded
       - {eval_time: 120m, alertname: XmppCertificateNotLoaded}
 
@@ -245,7 +245,7 @@ tests:
         exp_alerts:
           - exp_labels: {instance: a, severity: critical}
             exp_annotations:
-              summary: The XMPP node a has 2 accepted stanzas without an outcome, which is a defect.
+              summary: The XMPP node a has 2 accepted stanzas that are unaccounted for, which is a server bug.
               runbook_url: how-to/monitoring.md#xmppstanzaunaccounted
 
   - interval: 1m
@@ -259,7 +259,7 @@ tests:
         exp_alerts:
           - exp_labels: {instance: a, severity: critical}
             exp_annotations:
-              summary: The XMPP node a has stopped because its state differs, and may hold the only copy of accepted stanzas.
+              summary: The XMPP node a has stopped because its state differs from other members. It may hold the only copy of accepted stanzas.
               runbook_url: how-to/monitoring.md#xmppstatediffers
 
   # One member cannot reach the directory for a minute, and later for long.
@@ -274,7 +274,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: calls, xmpp_cluster: xmpp, domain: example.test, severity: critical}
             exp_annotations:
-              summary: The directory of example.test fails in the XMPP cluster xmpp, so its users may not be able to log in.
+              summary: The directory of example.test is failing in the XMPP cluster xmpp, so its users may not be able to log in.
               runbook_url: how-to/monitoring.md#xmppdirectoryfails
 
   # jicofo leaves, and comes back to no videobridge. The member b is cut off, and still knows both.
@@ -294,14 +294,14 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: calls, xmpp_cluster: xmpp, severity: critical}
             exp_annotations:
-              summary: jicofo is not connected to the XMPP cluster xmpp, so no conference can begin.
+              summary: jicofo is not connected to the XMPP cluster xmpp, so no conference can start.
               runbook_url: how-to/monitoring.md#xmppjicofomissing
       - eval_time: 25m
         alertname: XmppVideobridgeMissing
         exp_alerts:
           - exp_labels: {namespace: calls, xmpp_cluster: xmpp, severity: critical}
             exp_annotations:
-              summary: jicofo sees no videobridge in the XMPP cluster xmpp, so conferences have no picture and sound.
+              summary: jicofo has no videobridge available in the XMPP cluster xmpp, so conferences have no audio or video.
               runbook_url: how-to/monitoring.md#xmppvideobridgemissing
 
   # The replica that acts changes; then none does.
@@ -316,7 +316,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: xmpp-operator, job: xmpp-operator, severity: warning}
             exp_annotations:
-              summary: No replica of the XMPP operator in xmpp-operator acts, so failed members are not replaced.
+              summary: No replica of the XMPP operator in xmpp-operator is active, so failed members are not replaced.
               runbook_url: how-to/monitoring.md#xmppoperatoridle
 
   # A store is slow for three minutes; later it fails.
@@ -330,7 +330,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: calls, xmpp_cluster: xmpp, instance: a, severity: warning}
             exp_annotations:
-              summary: The store of the XMPP node a has been slow, full, damaged or without some records for five minutes.
+              summary: The store of the XMPP node a has been slow, full, damaged or incomplete for five minutes.
               runbook_url: how-to/monitoring.md#xmppstoreunhealthy
 
   # Files may take a quarter of the journal.
@@ -345,7 +345,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: calls, xmpp_cluster: xmpp, severity: critical}
             exp_annotations:
-              summary: The stores of the XMPP cluster xmpp do not keep up, and messages will soon be refused.
+              summary: The stores of the XMPP cluster xmpp are falling behind, and messages will soon be rejected.
               runbook_url: how-to/monitoring.md#xmppjournalfills
 
   # The operator's pods are gone, and their metrics with them.
@@ -359,7 +359,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: xmpp-operator, job: xmpp-operator, severity: warning}
             exp_annotations:
-              summary: No replica of the XMPP operator in xmpp-operator acts, so failed members are not replaced.
+              summary: No replica of the XMPP operator in xmpp-operator is active, so failed members are not replaced.
               runbook_url: how-to/monitoring.md#xmppoperatoridle
 
   - interval: 1m
@@ -373,5 +373,5 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: xmpp-operator, job: xmpp-operator, severity: warning}
             exp_annotations:
-              summary: The XMPP operator in xmpp-operator fails to bring a cluster into its desired state.
+              summary: The XMPP operator in xmpp-operator repeatedly fails to reconcile a cluster.
               runbook_url: how-to/monitoring.md#xmppoperatorpassesfail

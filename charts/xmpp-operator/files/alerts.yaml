@@ -1,7 +1,7 @@
-# Rules for Prometheus: of the chart's PrometheusRule, and as they are for a Prometheus elsewhere (rule_files).
+# Prometheus alerting rules. The chart's PrometheusRule includes them; you can also load this file with rule_files.
 #
-# A cluster is known by its labels `namespace` and `xmpp_cluster`, which the chart's PodMonitor sets. Each runbook is a section of
-# docs/how-to/monitoring.md. tests/monitoring has a test for each alert.
+# The labels `namespace` and `xmpp_cluster`, which the chart's PodMonitor sets, identify a cluster. Each runbook is a
+# section of docs/how-to/monitoring.md. tests/monitoring has a test for each alert.
 groups:
   - name: xmpp-cluster
     rules:
@@ -10,28 +10,28 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: The XMPP cluster {{ $labels.xmpp_cluster }} has no majority and accepts nothing.
+          summary: The XMPP cluster {{ $labels.xmpp_cluster }} has lost quorum and does not accept stanzas.
           runbook_url: how-to/monitoring.md#xmppnomajority
       - alert: XmppClusterSilent
         expr: group by (namespace, xmpp_cluster) (xmpp_ready offset 15m) unless group by (namespace, xmpp_cluster) (xmpp_ready)
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: No member of the XMPP cluster {{ $labels.xmpp_cluster }} answers Prometheus any more.
+          summary: No member of the XMPP cluster {{ $labels.xmpp_cluster }} can be scraped by Prometheus.
           runbook_url: how-to/monitoring.md#xmppclustersilent
       - alert: XmppMemberNotReady
         expr: xmpp_ready == 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: The XMPP node {{ $labels.instance }} has accepted no stanzas for five minutes.
+          summary: The XMPP node {{ $labels.instance }} has been unable to accept stanzas for five minutes.
           runbook_url: how-to/monitoring.md#xmppmembernotready
       - alert: XmppMemberMissing
         expr: max by (namespace, xmpp_cluster, peer) (xmpp_peer_healthy or xmpp_peer_reachable) == 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: The member {{ $labels.peer }} of the XMPP cluster {{ $labels.xmpp_cluster }} is reached by no other, or cannot serve.
+          summary: The member {{ $labels.peer }} of the XMPP cluster {{ $labels.xmpp_cluster }} is unhealthy or unreachable from all other members.
           runbook_url: how-to/monitoring.md#xmppmembermissing
       - alert: XmppLeaderChangesOften
         expr: max by (namespace, xmpp_cluster) (increase(xmpp_raft_leader_changes_total[15m])) > 5
@@ -51,7 +51,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: The disk of the XMPP node {{ $labels.instance }} hangs, so the cluster cannot rely on this member.
+          summary: The disk of the XMPP node {{ $labels.instance }} is stalled, so the member is treated as unavailable.
           runbook_url: how-to/monitoring.md#xmppdiskhangs
       - alert: XmppRoundTripTooLong
         expr: xmpp_peer_round_trip_seconds > ignoring (peer) group_left () xmpp_round_trip_limit_seconds
@@ -65,14 +65,14 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: A bridge of the XMPP cluster {{ $labels.xmpp_cluster }} does not read, and {{ $value }} stanzas wait for it.
+          summary: A bridge of the XMPP cluster {{ $labels.xmpp_cluster }} is not reading fast enough, and {{ $value }} stanzas are queued for it.
           runbook_url: how-to/monitoring.md#xmppqueuefills
       - alert: XmppBudgetFills
         expr: max by (namespace, xmpp_cluster, name) (xmpp_module_bytes{name!="store"} / xmpp_module_budget_bytes) > 0.8
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: The module {{ $labels.name }} of the XMPP cluster {{ $labels.xmpp_cluster }} has used most of its budget.
+          summary: The module {{ $labels.name }} of the XMPP cluster {{ $labels.xmpp_cluster }} has used more than 80% of its memory budget.
           runbook_url: how-to/monitoring.md#xmppbudgetfills
       # XmppJournalFills and XmppBudgetFills cover what these two leave out.
       - alert: XmppCapacityLow
@@ -80,7 +80,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: The resource {{ $labels.resource }}{{ with $labels.name }} ({{ . }}){{ end }} of the XMPP cluster {{ $labels.xmpp_cluster }} is mostly used, or will be full within 30 days.
+          summary: The resource {{ $labels.resource }}{{ with $labels.name }} ({{ . }}){{ end }} of the XMPP cluster {{ $labels.xmpp_cluster }} is running low, or will be full within 30 days.
           runbook_url: how-to/monitoring.md#xmppcapacitylow
       - alert: XmppCapacityCritical
         expr: max by (namespace, xmpp_cluster, resource, name) (xmpp_capacity_pressure{resource!="journal"}) == 2
@@ -94,14 +94,14 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: The store of the XMPP node {{ $labels.instance }} has been slow, full, damaged or without some records for five minutes.
+          summary: The store of the XMPP node {{ $labels.instance }} has been slow, full, damaged or incomplete for five minutes.
           runbook_url: how-to/monitoring.md#xmppstoreunhealthy
       - alert: XmppJournalFills
         expr: max by (namespace, xmpp_cluster) (xmpp_store_journal_bytes / xmpp_store_journal_limit_bytes) > 0.5
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: The stores of the XMPP cluster {{ $labels.xmpp_cluster }} do not keep up, and messages will soon be refused.
+          summary: The stores of the XMPP cluster {{ $labels.xmpp_cluster }} are falling behind, and messages will soon be rejected.
           runbook_url: how-to/monitoring.md#xmppjournalfills
       - alert: XmppCertificateExpires
         expr: xmpp_certificate_expiry_seconds - time() < 14 * 86400
@@ -114,41 +114,41 @@ groups:
         expr: increase(xmpp_reload_failures_total[1h]) > 0
         labels: {severity: warning}
         annotations:
-          summary: The XMPP node {{ $labels.instance }} cannot use its new certificate files, and goes on with the old ones.
+          summary: The XMPP node {{ $labels.instance }} cannot load its new certificate files and is still using the previous certificates.
           runbook_url: how-to/monitoring.md#xmppcertificatenotloaded
       - alert: XmppStateDiffers
         expr: xmpp_state_differs == 1
         labels: {severity: critical}
         annotations:
-          summary: The XMPP node {{ $labels.instance }} has stopped because its state differs, and may hold the only copy of accepted stanzas.
+          summary: The XMPP node {{ $labels.instance }} has stopped because its state differs from other members. It may hold the only copy of accepted stanzas.
           runbook_url: how-to/monitoring.md#xmppstatediffers
       - alert: XmppStanzaUnaccounted
         expr: xmpp_unaccounted != 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: The XMPP node {{ $labels.instance }} has {{ $value }} accepted stanzas without an outcome, which is a defect.
+          summary: The XMPP node {{ $labels.instance }} has {{ $value }} accepted stanzas that are unaccounted for, which is a server bug.
           runbook_url: how-to/monitoring.md#xmppstanzaunaccounted
       - alert: XmppDirectoryFails
         expr: max by (namespace, xmpp_cluster, domain) (xmpp_directory_failing) == 1
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: The directory of {{ $labels.domain }} fails in the XMPP cluster {{ $labels.xmpp_cluster }}, so its users may not be able to log in.
+          summary: The directory of {{ $labels.domain }} is failing in the XMPP cluster {{ $labels.xmpp_cluster }}, so its users may not be able to log in.
           runbook_url: how-to/monitoring.md#xmppdirectoryfails
       - alert: XmppJicofoMissing
         expr: max by (namespace, xmpp_cluster) (xmpp_jitsi_focus_connected and xmpp_ready == 1) == 0
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: jicofo is not connected to the XMPP cluster {{ $labels.xmpp_cluster }}, so no conference can begin.
+          summary: jicofo is not connected to the XMPP cluster {{ $labels.xmpp_cluster }}, so no conference can start.
           runbook_url: how-to/monitoring.md#xmppjicofomissing
       - alert: XmppVideobridgeMissing
         expr: max by (namespace, xmpp_cluster) (xmpp_jitsi_videobridges_seen and xmpp_jitsi_focus_connected == 1 and xmpp_ready == 1) == 0
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: jicofo sees no videobridge in the XMPP cluster {{ $labels.xmpp_cluster }}, so conferences have no picture and sound.
+          summary: jicofo has no videobridge available in the XMPP cluster {{ $labels.xmpp_cluster }}, so conferences have no audio or video.
           runbook_url: how-to/monitoring.md#xmppvideobridgemissing
   - name: xmpp-operator
     rules:
@@ -157,12 +157,12 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: No replica of the XMPP operator in {{ $labels.namespace }} acts, so failed members are not replaced.
+          summary: No replica of the XMPP operator in {{ $labels.namespace }} is active, so failed members are not replaced.
           runbook_url: how-to/monitoring.md#xmppoperatoridle
       - alert: XmppOperatorPassesFail
         expr: sum by (namespace, job) (increase(xmpp_operator_passes_total{kind="failed"}[15m])) > 5
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: The XMPP operator in {{ $labels.namespace }} fails to bring a cluster into its desired state.
+          summary: The XMPP operator in {{ $labels.namespace }} repeatedly fails to reconcile a cluster.
           runbook_url: how-to/monitoring.md#xmppoperatorpassesfail

@@ -1,5 +1,5 @@
-# Puts HAProxy in the place of Prosody in docker-jitsi-meet. The service keeps its name and its address in Jitsi's network, so
-# nothing else changes. Put this file and haproxy.cfg beside docker-compose.yml; docs/how-to/jitsi.md has the steps.
+# Replaces Prosody with HAProxy in docker-jitsi-meet. The service keeps its name and network address, so no other
+# service changes. Put this file and haproxy.cfg next to docker-compose.yml; see docs/how-to/jitsi.md.
 # Needs Docker Compose 2.24.4 or newer.
 services:
   prosody:

@@ -1,9 +1,9 @@
-# Add these values to those of your release of jitsi-contrib/jitsi-helm. They change only where the XMPP server is: every pod reads
-# XMPP_SERVER, XMPP_PORT and XMPP_BOSH_URL_BASE from the ConfigMap <cluster>-jitsi, which the operator makes.
+# Add these values to your jitsi-contrib/jitsi-helm release. They change only the XMPP server address: every pod reads
+# XMPP_SERVER, XMPP_PORT and XMPP_BOSH_URL_BASE from the ConfigMap <cluster>-jitsi, which the operator creates.
 global:
   releaseSecretsOverride:
     enabled: true
-    # If your values have this list already, add the entry to its end.
+    # If your values already contain this list, append the entry.
     extraEnvFrom:
       - configMapRef:
           name: xmpp-jitsi

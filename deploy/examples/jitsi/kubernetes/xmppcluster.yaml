@@ -1,4 +1,4 @@
-# Three members in place of the Prosody of Jitsi's Helm chart. Apply it in the namespace of that chart's release.
+# Three members that replace Prosody in the Jitsi Helm chart. Apply this file in the namespace of the Jitsi release.
 apiVersion: xmppcluster.dev/v1alpha1
 kind: XmppCluster
 metadata:
@@ -6,7 +6,7 @@ metadata:
 spec:
   domain: meet.jitsi
   jitsi:
-    # As in `helm list`. The passwords of jicofo, the videobridges, jibri and jigasi come from its Secrets.
+    # The release name from `helm list`. The passwords of the Jitsi components are read from the release's Secrets.
     release: jitsi
 
     # With `enableAuth: true` and tokens in the chart's values:
