@@ -239,7 +239,7 @@ async def test_bridges_that_are_there_and_that_are_refused(cluster):
         page = await at.log_in()
         await expect(page.locator("#bridges tr", has_text=refused.jid)).to_contain_text("refused")
         finding = page.locator("#faults li", has_text=refused.name)
-        await expect(finding).to_contain_text("its secret is none of the bridge's")
+        await expect(finding).to_contain_text("its secret is wrong")
         await expect(finding).to_contain_text(f"xmpp callbridge list --reveal shows for {refused.name}")
         assert refused.secret not in await page.content()
         await expect(page.locator("#bridges tr", has_text=connected.jid)).to_contain_text("connected")

@@ -154,7 +154,7 @@ pub struct JitsiProxy {
 /// Declares [`JitsiFeaturesSpec`], whose switches have the names of those of the admin API.
 macro_rules! features {
     ($($(#[$text:meta])* $name:ident,)*) => {
-        /// The rules of conferences.
+        /// Conference features and restrictions.
         #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
         #[serde(rename_all = "camelCase", deny_unknown_fields)]
         pub struct JitsiFeaturesSpec {
@@ -163,7 +163,7 @@ macro_rules! features {
                 #[serde(default, skip_serializing_if = "Option::is_none")]
                 pub $name: Option<bool>,
             )*
-            /// Most participants of a conference, without Jitsi's programs. Default 1000.
+            /// Maximum number of participants per conference, excluding Jitsi components. Default 1000.
             #[serde(default, skip_serializing_if = "Option::is_none")]
             #[schemars(range(min = 1, max = 1000))]
             pub max_participants: Option<i32>,
@@ -182,33 +182,33 @@ macro_rules! features {
 }
 
 features! {
-    /// Moderators can let newcomers wait in a lobby. Default true.
+    /// Moderators can require new participants to wait in a lobby. Default true.
     lobby,
     /// Moderators can open breakout rooms. Default true.
     breakout_rooms,
-    /// Moderators can decide who may switch on microphone and camera. Default true.
+    /// Moderators can control who may enable their microphone and camera. Default true.
     av_moderation,
-    /// Moderators can end a conference for all. Default true.
+    /// Moderators can end a conference for all participants. Default true.
     end_conference,
-    /// Participants can make polls. Default true.
+    /// Participants can create polls. Default true.
     polls,
     /// Conferences keep lists of shared files. Default false.
     file_sharing,
-    /// URLs of the form `/tenant/room` work. Default true.
+    /// Enables URLs of the form `/tenant/room`. Default true.
     tenants,
-    /// A nick consists of ASCII letters, digits and `_`, and cannot change. Default true.
+    /// Restricts nicknames to ASCII letters, digits and `_`, and prevents nickname changes. Default true.
     validate_nicks,
-    /// While moderators restrict the chat, members refuse the messages of others. Default false.
+    /// Rejects messages from non-moderators while a moderator has restricted the chat. Default false.
     filter_messages,
-    /// Guests wait in the lobby until somebody with a token or password has come. Default false.
+    /// Guests wait in the lobby until a host (a participant with a token or password) joins. Default false.
     wait_for_host,
-    /// With `waitForHost`, each such host is a moderator. Default true.
+    /// With `waitForHost`, every host becomes a moderator. Default true.
     hosts_are_moderators,
-    /// A token says whether its owner is a moderator. Default false.
+    /// Assigns the moderator role based on the participant's token. Default false.
     token_affiliation,
-    /// Everybody is a moderator. Default false.
+    /// Every participant is a moderator. Default false.
     all_moderators,
-    /// The claim `sub` of a token must be `*`, the tenant, or without one the domain. Default false.
+    /// Requires a token's `sub` claim to be `*` or the tenant (the domain, if there is no tenant). Default false.
     verify_subject,
 }
 

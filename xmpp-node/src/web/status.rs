@@ -447,7 +447,7 @@ mod tests {
         assert_eq!(rows.matches("</span>refused</span>").count(), 1, "{rows}");
         assert!(rows.find(">cb2<") < rows.find(">cb1<"), "{rows}");
         assert!(
-            page.contains("Wrong: cb2 is refused: its secret is none of the bridge's."),
+            page.contains("Wrong: cb2 is rejected: its secret is wrong."),
             "{page}"
         );
     }
