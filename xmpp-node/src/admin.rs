@@ -40,8 +40,8 @@ use xmpp_node_api::admin::{AdminError, Request, Response};
 
 pub(crate) use self::routes::fulfil;
 pub use self::routes::parse;
-use crate::tls::Tls;
-use crate::workers::OnWorkers;
+use crate::runtime::workers::OnWorkers;
+use crate::security::tls::Tls;
 
 /// Writes a backup, and blocks on its output.
 pub type WriteBackup = Box<dyn FnOnce(&mut dyn Write) -> io::Result<()> + Send>;

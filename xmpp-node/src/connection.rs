@@ -1,13 +1,13 @@
 //! The connection of a component or a client: one task for each stream, between its socket and the replicated state.
 //!
 //! Incoming bytes go through the framer to the stream machine of `xmpp-core`, and its stanzas on to
-//! [`crate::proposals`]. Outgoing stanzas come from the session's queue in [`crate::applied_state`]. Reading and
+//! [`crate::replication::proposals`]. Outgoing stanzas come from the session's queue in [`crate::replication::applied_state`]. Reading and
 //! writing go on side by side: the task still reads from a peer that does not read itself, so two components that never
 //! read from each other stop only themselves.
 //!
 //! Many clients are idle for most of their time, so an idle stream must need little memory. The future of a task lives
 //! as long as its stream, and has room for the largest of its steps. What is large is therefore in boxes, and the TLS
-//! handshake is a task of its own, see [`crate::listener`].
+//! handshake is a task of its own, see [`crate::ports::listener`].
 //!
 //! | Kept for a stream | Bound |
 //! |---|---|
@@ -50,15 +50,15 @@ use xmpp_core::stream::component::ComponentStream;
 use xmpp_core::stream::{Action, Input, Server, handled_too_high};
 use xmpp_node_api::status::{ClientRefusalCause, RefusalReason};
 
-use crate::admission::{Source, Unauthenticated};
-use crate::domains::Served;
-use crate::events::Event;
-use crate::meter::{LARGE_STANZA, Permits};
-use crate::metrics::StreamEnd;
-use crate::sealing;
-use crate::tls::{addresses, validity};
-use crate::trace::{self, Step};
-use crate::workers::Requester;
+use crate::auth::domains::Served;
+use crate::observability::events::Event;
+use crate::observability::metrics::StreamEnd;
+use crate::observability::trace::{self, Step};
+use crate::replication::meter::{LARGE_STANZA, Permits};
+use crate::runtime::admission::{Source, Unauthenticated};
+use crate::runtime::workers::Requester;
+use crate::security::sealing;
+use crate::security::tls::{addresses, validity};
 
 use authentication::{Pending, Question, anonymous};
 pub use context::{Resources, StreamContext, StreamLimits, Welcome};

@@ -1,76 +1,31 @@
 //! The server: everything that awaits. Decisions about XMPP and about the replicated state are in `xmpp-core`.
 //!
-//! In reading order:
-//!
-//! | Modules | Purpose |
-//! |---|---|
-//! | [`settings`], [`tls`], [`identity`], [`sealing`], [`passwords`] | the configuration, certificates, the node's id, encrypted secrets |
-//! | [`node`], `ticks` | builds all parts, starts and stops them; the moments of their periodic work |
-//! | [`listener`], [`admission`], [`throttle`] | accept connections, bound their number, delay attempts after failures |
-//! | `workers` | the threads for TLS handshakes, passwords and tokens |
-//! | [`connection`] | one task for each stream |
-//! | [`jwt`], [`extdisco`], `key_file` | what web apps need: JWTs of clients without a password, TURN credentials, and the files with their keys |
-//! | `directory`, `http_client` | log-in by LDAP, OpenID Connect or a hook; requests to such web services |
-//! | `upload` | receives and serves files, or leads to their bucket |
-//! | [`proposals`], [`consensus`], [`applied_state`] | the way of a command into the replicated log, and its effect |
-//! | [`meter`], [`poison`] | the work of each sender; an entry that `apply` fails on |
-//! | [`leader_contact`] | whether this node may write to streams |
-//! | [`peer`] | the links between nodes |
-//! | [`admin`], `web` | the admin API and the web pages |
-//! | [`status`], [`metrics`], [`events`], [`refusals`], [`log_filter`], [`trace`] | what a node reports about itself |
-
-pub mod settings;
-pub mod tls;
-
-pub mod identity;
-pub mod passwords;
-pub mod sealing;
-
-pub mod node;
-pub use node::run;
-mod ticks;
-
-pub mod admission;
-pub mod listener;
-pub mod s3;
-pub mod stream_threads;
-pub mod throttle;
-mod upload;
-mod websocket;
-mod workers;
-
-pub mod connection;
-pub mod detach_times;
-
-mod directory;
-pub mod extdisco;
-mod http_client;
-pub mod jwt;
-mod key_file;
-
-pub mod applied_state;
-mod bosh;
-pub mod consensus;
-pub mod leader_contact;
-pub mod meter;
-pub mod poison;
-pub mod proposals;
-pub mod proxies;
-pub mod store;
-
-pub mod peer;
+//! Each folder is a layer that uses only the layers below it. ARCHITECTURE.md describes them, and `tests/layers.rs` checks their order.
 
 pub mod admin;
-mod web;
-
-pub mod domains;
-pub mod events;
-pub mod log_file;
-pub mod log_filter;
-pub mod metrics;
-pub mod refusals;
-pub mod status;
-pub mod trace;
-
+pub mod auth;
+pub mod connection;
+pub mod node;
+pub mod observability;
+pub mod ports;
+pub mod replication;
+pub mod runtime;
+pub mod security;
 #[cfg(test)]
 mod simulation;
+pub mod store;
+mod web;
+
+pub use node::run;
+
+// The public paths of releases 0.1 to 0.3. Code in this crate uses the full paths.
+pub use auth::{domains, extdisco, jwt, passwords, throttle};
+pub use node::{settings, status};
+pub use observability::{events, log_file, log_filter, metrics, refusals, trace};
+pub use ports::{listener, proxies};
+pub use replication::{
+    applied_state, consensus, detach_times, leader_contact, meter, peer, poison, proposals,
+};
+pub use runtime::{admission, stream_threads};
+pub use security::{identity, sealing, tls};
+pub use store::s3;

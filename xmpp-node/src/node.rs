@@ -17,7 +17,9 @@ mod overridden;
 mod pages;
 pub(crate) mod parts;
 mod recovery;
+pub mod settings;
 mod shutdown;
+pub mod status;
 mod watching;
 
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -40,30 +42,30 @@ use xmpp_web::Site;
 
 use crate::admin;
 use crate::admin::requests::forwarding::Answers;
-use crate::admission::Admission;
-use crate::applied_state::AppliedState;
-use crate::bosh::Bosh;
+use crate::auth::domains::Domains;
+use crate::auth::throttle::Throttle;
 use crate::connection::{StreamContext, Welcome};
-use crate::consensus::{Consensus, Lasting, Parts};
-use crate::detach_times::DetachTimes;
-use crate::domains::Domains;
-use crate::events::Event;
-use crate::identity::{self, HALTED, Identity};
-use crate::leader_contact::LeaderContact;
-use crate::listener;
-use crate::metrics::Metrics;
-use crate::peer::{Hello, Peers};
-use crate::poison::{Guard, supervision};
-use crate::proposals::Proposals;
-use crate::proxies::Proxies;
-use crate::refusals::Refusals;
-use crate::settings::Settings;
-use crate::status::{Capacities, Since};
+use crate::node::settings::Settings;
+use crate::node::status::{Capacities, Since};
+use crate::observability::events::Event;
+use crate::observability::metrics::Metrics;
+use crate::observability::refusals::Refusals;
+use crate::ports::bosh::Bosh;
+use crate::ports::listener;
+use crate::ports::proxies::Proxies;
+use crate::ports::upload::Files;
+use crate::replication::applied_state::AppliedState;
+use crate::replication::consensus::{Consensus, Lasting, Parts};
+use crate::replication::detach_times::DetachTimes;
+use crate::replication::leader_contact::LeaderContact;
+use crate::replication::peer::{Hello, Peers};
+use crate::replication::poison::{Guard, supervision};
+use crate::replication::proposals::Proposals;
+use crate::runtime::admission::Admission;
+use crate::security::identity::{self, HALTED, Identity};
+use crate::security::tls;
 use crate::store::Store;
 use crate::store::embedded::Embedded;
-use crate::throttle::Throttle;
-use crate::tls;
-use crate::upload::Files;
 use membership::{Removed, adopt};
 use parts::{
     PeerPort, admission_bounds, client_rates, local, peer_port, peer_settings, raise_file_limit,
@@ -95,7 +97,7 @@ pub struct Node {
     seeded: bool,
     stop: CancellationToken,
     removed: watch::Sender<Option<Removed>>,
-    /// Whether its memory is outdated; see [`crate::consensus::membership_check`].
+    /// Whether its memory is outdated; see [`crate::replication::consensus::membership_check`].
     outdated: AtomicBool,
     site: OnceLock<Site>,
 }
@@ -363,7 +365,7 @@ impl Node {
         self.spawn(tasks, |_| files.run());
         self.spawn(tasks, Self::watch_capacities);
         self.spawn(tasks, |node| {
-            crate::directory::run(Arc::clone(&node.streams), Arc::clone(&node.consensus))
+            crate::auth::directory::run(Arc::clone(&node.streams), Arc::clone(&node.consensus))
         });
         let socket = admin::listen::socket(&listen.socket)
             .await

@@ -24,6 +24,7 @@ mod lookups;
 mod moving;
 mod reading;
 mod remote;
+pub mod s3;
 mod space;
 mod trimming;
 mod writer;
@@ -44,13 +45,13 @@ use self::embedded::Embedded;
 use self::external::Plan;
 use self::reading::{ATTEMPT, CATCH_UP, PATIENCE};
 pub(crate) use self::remote::KIND;
-use crate::applied_state::AppliedState;
-use crate::consensus::Consensus;
-use crate::leader_contact::LeaderContact;
-use crate::metrics::Metrics;
-use crate::peer::Peers;
-use crate::proposals::Proposals;
-use crate::sealing::SealingKey;
+use crate::observability::metrics::Metrics;
+use crate::replication::applied_state::AppliedState;
+use crate::replication::consensus::Consensus;
+use crate::replication::leader_contact::LeaderContact;
+use crate::replication::peer::Peers;
+use crate::replication::proposals::Proposals;
+use crate::security::sealing::SealingKey;
 
 /// A store is slow while one call of its writer has taken so long, or the writer has been behind for so long.
 const SLOW: Duration = Duration::from_secs(5);

@@ -25,7 +25,7 @@ use xmpp_web::{About, Site, Visitor, live};
 
 use self::traffic::Traffic;
 use crate::node::Node;
-use crate::ticks;
+use crate::runtime::ticks;
 
 /// Name, version and menu of the site.
 pub(crate) fn about(name: &str) -> About {

@@ -16,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 use xmpp_node_api::status::Readiness;
 
 use super::http::{self, Caller, Plain};
-use crate::metrics::CONTENT_TYPE;
+use crate::observability::metrics::CONTENT_TYPE;
 
 /// The functions that answer. They are called for each request, and must not block.
 #[derive(Clone)]

@@ -40,11 +40,11 @@ use xmpp_node_api::address::HostPort;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Member as Named, Request, Response, Survivors};
 
 use super::{Control, WriteBackup};
-use crate::consensus::ConsensusError;
-use crate::consensus::types::Member;
 use crate::node::Node;
 use crate::node::parts::router_limits;
-use crate::sealing::SealingKey;
+use crate::replication::consensus::ConsensusError;
+use crate::replication::consensus::types::Member;
+use crate::security::sealing::SealingKey;
 use xmpp_node_client::nearest::instead;
 
 impl Control for Node {

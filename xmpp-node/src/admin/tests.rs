@@ -13,8 +13,8 @@ use xmpp_node_api::status::{NodeId, NodeStatus};
 
 use super::test_control::{BACKUP, TestControl, status};
 use super::*;
-use crate::tls::test_pki::{Leaf, TestPki};
-use crate::tls::{PeerIdentity, Role, TlsClient};
+use crate::security::tls::test_pki::{Leaf, TestPki};
+use crate::security::tls::{PeerIdentity, Role, TlsClient};
 use xmpp_node_client::admin::{AdminClient, ClientError, Endpoint};
 
 struct OnSocket {

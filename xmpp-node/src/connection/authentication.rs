@@ -29,7 +29,7 @@ use xmpp_core::stream::{Host, Input, Login, TokenRefusal};
 use xmpp_node_api::status::ClientRefusalCause;
 
 use super::{Connection, Machine};
-use crate::jwt::TokenError;
+use crate::auth::jwt::TokenError;
 use handshake::{Handshake, Proof};
 
 /// Longer than an election, and shorter than peers wait for an answer.

@@ -22,11 +22,11 @@ use super::outgoing::Outgoing;
 use super::rate_limit::RateLimit;
 use super::window::{Window, shown};
 use super::{StreamContext, Welcome};
-use crate::applied_state::Signal;
-use crate::meter::{Account, Claim, Permits};
-use crate::metrics::Paced;
-use crate::proposals::Proposals;
-use crate::trace::{self, Step};
+use crate::observability::metrics::Paced;
+use crate::observability::trace::{self, Step};
+use crate::replication::applied_state::Signal;
+use crate::replication::meter::{Account, Claim, Permits};
+use crate::replication::proposals::Proposals;
 
 /// A stanza is longer in the log than on the stream. Growth beyond this counts for the rate limit.
 const FREE_BYTES: usize = 512;

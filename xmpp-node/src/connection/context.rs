@@ -13,17 +13,17 @@ use xmpp_node_api::config::ClientTiming;
 use xmpp_node_api::status::ClientRefusalCause;
 
 use super::rate_limit::Rates;
-use crate::admission::Source;
-use crate::applied_state::AppliedState;
-use crate::detach_times::DetachTimes;
-use crate::domains::Domains;
-use crate::extdisco::Relays;
-use crate::leader_contact::LeaderContact;
-use crate::metrics::Metrics;
-use crate::proposals::Proposals;
-use crate::refusals::Refusals;
-use crate::sealing::SealingKey;
-use crate::throttle::Throttle;
+use crate::auth::domains::Domains;
+use crate::auth::extdisco::Relays;
+use crate::auth::throttle::Throttle;
+use crate::observability::metrics::Metrics;
+use crate::observability::refusals::Refusals;
+use crate::replication::applied_state::AppliedState;
+use crate::replication::detach_times::DetachTimes;
+use crate::replication::leader_contact::LeaderContact;
+use crate::replication::proposals::Proposals;
+use crate::runtime::admission::Source;
+use crate::security::sealing::SealingKey;
 
 /// Bytes of one element before the peer has authenticated. No step of authentication needs more, and there may be many
 /// such peers.

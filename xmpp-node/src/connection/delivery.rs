@@ -16,7 +16,7 @@ use xmpp_core::router::{Item, Level, Router, Session};
 use xmpp_core::stanza::Kind;
 use xmpp_core::xml::element;
 
-use crate::meter::LARGE_STANZA;
+use crate::replication::meter::LARGE_STANZA;
 
 /// Bytes of stanzas in the buffer, after which no more are copied.
 pub(super) const FILL_BYTES: usize = 64 * 1024;

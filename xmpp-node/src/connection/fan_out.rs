@@ -16,8 +16,8 @@ use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use tokio::sync::{Mutex, OwnedSemaphorePermit, Semaphore};
 
-use crate::meter::{Claim, Permits};
-use crate::proposals::FAN_OUT;
+use crate::replication::meter::{Claim, Permits};
+use crate::replication::proposals::FAN_OUT;
 
 /// A command with this fan-out or less needs no turn: the size of an entry bounds it well enough.
 const SMALL: usize = 32;

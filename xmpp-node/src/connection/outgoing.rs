@@ -7,7 +7,7 @@ use bytes::BytesMut;
 use futures::poll;
 use tokio::io::{AsyncWrite, AsyncWriteExt};
 
-use crate::trace::{self, Step};
+use crate::observability::trace::{self, Step};
 
 /// The write buffer. Those who fill it see to its bounds.
 #[derive(Debug, Default)]

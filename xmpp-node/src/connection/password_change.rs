@@ -16,8 +16,9 @@ use xmpp_node_api::admin::MAX_SECRET_BYTES;
 
 use super::StreamContext;
 use super::bound::Bound;
-use crate::workers::{Rank, Requester};
-use crate::{passwords, sealing};
+use crate::auth::passwords;
+use crate::runtime::workers::{Rank, Requester};
+use crate::security::sealing;
 
 /// What stands for a password in the log.
 fn ticket() -> String {

@@ -32,8 +32,8 @@ use xmpp_core::stream::bosh::{self, Arrival, Condition, Creation, Purpose, Reque
 use super::delivery::has_large_stanza;
 use super::session::ServedSession;
 use super::{ACCEPTANCE, Connection, StreamContext, Welcome, displaced};
-use crate::admission::{ConnectionPermit, Source, Unauthenticated};
-use crate::meter::LARGE_STANZA;
+use crate::replication::meter::LARGE_STANZA;
+use crate::runtime::admission::{ConnectionPermit, Source, Unauthenticated};
 
 /// A request, and where its outcome goes.
 pub(crate) type Exchange = (Request, Reply);
@@ -275,7 +275,9 @@ impl PolledStream {
         connection.closed_by_peer = ends;
         let share = match &mut connection.session {
             ServedSession::Bound(bound) => bound.last_turn(&context, ends).await,
-            ServedSession::Nothing | ServedSession::Asked(_) => crate::meter::Permits::default(),
+            ServedSession::Nothing | ServedSession::Asked(_) => {
+                crate::replication::meter::Permits::default()
+            }
         };
         if let Some(request) = connection.detach().filter(|_| ends || !share.is_empty()) {
             let _ = timeout(ACCEPTANCE, context.applied.wait_for(request)).await;

@@ -26,10 +26,10 @@ use super::outgoing::Outgoing;
 use super::rate_limit::{RateLimit, Rates};
 use super::window::{Window, shown};
 use super::{StreamContext, Welcome};
-use crate::applied_state::Signal;
-use crate::metrics::Paced;
-use crate::proposals::{CHUNK_BYTES, Proposals};
-use crate::sealing::{self, SealingError};
+use crate::observability::metrics::Paced;
+use crate::replication::applied_state::Signal;
+use crate::replication::proposals::{CHUNK_BYTES, Proposals};
+use crate::security::sealing::{self, SealingError};
 
 /// How long a peer may take to answer when it was asked whether it is alive. It is asked after `timing.idle_timeout`, so
 /// by default a stream ends 40 s after its peer, which answered before, has sent its last byte.
@@ -121,7 +121,7 @@ impl ServedSession {
     ) -> Result<Self, SealingError> {
         let (session, name) = (
             id.map_or_else(new_id, Ok)?,
-            crate::domains::address(user, &context.server.domain),
+            crate::auth::domains::address(user, &context.server.domain),
         );
         let asked = Self::ask(context, session, name, false, &bind(session));
         Ok(Self::Asked(asked))

@@ -10,7 +10,7 @@ use xmpp_core::stream::starttls::{StartTls, Step};
 use xmpp_node_api::status::ClientRefusalCause;
 
 use super::{StreamContext, Welcome, stream_id};
-use crate::admission::Source;
+use crate::runtime::admission::Source;
 
 /// Negotiates TLS, and returns the domain of the stream if the TLS handshake comes next. The caller limits the time.
 pub async fn starttls(

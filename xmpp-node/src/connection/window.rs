@@ -10,8 +10,8 @@ use tokio::time::Instant;
 use xmpp_core::router::SessionId;
 
 use super::StreamLimits;
-use crate::applied_state::AppliedState;
-use crate::meter::Permits;
+use crate::replication::applied_state::AppliedState;
+use crate::replication::meter::Permits;
 
 /// Counts of one session, over its life.
 #[derive(Debug)]

@@ -10,8 +10,8 @@ use xmpp_core::stream::client_state::Next;
 use super::bound::Bound;
 use super::outgoing::Outgoing;
 use super::{StreamContext, delivery};
-use crate::meter::LARGE_STANZA;
-use crate::ticks;
+use crate::replication::meter::LARGE_STANZA;
+use crate::runtime::ticks;
 
 /// A multiple of the period of heartbeats, for which the node is awake anyway.
 const IDLE_PERIOD: Duration = Duration::from_millis(200);

@@ -1,4 +1,4 @@
-//! A node that is halted by a [poison entry](crate::poison). It opens neither its state nor its ports for streams. It is live but not
+//! A node that is halted by a [poison entry](crate::replication::poison). It opens neither its state nor its ports for streams. It is live but not
 //! ready, answers each admin request with the fault, and waits until the step is skipped.
 
 use std::io::{self, BufRead};
@@ -18,14 +18,14 @@ use super::Node;
 use super::parts::{PeerPort, peer_port, peer_settings};
 use crate::admin::health::Health;
 use crate::admin::{self, Control, WriteBackup};
-use crate::consensus::recovery::stored_members;
-use crate::identity::Identity;
-use crate::metrics::Metrics;
-use crate::peer::{Hello, Peers, Service, StreamEnds};
-use crate::poison::exchange::{KIND, Report, verdict};
-use crate::poison::{Fault, Halt, Verdict};
-use crate::settings::Settings;
-use crate::tls;
+use crate::node::settings::Settings;
+use crate::observability::metrics::Metrics;
+use crate::replication::consensus::recovery::stored_members;
+use crate::replication::peer::{Hello, Peers, Service, StreamEnds};
+use crate::replication::poison::exchange::{KIND, Report, verdict};
+use crate::replication::poison::{Fault, Halt, Verdict};
+use crate::security::identity::Identity;
+use crate::security::tls;
 
 const PERIOD: Duration = Duration::from_millis(500);
 const TIMEOUT: Duration = Duration::from_secs(3);

@@ -17,13 +17,13 @@ use xmpp_node_api::admin::KnownBridge;
 use super::Node;
 use super::parts::differing_limits;
 use super::recovery::Recovery;
-use crate::consensus::membership_check::MembershipState;
-use crate::consensus::{ConsensusError, rescue};
-use crate::events::Event;
-use crate::identity::Identity;
-use crate::sealing::SealingKey;
-use crate::settings::Settings;
-use crate::ticks;
+use crate::node::settings::Settings;
+use crate::observability::events::Event;
+use crate::replication::consensus::membership_check::MembershipState;
+use crate::replication::consensus::{ConsensusError, rescue};
+use crate::runtime::ticks;
+use crate::security::identity::Identity;
+use crate::security::sealing::SealingKey;
 
 /// How often a node without a cluster asks its seeds.
 const JOIN_PERIOD: Duration = Duration::from_millis(500);
@@ -289,7 +289,7 @@ impl Node {
     /// once this node votes.
     ///
     /// # Errors
-    /// As [`crate::consensus::Consensus::join`].
+    /// As [`crate::replication::consensus::Consensus::join`].
     pub async fn join(&self, address: &str, bridges: &[KnownBridge]) -> Result<(), ConsensusError> {
         let _one = self.joining.lock().await;
         let before = self.joins_through();

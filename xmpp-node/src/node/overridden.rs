@@ -13,7 +13,7 @@ use xmpp_node_api::status::OverriddenKey;
 
 use super::Node;
 use super::parts::differing_limits;
-use crate::ticks;
+use crate::runtime::ticks;
 
 /// How often the file is compared with the cluster, for the log.
 const PERIOD: Duration = Duration::from_secs(10);

@@ -8,8 +8,8 @@ use xmpp_web::{Passwords, Site};
 
 use super::Node;
 use crate::admin;
+use crate::runtime::workers::OnWorkers;
 use crate::web;
-use crate::workers::OnWorkers;
 
 impl Node {
     /// Serves the pages until the node stops. If their address cannot be used, the node runs without them: several

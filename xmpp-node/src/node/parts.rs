@@ -17,15 +17,15 @@ use xmpp_core::{framer, router};
 use xmpp_node_api::config::{Limits, Listener, OnConflict};
 
 use super::Node;
-use crate::admission::Bounds;
+use crate::auth::throttle::Policy;
 use crate::connection::{Rates, Resources, StreamLimits};
-use crate::consensus::{Local, Timing};
-use crate::listener::Port;
-use crate::peer::{self, Certified};
-use crate::proxies::Proxies;
-use crate::settings::Settings;
-use crate::throttle::Policy;
-use crate::tls::{self, IdentityError, PeerIdentity, Role, Tls};
+use crate::node::settings::Settings;
+use crate::ports::listener::Port;
+use crate::ports::proxies::Proxies;
+use crate::replication::consensus::{Local, Timing};
+use crate::replication::peer::{self, Certified};
+use crate::runtime::admission::Bounds;
+use crate::security::tls::{self, IdentityError, PeerIdentity, Role, Tls};
 
 /// How long the answer to `<r/>` waits for acceptance.
 const ANSWER: Duration = Duration::from_secs(1);

@@ -26,13 +26,13 @@ use xmpp_node_api::version::VERSION;
 use super::Node;
 use super::membership::Removed;
 use crate::admin::WriteBackup;
-use crate::consensus::recovery;
-use crate::identity::Identity;
-use crate::sealing::{self, SealingKey};
-use crate::settings::Settings;
+use crate::node::settings::Settings;
+use crate::replication::consensus::recovery;
+use crate::security::identity::Identity;
+use crate::security::sealing::{self, SealingKey};
+use crate::security::tls::authorities;
 use crate::store::backup;
 use crate::store::embedded::Embedded;
-use crate::tls::authorities;
 
 /// How long a node waits for a leader before a backup.
 const PATIENCE: Duration = Duration::from_secs(10);

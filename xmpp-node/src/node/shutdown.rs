@@ -8,7 +8,7 @@ use tracing::{error, info, warn};
 
 use super::Node;
 use crate::connection::Welcome;
-use crate::consensus::ConsensusError;
+use crate::replication::consensus::ConsensusError;
 
 impl Node {
     /// Closes all streams, and opens no more.

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use xmpp_node_api::status::NodeId;
 
 use super::{Node, WELCOME_PERIOD};
-use crate::events::Event;
+use crate::observability::events::Event;
 
 impl Node {
     /// Logs each change: changes of leadership at once, others at the next look.

@@ -13,9 +13,9 @@ use xmpp_core::stanza::Stanza;
 
 use super::host::{DOMAIN, Host};
 use super::oracle::Oracle;
-use crate::applied_state::Signal;
 use crate::connection::Welcome;
 use crate::node::Node;
+use crate::replication::applied_state::Signal;
 
 /// Stanzas that a bridge sends before the first of them is confirmed.
 const WINDOW: usize = 30;

@@ -1,7 +1,7 @@
 //! What goes wrong, chosen by the seed.
 //!
 //! Raft promises nothing if members forget what they have confirmed. The cluster notices an old copy of a directory as
-//! long as a member is reached that knows better ([`crate::consensus::membership_check`]). So such a copy is used one at a time,
+//! long as a member is reached that knows better ([`crate::replication::consensus::membership_check`]). So such a copy is used one at a time,
 //! and only after all members have run and talked for [`CALM`]. All other faults come in any combination.
 
 use std::collections::BTreeMap;

@@ -18,9 +18,9 @@ use super::network::Network;
 use super::store::StoreFaults;
 use super::ways::Distances;
 use super::{HERE, Here};
+use crate::node::settings::{Listen, Settings};
 use crate::node::{self, Node};
-use crate::settings::{Listen, Settings};
-use crate::tls::Tls;
+use crate::security::tls::Tls;
 
 pub(super) const DOMAIN: &str = "example.test";
 const PORT: u16 = 7222;

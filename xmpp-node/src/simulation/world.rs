@@ -22,8 +22,8 @@ use super::oracle::Oracle;
 use super::ways::REGIONS;
 use crate::admin::Control as _;
 use crate::node::Node;
-use crate::tls::Tls;
-use crate::tls::test_pki::TestPki;
+use crate::security::tls::Tls;
+use crate::security::tls::test_pki::TestPki;
 
 /// Milliseconds with faults.
 const ROUGH: u64 = 10_000;

@@ -1,7 +1,7 @@
 //! The directory of the embedded store: `store` in the node's directory. All calls block.
 //!
 //! With `store.dir`, that name is a link to `store-<id of the node>` in the other directory. So whatever deletes the node's data or sets
-//! it aside ([`crate::identity`]) finds the store without the configuration, and a new member never meets the store of a former one.
+//! it aside ([`crate::security::identity`]) finds the store without the configuration, and a new member never meets the store of a former one.
 
 use std::fs::{self, DirBuilder, File};
 use std::io::{self, Read as _};
@@ -15,8 +15,8 @@ use xmpp_node_api::status::NodeId;
 use xmpp_store::{Database, Error, Sqlite};
 
 use super::gap::Gap;
-use crate::identity::{STORE, STORE_PREFIX, sync_parent};
-use crate::settings::Settings;
+use crate::node::settings::Settings;
+use crate::security::identity::{STORE, STORE_PREFIX, sync_parent};
 
 /// Holds a damaged store until its successor is complete.
 const ASIDE: &str = "damaged";
@@ -237,7 +237,7 @@ fn absent_is_fine(result: io::Result<()>) -> io::Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::identity::Identity;
+    use crate::security::identity::Identity;
 
     fn store(node: &Path, volume: Option<&Path>, id: u64) -> Embedded {
         let elsewhere = volume.map(|it| it.join(format!("{STORE_PREFIX}{id}")));

@@ -18,7 +18,7 @@ use zeroize::Zeroizing;
 
 use super::backend::{Backend, Place, Server};
 use super::{CATCH_UP, SLOW, Store, blocking};
-use crate::sealing::{SealingError, SealingKey};
+use crate::security::sealing::{SealingError, SealingKey};
 
 /// How long the journal keeps what a server has committed, while it has space. So a standby that takes over gets the last commits again.
 const KEPT: Duration = Duration::from_secs(10);

@@ -17,7 +17,7 @@ use super::external::{External, Plan, WAITS};
 use super::gap::Gap;
 use super::writer::{PERIOD, RETRY};
 use super::{PATIENCE, Store};
-use crate::ticks;
+use crate::runtime::ticks;
 
 /// How often a node asks the present database for its cursor and size.
 const LOOK: Duration = Duration::from_secs(5);

@@ -21,7 +21,7 @@ use xmpp_core::modules::store::{Command, Failure, Query, journal};
 use xmpp_core::router::{self, Router, SessionId};
 
 use super::{PATIENCE, Store};
-use crate::ticks;
+use crate::runtime::ticks;
 
 const WINDOW: u32 = 256 << 10;
 const BYTES_PER_SECOND: f64 = 8e6;

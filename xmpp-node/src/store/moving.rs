@@ -18,7 +18,7 @@ use super::backend::Place;
 use super::external::Plan;
 use super::writer::{PERIOD, RETRY};
 use super::{ATTEMPT, Store, blocking, feeding};
-use crate::ticks;
+use crate::runtime::ticks;
 
 /// How long a majority must have had complete stores before they take over. What members have told before is out of date by then.
 const SETTLED: Duration = Duration::from_secs(2);

@@ -5,7 +5,7 @@ use std::time::{Duration, SystemTime};
 use xmpp_core::modules::shares::{Disk, disk_report, needs_disk_reports};
 
 use super::{Store, blocking};
-use crate::ticks;
+use crate::runtime::ticks;
 
 const PERIOD: Duration = Duration::from_secs(10);
 

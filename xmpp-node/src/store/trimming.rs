@@ -11,7 +11,7 @@ use xmpp_node_api::status::StoreState;
 
 use super::Store;
 use super::moving::embedded_cursor;
-use crate::ticks;
+use crate::runtime::ticks;
 
 const PERIOD: Duration = Duration::from_millis(250);
 

@@ -16,7 +16,7 @@ use xmpp_node_api::status::StoreState;
 use xmpp_store::{Batch, Database, Error};
 
 use super::{Store, blocking};
-use crate::ticks;
+use crate::runtime::ticks;
 
 /// How long records gather at least.
 pub(super) const PERIOD: Duration = Duration::from_millis(250);

@@ -15,7 +15,7 @@ use xmpp_core::modules::web_accounts::{Record, records};
 use xmpp_web::passwords::{self, Account, Change, write_private};
 
 use crate::node::Node;
-use crate::ticks;
+use crate::runtime::ticks;
 
 impl Node {
     /// The cluster's current version of the accounts, and its changes after version `after`. An account that cannot be unsealed is refused.

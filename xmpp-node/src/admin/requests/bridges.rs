@@ -10,8 +10,8 @@ use xmpp_node_api::config::domain_fault;
 use xmpp_node_client::secret::new_secret;
 
 use super::failure;
-use crate::consensus::ConsensusError;
 use crate::node::Node;
+use crate::replication::consensus::ConsensusError;
 use xmpp_node_client::nearest::instead;
 
 impl Node {

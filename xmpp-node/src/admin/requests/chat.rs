@@ -6,7 +6,7 @@ use xmpp_core::router::Level;
 use xmpp_node_api::admin::{AdminError, Chat, ErrorCode};
 
 use crate::node::Node;
-use crate::sealing;
+use crate::security::sealing;
 
 impl Node {
     pub(super) fn chat(&self) -> Chat {

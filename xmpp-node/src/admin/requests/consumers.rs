@@ -9,8 +9,8 @@ use xmpp_node_api::time::Timestamp;
 
 use super::deletion::not_found;
 use super::rooms::normalised;
-use crate::consensus::ConsensusError;
 use crate::node::Node;
+use crate::replication::consensus::ConsensusError;
 
 const DEFAULT_LIMIT: u32 = 5;
 /// The name of all anonymous users in the API. Unlike [`GUESTS`], it needs no quotes in a shell.

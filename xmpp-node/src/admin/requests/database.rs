@@ -5,9 +5,9 @@ use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Secret};
 use xmpp_store::{Epoch, Error, Owner};
 
-use crate::consensus::ConsensusError;
 use crate::node::Node;
-use crate::sealing::{self, SealingError};
+use crate::replication::consensus::ConsensusError;
+use crate::security::sealing::{self, SealingError};
 use crate::store::backend::{Backend, Foreign, Server};
 use crate::store::external::Login;
 

@@ -12,8 +12,8 @@ use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 
 use super::rooms::normalised;
-use crate::consensus::ConsensusError;
 use crate::node::Node;
+use crate::replication::consensus::ConsensusError;
 
 impl Node {
     pub(super) async fn delete_offline_messages(

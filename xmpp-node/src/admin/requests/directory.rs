@@ -2,7 +2,7 @@
 
 use xmpp_node_api::admin::{AdminError, DirectoryReport, ErrorCode, TryDirectory};
 
-use crate::directory::Directory;
+use crate::auth::directory::Directory;
 use crate::node::Node;
 
 impl Node {

@@ -10,9 +10,9 @@ use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::nearest::instead;
 
 use super::bridges::not_initialized;
-use crate::consensus::ConsensusError;
-use crate::domains::Served;
+use crate::auth::domains::Served;
 use crate::node::Node;
+use crate::replication::consensus::ConsensusError;
 
 /// The users of a domain that are removed at the same time.
 const REMOVALS: usize = 16;

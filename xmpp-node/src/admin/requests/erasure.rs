@@ -8,9 +8,9 @@ use xmpp_core::router::{ConfigureError, Level, Router};
 use xmpp_node_api::admin::{AdminError, ErasureStatus, ErasureTarget, ErrorCode, PendingErasure};
 use xmpp_node_api::time::Timestamp;
 
-use crate::consensus::ConsensusError;
-use crate::domains::address;
+use crate::auth::domains::address;
 use crate::node::Node;
+use crate::replication::consensus::ConsensusError;
 
 /// The number of commands that are under way at the same time.
 const AT_ONCE: usize = 16;

@@ -19,10 +19,10 @@ use tokio::time::{sleep, timeout};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response};
 
 use super::invitation::REVOKE;
-use crate::bosh::{self, Bosh};
-use crate::consensus::health::HEALTH;
 use crate::node::Node;
-use crate::peer::{Hello, Service, StreamEnds};
+use crate::ports::bosh::{self, Bosh};
+use crate::replication::consensus::health::HEALTH;
+use crate::replication::peer::{Hello, Service, StreamEnds};
 
 /// Kind of the request between nodes: JSON of a [`Request`], answered with JSON of its result. Consensus uses other
 /// kinds.
@@ -144,7 +144,7 @@ impl Service for Answers {
         if kind == bosh::KIND {
             return Box::pin(std::future::ready(self.bosh.receive(&body)));
         }
-        if kind == crate::poison::exchange::KIND {
+        if kind == crate::replication::poison::exchange::KIND {
             return Box::pin(std::future::ready(
                 self.node.exchange_skips(&body).unwrap_or_default(),
             ));

@@ -21,10 +21,10 @@ use xmpp_node_api::time::Timestamp;
 use xmpp_transfer::import::{Converter, Secrets, Step, WINDOW};
 
 use super::bridges::not_initialized;
-use crate::consensus::ConsensusError;
+use crate::auth::passwords;
 use crate::node::Node;
-use crate::passwords;
-use crate::sealing::{self, SealingKey};
+use crate::replication::consensus::ConsensusError;
+use crate::security::sealing::{self, SealingKey};
 
 /// How long a request waits for space in the journal, and how often it looks.
 const JOURNAL_PATIENCE: Duration = Duration::from_secs(30);

@@ -1,4 +1,4 @@
-//! The request `invite`, and the answer to a host that shows an invitation; see [`crate::tls::invitation`].
+//! The request `invite`, and the answer to a host that shows an invitation; see [`crate::security::tls::invitation`].
 
 use std::net::IpAddr;
 use std::path::Path;
@@ -16,9 +16,9 @@ use xmpp_node_client::secret::new_secret;
 
 use super::bridges::not_initialized;
 use crate::node::Node;
-use crate::tls::authorities::Authorities;
-use crate::tls::invitation::enrolment::{Enrolled, Request};
-use crate::tls::invitation::{Invitation, Refusal};
+use crate::security::tls::authorities::Authorities;
+use crate::security::tls::invitation::enrolment::{Enrolled, Request};
+use crate::security::tls::invitation::{Invitation, Refusal};
 
 /// Kind of the request between nodes that revokes invitations. It has no body, and is answered with their number.
 pub(super) const REVOKE: u8 = 48;

@@ -28,9 +28,9 @@ use xmpp_node_api::admin::{
 };
 
 use super::domains::taken;
-use crate::consensus::ConsensusError;
 use crate::node::Node;
-use crate::sealing;
+use crate::replication::consensus::ConsensusError;
+use crate::security::sealing;
 
 /// All videobridges share one account, and so do all recorders.
 const RESOURCES: u32 = 1000;

@@ -1,7 +1,7 @@
 //! Decisions that rely on other members: whether one may restart, lose its vote, or become the leader.
 //!
 //! Each rests on fresh evidence. The members that it relies on sync their logs and say whether they are ready
-//! ([`crate::consensus::health`]), and a pure function judges the status with their answers.
+//! ([`crate::replication::consensus::health`]), and a pure function judges the status with their answers.
 
 use std::collections::BTreeSet;
 

@@ -15,9 +15,9 @@ use xmpp_node_client::nearest::instead;
 use super::bridges::not_initialized;
 use super::failure;
 use super::paging::{Entries, Filter};
-use crate::consensus::ConsensusError;
 use crate::node::Node;
-use crate::sealing;
+use crate::replication::consensus::ConsensusError;
+use crate::security::sealing;
 
 impl Node {
     /// Says where the rooms are from now on: at `conference.<domain>` if no domain is given.

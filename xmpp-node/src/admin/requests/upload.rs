@@ -9,10 +9,10 @@ use xmpp_node_api::admin::{AdminError, ErrorCode, Upload, UploadBucket};
 use zeroize::Zeroizing;
 
 use super::bridges::not_initialized;
-use crate::consensus::ConsensusError;
 use crate::node::Node;
-use crate::sealing;
-use crate::upload::bucket::{Bucket, SEALED_FOR};
+use crate::ports::upload::bucket::{Bucket, SEALED_FOR};
+use crate::replication::consensus::ConsensusError;
+use crate::security::sealing;
 
 /// The time for all requests that try a bucket.
 const PROBE: Duration = Duration::from_secs(20);

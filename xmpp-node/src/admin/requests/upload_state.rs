@@ -7,7 +7,7 @@ use xmpp_core::router::Router;
 use xmpp_node_api::admin::{Secret, Upload, UploadState};
 
 use crate::node::Node;
-use crate::upload::bucket::unseal;
+use crate::ports::upload::bucket::unseal;
 
 impl Node {
     pub(super) fn upload_state(&self) -> UploadState {

@@ -17,11 +17,11 @@ use xmpp_node_api::admin::{AdminError, ErrorCode, Secret};
 
 use super::bridges::not_initialized;
 use super::failure;
-use crate::consensus::ConsensusError;
-use crate::domains::address;
+use crate::auth::domains::address;
+use crate::auth::passwords;
 use crate::node::Node;
-use crate::passwords;
-use crate::sealing::{self, SealingError};
+use crate::replication::consensus::ConsensusError;
+use crate::security::sealing::{self, SealingError};
 
 impl Node {
     pub(super) async fn put_user(

@@ -7,8 +7,8 @@ use xmpp_web::Role;
 use xmpp_web::passwords::{self, Account, PasswordError};
 
 use super::bridges::not_initialized;
-use crate::consensus::ConsensusError;
 use crate::node::Node;
+use crate::replication::consensus::ConsensusError;
 use crate::web::accounts::LABEL;
 
 impl Node {

@@ -6,9 +6,9 @@ use ring::hmac;
 use tokio::time::Instant;
 
 use super::{Done, Pending, QUEUED};
-use crate::admission::Source;
+use crate::auth::jwt::TokenError;
 use crate::connection::{Connection, StreamContext};
-use crate::jwt::TokenError;
+use crate::runtime::admission::Source;
 
 impl Connection {
     /// Checks the client's token. A worker checks the signature, and the client's time to authenticate stands still meanwhile.

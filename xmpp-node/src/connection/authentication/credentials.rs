@@ -1,7 +1,7 @@
 //! The credentials with which a client's user is authenticated.
 //!
 //! A user that does not exist has credentials, too. They are always the same for a name, on every node, so neither the
-//! answers nor their time show whether a user exists. Failures count like those of bridges, see [`crate::throttle`], by
+//! answers nor their time show whether a user exists. Failures count like those of bridges, see [`crate::auth::throttle`], by
 //! the user's bare address.
 
 use std::sync::PoisonError;
@@ -18,9 +18,9 @@ use xmpp_core::stream::{FoundUser, Input};
 use xmpp_node_api::status::ClientRefusalCause;
 use xmpp_node_api::time::Timestamp;
 
-use crate::admission::Source;
 use crate::connection::StreamContext;
-use crate::metrics::Outcome;
+use crate::observability::metrics::Outcome;
+use crate::runtime::admission::Source;
 
 /// What is known of a user that may not exist.
 pub(super) struct Found {
@@ -170,5 +170,5 @@ pub(super) fn count_attempt(
 }
 
 fn address(context: &StreamContext, user: &str) -> String {
-    crate::domains::address(user, &context.server.domain)
+    crate::auth::domains::address(user, &context.server.domain)
 }

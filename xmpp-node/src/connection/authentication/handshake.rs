@@ -13,11 +13,11 @@ use xmpp_core::handshake;
 use xmpp_core::router::SealedSecret;
 use xmpp_node_api::status::RefusalReason;
 
-use crate::admission::Source;
 use crate::connection::StreamContext;
-use crate::metrics::Outcome;
-use crate::sealing::SealingKey;
-use crate::tls::is_valid_for;
+use crate::observability::metrics::Outcome;
+use crate::runtime::admission::Source;
+use crate::security::sealing::SealingKey;
+use crate::security::tls::is_valid_for;
 
 /// Secrets that a bridge may have at once.
 const SECRETS: usize = 2;

@@ -1,5 +1,5 @@
 //! Checks a password that a client sent as it is (PLAIN), or a bearer token: against the user's own credentials, which costs a PBKDF2 and
-//! so is a job for [`crate::workers`], and at the directory of the domain.
+//! so is a job for [`crate::runtime::workers`], and at the directory of the domain.
 
 use std::sync::Arc;
 
@@ -9,8 +9,8 @@ use xmpp_core::stream::Login;
 
 use super::credentials::{Found, count_attempt};
 use super::{Done, Pending, QUEUED};
+use crate::auth::passwords::prepared;
 use crate::connection::Connection;
-use crate::passwords::prepared;
 
 impl Connection {
     /// The client's time to authenticate stands still meanwhile.

@@ -10,12 +10,12 @@ use xmpp_core::stream::Server;
 use xmpp_core::stream::client::ClientStream;
 use xmpp_core::xml::stream_header;
 
-use crate::admission::Source;
 use crate::connection::machine::Machine;
 use crate::connection::session::ServedSession;
 use crate::connection::{Connection, StreamContext};
-use crate::sealing;
-use crate::workers::{Rank, Requester};
+use crate::runtime::admission::Source;
+use crate::runtime::workers::{Rank, Requester};
+use crate::security::sealing;
 
 impl Connection {
     /// A stream whose session will have this id. `None` if the system gave no random numbers.

@@ -8,7 +8,7 @@ use rustls::server::{ClientHello, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
 
 use crate::connection::StreamContext;
-use crate::tls::Tls;
+use crate::security::tls::Tls;
 
 #[derive(Debug)]
 struct ByName {

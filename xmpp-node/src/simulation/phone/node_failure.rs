@@ -1,4 +1,4 @@
-//! How long sessions wait after their node has failed. See [`crate::detach_times`].
+//! How long sessions wait after their node has failed. See [`crate::replication::detach_times`].
 
 use std::sync::Arc;
 use std::time::Duration;

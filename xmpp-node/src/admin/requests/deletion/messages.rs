@@ -9,7 +9,7 @@ use xmpp_node_api::admin::{AdminError, ErrorCode, MessagePage, MessageSearch, Me
 use xmpp_node_api::time::Timestamp;
 
 use super::{normalised, not_found};
-use crate::domains::address;
+use crate::auth::domains::address;
 use crate::node::Node;
 
 const DEFAULT_LIMIT: u32 = 20;

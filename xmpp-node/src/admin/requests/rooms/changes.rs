@@ -6,8 +6,8 @@ use xmpp_node_api::admin::{AdminError, AffiliationName, Affiliations, ErrorCode,
 pub(super) use xmpp_transfer::rooms::{affiliation, changed, settings};
 
 use super::normalised;
-use crate::consensus::ConsensusError;
 use crate::node::Node;
+use crate::replication::consensus::ConsensusError;
 
 /// How often a change is made again because an owner has changed the room meanwhile.
 const ATTEMPTS: usize = 3;

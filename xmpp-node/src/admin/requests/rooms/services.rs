@@ -8,9 +8,9 @@ use xmpp_node_client::nearest::instead;
 
 use super::{changes, normalised};
 use crate::admin::requests::domains::taken;
-use crate::consensus::ConsensusError;
 use crate::node::Node;
-use crate::sealing;
+use crate::replication::consensus::ConsensusError;
+use crate::security::sealing;
 
 impl Node {
     pub(in crate::admin::requests) async fn put_room_service(

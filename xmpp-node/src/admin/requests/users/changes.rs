@@ -6,8 +6,8 @@ use xmpp_core::modules::shared_roster::{self, MEMBERS, Membership};
 use xmpp_core::router::{Command, ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 
-use crate::consensus::ConsensusError;
 use crate::node::Node;
+use crate::replication::consensus::ConsensusError;
 
 impl Node {
     pub(in crate::admin::requests) async fn disable_user(

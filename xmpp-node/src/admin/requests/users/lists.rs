@@ -12,9 +12,9 @@ use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::nearest::instead;
 
 use crate::admin::requests::paging::{Entries, Filter};
-use crate::consensus::types::Member;
-use crate::domains::address;
+use crate::auth::domains::address;
 use crate::node::Node;
+use crate::replication::consensus::types::Member;
 
 impl Node {
     pub(in crate::admin::requests) async fn list_users(&self) -> Vec<User> {

@@ -5,8 +5,8 @@ use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Secret};
 
 use crate::admin::requests::rooms::normalised;
-use crate::consensus::ConsensusError;
 use crate::node::Node;
+use crate::replication::consensus::ConsensusError;
 
 impl Node {
     pub(in crate::admin::requests) async fn lock_out_user(

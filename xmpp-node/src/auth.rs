@@ -1,0 +1,10 @@
+//! Authentication of users: passwords, JWTs, directories, TURN credentials, and the login methods of each domain.
+
+pub(crate) mod directory;
+pub mod domains;
+pub mod extdisco;
+pub(crate) mod http_client;
+pub mod jwt;
+pub(crate) mod key_file;
+pub mod passwords;
+pub mod throttle;

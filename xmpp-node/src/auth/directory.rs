@@ -1,0 +1,252 @@
+//! Log-in by the directory of a company: LDAP, OpenID Connect, or a hook.
+//!
+//! A node asks the directory, and proposes only the result: see [`xmpp_core::modules::accounts`]. No password is stored, cached or logged.
+//!
+//! Bounds: a node has [`CALLS`] log-ins under way at the directory of a domain. Further ones wait for [`PATIENCE`], and then fail as
+//! temporary. Each kind of directory limits the time of a call.
+
+mod hook;
+mod ldap;
+mod oidc;
+mod sync;
+mod users;
+
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use rustls::pki_types::CertificateDer;
+use tokio::sync::Semaphore;
+use tokio::time::timeout;
+use tracing::{info, warn};
+use xmpp_core::modules::shared_roster::{GROUPS, Membership};
+use xmpp_core::scram::Password;
+use xmpp_core::stream::{self, Login};
+use xmpp_node_api::admin::{self, DirectoryFault, DirectoryReport, DirectoryStatus};
+use xmpp_node_api::config::Fault;
+
+pub(crate) use self::sync::run;
+use self::users::{Refusal, Users};
+use crate::connection::StreamContext;
+use crate::runtime::workers::Requester;
+
+const CALLS: usize = 32;
+const PATIENCE: Duration = Duration::from_secs(5);
+
+/// The directory of one domain.
+pub(crate) struct Directory {
+    domain: String,
+    kind: Kind,
+    calls: Semaphore,
+    /// Why the last log-in or trial has failed.
+    fault: Mutex<Option<DirectoryFault>>,
+    /// The outcome of the last comparison with the users.
+    status: Mutex<DirectoryStatus>,
+}
+
+enum Kind {
+    Ldap(ldap::Ldap),
+    Oidc(oidc::Oidc),
+    Hook(hook::Hook),
+}
+
+/// A user as the directory knows it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct Person {
+    /// Its localpart, normalised.
+    local: String,
+    /// A word for the kind of identifier, a space, and the identifier. Only subjects of one kind can contradict each other.
+    subject: String,
+    /// `None` if the directory says nothing of shared groups.
+    membership: Option<Membership>,
+}
+
+/// What the directory says of a log-in.
+#[derive(Debug, PartialEq, Eq)]
+enum Answer {
+    Yes(Person),
+    /// With the reason that the client is told, if any.
+    No(String),
+    /// The user has left.
+    Gone,
+}
+
+impl std::fmt::Debug for Directory {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "directory of {}", self.domain)
+    }
+}
+
+impl Directory {
+    /// Reads the filters and certificates in the settings.
+    pub(crate) fn new(domain: &str, settings: &admin::Directory) -> Result<Self, Fault> {
+        crate::security::tls::install_provider();
+        let kind = match settings {
+            admin::Directory::Ldap(it) => ldap::Ldap::new(it).map(Kind::Ldap),
+            admin::Directory::Oidc(it) => oidc::Oidc::new(it).map(Kind::Oidc),
+            admin::Directory::Hook(it) => hook::Hook::new(it).map(Kind::Hook),
+        };
+        Ok(Self {
+            domain: domain.to_owned(),
+            kind: kind.map_err(|it| Fault::new(format!("directory.{}", it.key), it.reason))?,
+            calls: Semaphore::new(CALLS),
+            fault: Mutex::default(),
+            status: Mutex::new(DirectoryStatus {
+                place: settings.described(),
+                ..DirectoryStatus::default()
+            }),
+        })
+    }
+
+    /// What clients may send.
+    pub(crate) fn offer(&self) -> stream::Directory {
+        match &self.kind {
+            Kind::Oidc(it) => stream::Directory::Tokens {
+                discovery: it.discovery(),
+            },
+            Kind::Ldap(_) | Kind::Hook(_) => stream::Directory::Passwords,
+        }
+    }
+
+    pub(crate) fn status(&self) -> DirectoryStatus {
+        let mut status = lock(&self.status).clone();
+        status.fault = lock(&self.fault).clone().or(status.fault);
+        status
+    }
+
+    /// Asks the directory, and adds or enables the user that it accepts. `local` is empty if a token is to name the user.
+    pub(crate) async fn log_in(
+        &self,
+        context: &StreamContext,
+        requester: &Requester,
+        local: &str,
+        secret: Password,
+    ) -> Login {
+        let turn = async || timeout(PATIENCE, self.calls.acquire()).await.ok();
+        let answer = match &self.kind {
+            // All log-ins share the requests for keys.
+            Kind::Oidc(it) => it.check(&self.domain, local, secret, requester).await,
+            Kind::Ldap(it) => {
+                let Some(_turn) = turn().await else {
+                    return Login::Unavailable;
+                };
+                it.check(local, &secret).await
+            }
+            Kind::Hook(it) => {
+                let Some(_turn) = turn().await else {
+                    return Login::Unavailable;
+                };
+                it.check(&self.domain, local, &secret).await
+            }
+        };
+        self.note(answer.as_ref().err());
+        let users = Users {
+            context,
+            domain: &self.domain,
+        };
+        match answer {
+            Ok(Answer::Yes(person)) => Self::admit(&users, person).await,
+            Ok(Answer::No(reason)) => Login::Refused(reason),
+            Ok(Answer::Gone) => {
+                // If that fails, the next attempt repeats it.
+                let _ = users.disable(local).await;
+                Login::Refused(String::new())
+            }
+            Err(_) => Login::Unavailable,
+        }
+    }
+
+    async fn admit(users: &Users<'_>, person: Person) -> Login {
+        let admitted = users.admit(&person).await;
+        if let Err(refusal) = &admitted {
+            warn!(user = person.local, domain = users.domain, %refusal, "the directory accepts a user, but not everything could be done");
+        }
+        match admitted {
+            Ok(()) | Err(Refusal::GroupFull) => users.login(person),
+            Err(refusal @ Refusal::AnotherPerson) => Login::Refused(refusal.to_string()),
+            Err(Refusal::TooManyUsers | Refusal::Undecided) => Login::Unavailable,
+        }
+    }
+
+    /// Tries the settings.
+    pub(crate) async fn try_out(&self) -> DirectoryReport {
+        let simple = |result: Result<String, DirectoryFault>| match result {
+            Ok(found) => DirectoryReport {
+                found: vec![found],
+                ..DirectoryReport::default()
+            },
+            Err(fault) => DirectoryReport {
+                faults: vec![fault],
+                ..DirectoryReport::default()
+            },
+        };
+        match &self.kind {
+            Kind::Ldap(it) => it.try_out().await,
+            Kind::Oidc(it) => simple(it.try_out().await),
+            Kind::Hook(it) => simple(it.try_out(&self.domain).await),
+        }
+    }
+
+    /// The same for settings that are in force: the outcome counts for the status.
+    pub(crate) async fn try_out_in_use(&self) -> DirectoryReport {
+        let report = self.try_out().await;
+        self.note(report.faults.first());
+        report
+    }
+
+    /// Logs only changes, since anybody can cause calls.
+    fn note(&self, fault: Option<&DirectoryFault>) {
+        let former = std::mem::replace(&mut *lock(&self.fault), fault.cloned());
+        match (former, fault) {
+            (None, Some(fault)) => {
+                warn!(domain = self.domain, %fault, fix = fault.fix, "the directory fails")
+            }
+            (Some(_), None) => info!(domain = self.domain, "the directory answers again"),
+            (None, None) | (Some(_), Some(_)) => {}
+        }
+    }
+}
+
+/// `what` may quote a server, so it is cut and cleaned.
+fn fault(field: &str, what: impl AsRef<str>, fix: &str) -> DirectoryFault {
+    DirectoryFault {
+        field: field.to_owned(),
+        what: clean(what.as_ref(), 500),
+        fix: fix.to_owned(),
+    }
+}
+
+/// Any names from a directory, within the bounds of a roster. A user without groups needs no name.
+fn membership<'a>(name: &str, groups: impl IntoIterator<Item = &'a str>) -> Membership {
+    let groups: std::collections::BTreeSet<String> = groups
+        .into_iter()
+        .map(|it| clean(it, 255))
+        .filter(|it| !it.is_empty())
+        .collect();
+    let name = if groups.is_empty() {
+        String::new()
+    } else {
+        clean(name, 255)
+    };
+    Membership::new(&name, groups.into_iter().take(GROUPS)).unwrap_or_default()
+}
+
+fn clean(text: &str, characters: usize) -> String {
+    crate::auth::jwt::clean(text)
+        .chars()
+        .take(characters)
+        .collect()
+}
+
+/// The CAs in the setting `field`, if it is given.
+fn authorities(
+    field: &str,
+    pem: Option<&str>,
+) -> Result<Option<Vec<CertificateDer<'static>>>, Fault> {
+    let read = pem.map(|it| xmpp_files::pem::certificates(it.as_bytes()));
+    read.transpose()
+        .map_err(|fault| Fault::new(field, fault.to_string()))
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,145 @@
+//! A web service that checks passwords. It gets one POST for each log-in, and its redirections are not followed.
+
+use reqwest::StatusCode;
+use reqwest::header::CONTENT_TYPE;
+use serde::Deserialize;
+use xmpp_core::jid::Jid;
+use xmpp_core::scram::Password;
+use xmpp_node_api::admin::{self, DirectoryFault};
+use xmpp_node_api::config::Fault;
+
+use super::{Answer, Person, authorities, fault, membership};
+use crate::auth::http_client::{HttpClient, body, causes};
+use crate::security::sealing;
+
+pub(super) struct Hook {
+    settings: admin::Hook,
+    client: HttpClient,
+}
+
+#[derive(Deserialize)]
+#[serde(tag = "result", rename_all = "snake_case")]
+enum Reply {
+    Yes {
+        user: Option<String>,
+        name: Option<String>,
+        groups: Option<Vec<String>>,
+    },
+    No,
+    Gone,
+    Unavailable,
+}
+
+impl Hook {
+    pub(super) fn new(settings: &admin::Hook) -> Result<Self, Fault> {
+        let client = HttpClient::new(
+            &settings.url,
+            authorities("hook.ca", settings.ca.as_deref())?,
+            0,
+        );
+        Ok(Self {
+            settings: settings.clone(),
+            client,
+        })
+    }
+
+    pub(super) async fn check(
+        &self,
+        domain: &str,
+        local: &str,
+        password: &Password,
+    ) -> Result<Answer, DirectoryFault> {
+        let unreached = |what: String| {
+            fault(
+                "hook.url",
+                what,
+                "let every node reach it within 5 s, and give the CA of its certificate",
+            )
+        };
+        let question =
+            serde_json::json!({ "user": local, "domain": domain, "password": password.expose() })
+                .to_string();
+        let request = self
+            .client
+            .get()
+            .await
+            .map_err(unreached)?
+            .post(&self.settings.url);
+        let request = request
+            .bearer_auth(self.settings.secret.expose())
+            .header(CONTENT_TYPE, "application/json");
+        let response = request
+            .body(question)
+            .send()
+            .await
+            .map_err(causes)
+            .map_err(unreached)?;
+        let form = r#"let it answer 200 with {"result":"yes"}, "no" or "gone""#;
+        match response.status() {
+            StatusCode::OK => {}
+            status @ (StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN) => {
+                return Err(fault(
+                    "hook.secret",
+                    format!("the hook answers {status}"),
+                    "give both sides the same secret; a wrong password of a user needs the status 200",
+                ));
+            }
+            status => {
+                return Err(fault(
+                    "hook.url",
+                    format!("the hook answers {status}"),
+                    form,
+                ));
+            }
+        }
+        // The error of the parser could quote the password.
+        let reply = serde_json::from_slice(&body(response).await.map_err(unreached)?)
+            .map_err(|_| fault("hook.url", "its answer has not the expected form", form))?;
+        match reply {
+            // A database may ignore accents, and find one user by many names.
+            Reply::Yes {
+                user: Some(user), ..
+            } if Jid::localpart(&user).ok().as_deref() != Some(local) => {
+                Ok(Answer::No(String::new()))
+            }
+            Reply::Yes { name, groups, .. } => Ok(Answer::Yes(Person {
+                local: local.to_owned(),
+                subject: "hook".to_owned(),
+                membership: groups
+                    .map(|it| membership(&name.unwrap_or_default(), it.iter().map(String::as_str))),
+            })),
+            Reply::No => Ok(Answer::No(String::new())),
+            Reply::Gone => Ok(Answer::Gone),
+            Reply::Unavailable => Err(fault(
+                "hook.url",
+                "the hook says that it is unavailable",
+                "look into its log",
+            )),
+        }
+    }
+
+    /// Logs in as somebody who cannot exist.
+    pub(super) async fn try_out(&self, domain: &str) -> Result<String, DirectoryFault> {
+        let random = || {
+            format!(
+                "trial-{:016x}",
+                sealing::random()
+                    .map(u64::from_le_bytes)
+                    .unwrap_or_default()
+            )
+        };
+        match self
+            .check(domain, &random(), &Password::new(random()))
+            .await?
+        {
+            Answer::Yes(_) => Err(fault(
+                "hook.url",
+                "the hook accepts a random name with a random password",
+                "let it answer no unless the password is right",
+            )),
+            Answer::No(_) | Answer::Gone => {
+                Ok("the hook answers, and refuses a random name".to_owned())
+            }
+        }
+    }
+}

@@ -1,0 +1,393 @@
+//! Verifies the JSON Web Tokens (RFC 7519) of clients without a password, as Jitsi Meet issues them.
+//!
+//! | Claim | |
+//! |---|---|
+//! | `exp`, `nbf` | the time in which the token is valid, with [`LEEWAY`] for clocks that differ |
+//! | `aud`, `iss` | must be among those that the settings list, if they list any |
+//! | `room` | the only room that the client may join, also as Jitsi Meet spells it, or `*` |
+//! | `context.user`, `context.group` | who the client is, as others in the room see it; ignored if it is no object |
+//! | `user_id` | the id of that user, if there is no `context` |
+//! | `sub`, `context.features`, `context.user.moderator`, `context.user.affiliation` | are handed to the modules of the router |
+//!
+//! Bounds: a token has at most [`MAX_BYTES`], and what it says of the user takes [`IDENTITY_BYTES`] at most.
+
+mod keys;
+mod remote;
+mod rules;
+mod signed;
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::{Duration, SystemTime};
+
+use serde_json::{Map, Value};
+use xmpp_core::jid::{Jid, url_localpart};
+use xmpp_core::router::TokenClaims;
+use xmpp_core::xml::{Element, element};
+use xmpp_node_api::admin::{self, TokenKeys};
+use xmpp_node_api::config::{self, Fault};
+
+use self::keys::Keys;
+use self::remote::Remote;
+use self::signed::Signed;
+use crate::auth::http_client::HttpClient;
+use crate::auth::key_file::{KeyFile, Parse};
+
+/// The longest token, bytes.
+const MAX_BYTES: usize = 8 << 10;
+/// The most bytes of the element that says who a client is.
+const IDENTITY_BYTES: usize = 4 << 10;
+/// How much the clocks of two hosts may differ.
+const LEEWAY: Duration = Duration::from_secs(30);
+
+/// The most features that are read, and the most bytes of the name of one.
+const FEATURES: usize = 64;
+
+/// Why a token is refused. The client is told.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum TokenError {
+    /// There is none.
+    #[error("a token is needed: give it as `token` in the URL of the WebSocket")]
+    Missing,
+    /// It cannot be read.
+    #[error("the token is malformed: {0}")]
+    Malformed(&'static str),
+    /// No key fits.
+    #[error(
+        "the token is signed by an unknown key, or changed, or its algorithm {0} is not that of the key"
+    )]
+    Signature(String),
+    /// Its key is not at hand.
+    #[error("the key of the token is unknown to its server (kid), or that does not answer")]
+    NoKey,
+    /// Its time is over.
+    #[error("the token has expired (exp)")]
+    Expired,
+    /// Its time has not come.
+    #[error("the token is not valid yet (nbf)")]
+    Early,
+    /// Another issuer.
+    #[error("the token is not from the issuer that is trusted here (iss)")]
+    Issuer,
+    /// Another recipient.
+    #[error("the token is for somebody else (aud)")]
+    Audience,
+    /// No room.
+    #[error("the token names no room (room)")]
+    Room,
+    /// No room can have the name.
+    #[error(
+        "the token names a room that cannot exist: its name is too long, or has an apostrophe (room)"
+    )]
+    RoomName,
+}
+
+/// The keys and the rules for tokens.
+#[derive(Debug)]
+pub struct Tokens {
+    keys: Source,
+    algorithm: Option<String>,
+    /// If there is none, all are accepted.
+    audiences: Vec<String>,
+    issuers: Vec<String>,
+    room_optional: bool,
+}
+
+/// Where the keys come from.
+enum Source {
+    File(KeyFile<Keys>),
+    Fixed(Arc<Keys>),
+    Remote(Remote),
+}
+
+impl std::fmt::Debug for Source {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("keys")
+    }
+}
+
+impl Tokens {
+    /// Reads the keys. Their path is relative to `base`.
+    ///
+    /// # Errors
+    /// The file cannot be used.
+    pub fn load(config: &config::Token, base: &Path) -> Result<Self, Fault> {
+        let open = |name, path: &Path, parse: Parse<Keys>| {
+            let keys = KeyFile::open(base.join(path), parse);
+            keys.map(Source::File)
+                .map_err(|reason| Fault::new(name, reason))
+        };
+        let rules = config.rules();
+        let mut tokens = match (&config.key, &config.jwks) {
+            (Some(path), _) => {
+                Self::with_keys(&rules, open("clients.token.key", path, keys::single)?)
+            }
+            (None, Some(path)) => {
+                Self::with_keys(&rules, open("clients.token.jwks", path, keys::set)?)
+            }
+            (None, None) if config.jwks_url.is_some() || config.key_server.is_some() => {
+                Self::new(&rules)?
+            }
+            (None, None) => return Err(Fault::new("clients.token", "names no key")),
+        };
+        // In these two, `*` is a value like any other.
+        tokens.audiences.extend(config.audience.clone());
+        tokens.issuers.extend(config.issuer.clone());
+        Ok(tokens)
+    }
+
+    /// The rules of a domain.
+    pub(crate) fn new(rules: &admin::Tokens) -> Result<Self, Fault> {
+        let fixed = |keys: Result<Keys, String>| {
+            keys.map(|it| Source::Fixed(Arc::new(it)))
+                .map_err(|reason| Fault::new("tokens.keys", reason))
+        };
+        let keys = match &rules.keys {
+            TokenKeys::Key(key) => fixed(keys::single(key.expose().as_bytes()))?,
+            TokenKeys::Jwks(set) => fixed(keys::set(set.expose().as_bytes()))?,
+            TokenKeys::JwksUrl(url) => Source::Remote(Remote::new(url, false)),
+            TokenKeys::KeyServer(url) => Source::Remote(Remote::new(url, true)),
+        };
+        Ok(Self::with_keys(rules, keys))
+    }
+
+    fn with_keys(rules: &admin::Tokens, keys: Source) -> Self {
+        let listed = |values: &Vec<String>| {
+            if values.iter().any(|it| it == "*") {
+                Vec::new()
+            } else {
+                values.clone()
+            }
+        };
+        Self {
+            keys,
+            algorithm: rules.algorithm.clone(),
+            audiences: listed(&rules.audiences),
+            issuers: listed(&rules.issuers),
+            room_optional: rules.room_optional,
+        }
+    }
+
+    /// The rules for an issuer of OpenID Connect, whose keys are at this URL.
+    pub(crate) fn of_issuer(
+        issuer: &str,
+        audiences: &[String],
+        keys: &str,
+        client: HttpClient,
+    ) -> Self {
+        Self {
+            keys: Source::Remote(Remote::of_issuer(keys, client)),
+            algorithm: None,
+            audiences: audiences.to_vec(),
+            issuers: vec![issuer.to_owned()],
+            room_optional: true,
+        }
+    }
+
+    /// Fetches the key of a token from the issuer; without a token, any key.
+    ///
+    /// # Errors
+    /// Why it is not known whether the issuer has that key.
+    pub(crate) async fn await_key(&self, token: Option<&str>) -> Result<(), String> {
+        match (&self.keys, token.map(Signed::parse).transpose()) {
+            (Source::Remote(remote), Ok(token)) => {
+                remote
+                    .await_key(token.and_then(|it| it.kid).as_deref())
+                    .await
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Where the keys come from, for people.
+    pub(crate) fn origin(&self) -> String {
+        match &self.keys {
+            Source::File(_) => "the file in [clients.token]".to_owned(),
+            Source::Fixed(_) => "stored in the cluster".to_owned(),
+            Source::Remote(remote) => {
+                let kind = if remote.is_key_server {
+                    "key server"
+                } else {
+                    "JWKS"
+                };
+                format!(
+                    "{kind} {}",
+                    remote.url.split('?').next().unwrap_or_default()
+                )
+            }
+        }
+    }
+
+    /// Why keys could not be fetched, the last time.
+    pub(crate) fn fault(&self) -> Option<String> {
+        match &self.keys {
+            Source::Remote(remote) => remote.fault(),
+            Source::File(_) | Source::Fixed(_) => None,
+        }
+    }
+
+    /// Fetches the keys that [`Self::check`] needs for a token, if they come from a URL.
+    pub(crate) async fn fetch_keys(&self, token: Option<&str>) {
+        if let (Source::Remote(remote), Some(Ok(token))) = (&self.keys, token.map(Signed::parse)) {
+            remote.refresh(token.kid.as_deref()).await;
+        }
+    }
+
+    /// The keys of the file that cannot be used, each with the reason.
+    #[must_use]
+    pub fn skipped(&self) -> Vec<String> {
+        match &self.keys {
+            Source::File(file) => file.current().skipped.clone(),
+            Source::Fixed(_) | Source::Remote(_) => Vec::new(),
+        }
+    }
+
+    /// Verifies a token, and returns its claims without a domain.
+    ///
+    /// # Errors
+    /// Why the token is rejected.
+    pub fn check(&self, token: Option<&str>, now: SystemTime) -> Result<TokenClaims, TokenError> {
+        let token = token.filter(|token| !token.is_empty());
+        let claims = self.verified(token.ok_or(TokenError::Missing)?, now)?;
+        let claim = |name: &str| claims.get(name).unwrap_or(&Value::Null);
+        let by_id = serde_json::json!({ "user": { "id": claim("user_id") } });
+        let context = if claim("context").is_null() && !claim("user_id").is_null() {
+            &by_id
+        } else {
+            claim("context")
+        };
+        let user = &context["user"];
+        Ok(TokenClaims {
+            domain: String::new(),
+            room: if self.room_optional && claim("room").is_null() {
+                None
+            } else {
+                room(claim("room"))?
+            },
+            identity: identity(context)?,
+            subject: claim("sub")
+                .as_str()
+                .filter(|it| it.len() <= 253)
+                .unwrap_or_default()
+                .to_lowercase(),
+            moderator: is_true(&user["moderator"])
+                || matches!(
+                    user["affiliation"].as_str(),
+                    Some("owner" | "moderator" | "teacher")
+                ),
+            features: features(&context["features"]),
+        })
+    }
+
+    /// Checks signature, times, issuer and audience, and returns all claims.
+    pub(crate) fn verified(
+        &self,
+        token: &str,
+        now: SystemTime,
+    ) -> Result<Map<String, Value>, TokenError> {
+        let token = Signed::parse(token)?;
+        let keys = match &self.keys {
+            Source::File(file) => file.current(),
+            Source::Fixed(keys) => Arc::clone(keys),
+            Source::Remote(remote) => remote
+                .cached(token.kid.as_deref())
+                .ok_or(TokenError::NoKey)?,
+        };
+        let claims = token.verified(&keys, self.algorithm.as_deref())?;
+        let now = now.duration_since(SystemTime::UNIX_EPOCH);
+        let now = now.unwrap_or_default().as_secs_f64();
+        let leeway = LEEWAY.as_secs_f64();
+        // JavaScript writes `null` for a time that it could not compute. That must not count as no time at all.
+        let time = |name, fault| {
+            claims
+                .get(name)
+                .map(|it| it.as_f64().ok_or(TokenError::Malformed(fault)))
+                .transpose()
+        };
+        if time("exp", "the claim exp is no number")?.is_some_and(|exp| now >= exp + leeway) {
+            return Err(TokenError::Expired);
+        }
+        if time("nbf", "the claim nbf is no number")?.is_some_and(|nbf| now + leeway < nbf) {
+            return Err(TokenError::Early);
+        }
+        let claim = |name: &str| claims.get(name).unwrap_or(&Value::Null);
+        if !self.issuers.is_empty() && !self.issuers.iter().any(|wanted| claim("iss") == wanted) {
+            return Err(TokenError::Issuer);
+        }
+        let named = |wanted: &String| match claim("aud") {
+            Value::Array(all) => all.iter().any(|one| one == wanted),
+            one => one == wanted,
+        };
+        if !self.audiences.is_empty() && !self.audiences.iter().any(named) {
+            return Err(TokenError::Audience);
+        }
+        Ok(claims)
+    }
+}
+
+/// The only room that the claim `room` allows; `None` for all.
+fn room(claim: &Value) -> Result<Option<String>, TokenError> {
+    let name = match claim {
+        Value::String(name) if name == "*" => return Ok(None),
+        Value::String(name) if !name.is_empty() => name.clone(),
+        Value::Number(number) => number.to_string(),
+        _ => return Err(TokenError::Room),
+    };
+    // Rooms take a name beyond ASCII also for its spelling with percent signs.
+    let plain = Jid::localpart(&name).ok().filter(|it| !it.contains('%'));
+    let name = match plain {
+        Some(plain) => plain.into_owned(),
+        None => url_localpart(&name),
+    };
+    Jid::localpart(&name).map_err(|_| TokenError::RoomName)?;
+    Ok(Some(name))
+}
+
+fn is_true(value: &Value) -> bool {
+    value == true || value == "true"
+}
+
+fn features(claim: &Value) -> Option<BTreeMap<String, bool>> {
+    let named = claim
+        .as_object()?
+        .iter()
+        .filter(|(name, _)| name.len() <= FEATURES);
+    Some(
+        named
+            .take(FEATURES)
+            .map(|(name, value)| (clean(name), is_true(value)))
+            .collect(),
+    )
+}
+
+/// Who a client is, in the form in which Jitsi's clients read it.
+fn identity(context: &Value) -> Result<String, TokenError> {
+    let Some(user) = context["user"].as_object() else {
+        return Ok(String::new());
+    };
+    let text = |value: &Value| match value {
+        Value::String(text) => Some(clean(text)),
+        Value::Number(_) | Value::Bool(_) => Some(value.to_string()),
+        Value::Null | Value::Array(_) | Value::Object(_) => None,
+    };
+    let fields = user
+        .iter()
+        .filter_map(|(name, value)| Some(Element::named(name)?.text(text(value)?)));
+    let group = text(&context["group"]).map(|group| element("group").text(group));
+    let out =
+        element("identity").children([element("user").children(fields), group.unwrap_or_default()]);
+    match out.len() <= IDENTITY_BYTES {
+        true => Ok(out.into()),
+        false => Err(TokenError::Malformed("context.user is longer than 4 KiB")),
+    }
+}
+
+/// The text without characters that XML cannot have.
+pub(crate) fn clean(text: &str) -> String {
+    let allowed = |one: &char| !one.is_control() && !matches!(one, '\u{fffe}' | '\u{ffff}');
+    text.chars().filter(allowed).collect()
+}
+
+#[cfg(test)]
+mod tests;

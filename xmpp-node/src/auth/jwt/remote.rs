@@ -1,0 +1,234 @@
+//! Keys of tokens that come from a URL: a set of keys (JWKS), or a key server with one file for each `kid`, as Jitsi knows it.
+//!
+//! Keys are fetched when a token needs them. While their server does not answer, those that were fetched before stay in force.
+//!
+//! | Bound | Value |
+//! |---|---|
+//! | a request | see [`crate::auth::http_client`]; three redirections |
+//! | how long keys are kept | `max-age` of the answer, within [`LIFETIME`] |
+//! | requests for one URL, which anybody can cause by an unknown `kid` | one in [`PAUSE`], or in [`ISSUER_PAUSE`] |
+//! | files of a key server that have no key yet | [`UNKNOWN`] in the same time |
+//! | files of a key server with keys | [`FILES`] |
+
+use std::collections::HashMap;
+use std::ops::RangeInclusive;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use reqwest::header::CACHE_CONTROL;
+use reqwest::{Response, StatusCode};
+use ring::digest::{SHA256, digest};
+use tokio::time::Instant;
+
+use super::keys::{self, Keys};
+use crate::auth::http_client::{HttpClient, body, causes};
+
+/// In seconds.
+const LIFETIME: RangeInclusive<u64> = 60..=6 * 3600;
+const PAUSE: Duration = Duration::from_secs(10);
+/// A log-in with a new key of an issuer waits for the end of this pause.
+const ISSUER_PAUSE: Duration = Duration::from_secs(1);
+const UNKNOWN: usize = 64;
+const FILES: usize = 128;
+
+/// Where keys come from, and those that were fetched.
+pub(super) struct Remote {
+    pub(super) url: String,
+    pub(super) is_key_server: bool,
+    files: Mutex<HashMap<String, Arc<File>>>,
+    /// Why the last request has failed.
+    fault: Mutex<Option<String>>,
+    client: HttpClient,
+    pause: Duration,
+}
+
+/// What is known of one URL.
+#[derive(Default)]
+struct File {
+    /// Is held during a request, so that all who need the keys share it.
+    turn: tokio::sync::Mutex<()>,
+    known: Mutex<Known>,
+}
+
+#[derive(Default)]
+struct Known {
+    /// With the time at which they are fetched again.
+    keys: Option<(Arc<Keys>, Instant)>,
+    /// When the pause after the last request ends.
+    next: Option<Instant>,
+}
+
+impl Known {
+    fn is_due(&self, kid: Option<&str>) -> bool {
+        let is_good = |(keys, until): &(Arc<Keys>, Instant)| {
+            Instant::now() < *until && keys.usable.iter().any(|it| it.has_id(kid))
+        };
+        !self.keys.as_ref().is_some_and(is_good) && self.next.is_none_or(|it| it <= Instant::now())
+    }
+}
+
+impl Remote {
+    pub(super) fn new(url: &str, is_key_server: bool) -> Self {
+        Self {
+            url: url.to_owned(),
+            is_key_server,
+            files: Mutex::default(),
+            fault: Mutex::default(),
+            client: HttpClient::new(url, None, 3),
+            pause: PAUSE,
+        }
+    }
+
+    pub(super) fn of_issuer(url: &str, client: HttpClient) -> Self {
+        Self {
+            client,
+            pause: ISSUER_PAUSE,
+            ..Self::new(url, false)
+        }
+    }
+
+    /// Like [`Self::refresh`], but an unknown key is looked for in an answer that is newer than this call.
+    ///
+    /// # Errors
+    /// Why the keys could not be fetched, if this one is not at hand.
+    pub(super) async fn await_key(&self, kid: Option<&str>) -> Result<(), String> {
+        let is_at_hand = || {
+            self.cached(kid)
+                .is_some_and(|keys| keys.usable.iter().any(|it| it.has_id(kid)))
+        };
+        self.refresh(kid).await;
+        if !is_at_hand() && self.fault().is_none() {
+            tokio::time::sleep(self.pause).await;
+            self.refresh(kid).await;
+        }
+        self.fault().filter(|_| !is_at_hand()).map_or(Ok(()), Err)
+    }
+
+    pub(super) fn fault(&self) -> Option<String> {
+        lock(&self.fault).clone()
+    }
+
+    /// The keys at hand for a token with this `kid`.
+    pub(super) fn cached(&self, kid: Option<&str>) -> Option<Arc<Keys>> {
+        let file = Arc::clone(lock(&self.files).get(&self.url_for(kid)?)?);
+        lock(&file.known)
+            .keys
+            .as_ref()
+            .map(|(keys, _)| Arc::clone(keys))
+    }
+
+    /// Fetches the keys for a token with this `kid`, if that is due.
+    pub(super) async fn refresh(&self, kid: Option<&str>) {
+        let Some((file, url)) = self
+            .url_for(kid)
+            .and_then(|url| Some((self.file(&url)?, url)))
+        else {
+            return;
+        };
+        if !lock(&file.known).is_due(kid) {
+            return;
+        }
+        let _turn = file.turn.lock().await;
+        if !lock(&file.known).is_due(kid) {
+            return;
+        }
+        let fetched = self.fetch(&url).await;
+        *lock(&self.fault) = fetched.as_ref().err().cloned();
+        let mut known = lock(&file.known);
+        known.next = Some(Instant::now() + self.pause);
+        match fetched {
+            Ok(keys) => known.keys = keys,
+            Err(fault) => tracing::warn!(
+                fault,
+                "cannot fetch the keys of tokens: the old ones stay in force"
+            ),
+        }
+    }
+
+    fn url_for(&self, kid: Option<&str>) -> Option<String> {
+        if !self.is_key_server {
+            return Some(self.url.clone());
+        }
+        let hash: String = digest(&SHA256, kid?.as_bytes())
+            .as_ref()
+            .iter()
+            .map(|byte| format!("{byte:02x}"))
+            .collect();
+        Some(format!("{}/{hash}.pem", self.url.trim_end_matches('/')))
+    }
+
+    fn file(&self, url: &str) -> Option<Arc<File>> {
+        let mut files = lock(&self.files);
+        if !files.contains_key(url) {
+            let until = |file: &Arc<File>| lock(&file.known).keys.as_ref().map(|(_, until)| *until);
+            files.retain(|_, file| {
+                until(file).is_some()
+                    || Arc::strong_count(file) > 1
+                    || !lock(&file.known).is_due(None)
+            });
+            let good: Vec<(Instant, &String)> = files
+                .iter()
+                .filter_map(|(url, file)| Some((until(file)?, url)))
+                .collect();
+            if files.len() - good.len() >= UNKNOWN {
+                return None;
+            }
+            if let Some(oldest) = good
+                .iter()
+                .min()
+                .filter(|_| good.len() > FILES)
+                .map(|(_, url)| (*url).clone())
+            {
+                files.remove(&oldest);
+            }
+        }
+        Some(Arc::clone(files.entry(url.to_owned()).or_default()))
+    }
+
+    /// `None`: the key server has no such key, or not any more.
+    async fn fetch(&self, url: &str) -> Result<Option<(Arc<Keys>, Instant)>, String> {
+        let client = self.client.get().await?;
+        let response = client.get(url).send().await.map_err(causes)?;
+        match response.status() {
+            StatusCode::OK => {}
+            // S3 answers 403 for a missing file.
+            StatusCode::NOT_FOUND | StatusCode::GONE | StatusCode::FORBIDDEN
+                if self.is_key_server =>
+            {
+                return Ok(None);
+            }
+            status => return Err(format!("its server answers {status}")),
+        }
+        let (lifetime, body) = (lifetime(&response), body(response).await?);
+        let keys = if self.is_key_server {
+            keys::single(&body)
+        } else {
+            keys::set(&body)
+        };
+        let keys = keys
+            .and_then(Keys::without_secrets)
+            .map_err(|reason| format!("the answer {reason}"))?;
+        Ok(Some((Arc::new(keys), Instant::now() + lifetime)))
+    }
+}
+
+fn lifetime(response: &Response) -> Duration {
+    let directives = response
+        .headers()
+        .get_all(CACHE_CONTROL)
+        .iter()
+        .filter_map(|it| it.to_str().ok())
+        .flat_map(|it| it.split(','));
+    let seconds = directives
+        .filter_map(|it| it.trim().strip_prefix("max-age=")?.parse::<u64>().ok())
+        .min();
+    Duration::from_secs(
+        seconds
+            .unwrap_or(3600)
+            .clamp(*LIFETIME.start(), *LIFETIME.end()),
+    )
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,383 @@
+//! Reads the configuration file and the certificates and keys that it names, once, at the start, and checks all values.
+//!
+//! All faults are reported together, each with file, key and reason. Code takes the part that it needs, not the whole.
+//! The bounds of the values are in [`xmpp_node_api::config`], where they are declared.
+
+mod file;
+
+use std::fmt;
+use std::net::{IpAddr, SocketAddr};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use secrecy::SecretBox;
+use xmpp_node_api::address::HostPort;
+use xmpp_node_api::config::{self, Clients, Config, Fault, Limits, Network, Timing};
+use xmpp_web::{Certificate, CertificateFiles};
+use zeroize::Zeroizing;
+
+use crate::auth::extdisco::Relays;
+use crate::auth::jwt::Tokens;
+use crate::security::tls::{ComponentFiles, PeerFiles, PeerIdentity, Tls, TlsFiles, Trust};
+
+/// The settings of a node. All paths are absolute, or relative to the working directory.
+#[derive(Debug)]
+pub struct Settings {
+    /// Name of the node.
+    pub name: String,
+    /// Directory of its state, which need not exist yet.
+    pub dir: PathBuf,
+    /// Where the embedded store is.
+    pub store: config::Store,
+    /// The XMPP domain.
+    pub domain: String,
+    /// The addresses of all ports.
+    pub listen: Listen,
+    /// Whether bridges must show a certificate that is valid for their names.
+    pub certified_bridges: bool,
+    /// Settings for clients. Without listeners, none are served.
+    pub clients: Clients,
+    /// The address at which the other nodes reach this one.
+    pub advertise: HostPort,
+    /// The cluster id that this node expects, if any.
+    pub cluster_id: Option<String>,
+    /// Addresses through which a new node joins.
+    pub seeds: Vec<HostPort>,
+    /// The sealing key, if a file contains it.
+    pub sealing_key: Option<SealingKey>,
+    /// Bounds.
+    pub limits: Limits,
+    /// Timeouts.
+    pub timing: Timing,
+    /// Certificates and keys, in force.
+    pub tls: Arc<Tls>,
+    /// The pages for people, if there are any.
+    pub web: Option<Web>,
+    /// The rules for tokens of clients without a password, if they need one.
+    pub tokens: Option<Arc<Tokens>>,
+    /// The relays that clients are told of.
+    pub relays: Arc<Relays>,
+    /// The proxies in front of the port for bridges.
+    pub bridge_proxies: Vec<Network>,
+    /// The configuration file, and the text that it had at the start.
+    pub file: (PathBuf, String),
+}
+
+/// The pages for people.
+#[derive(Clone, Debug)]
+pub struct Web {
+    /// Their address.
+    pub listen: SocketAddr,
+    /// The certificate for browsers.
+    pub certificate: Certificate,
+    /// The file of the people who may log in.
+    pub passwords: PathBuf,
+}
+
+/// The sealing key; never printed.
+pub type SealingKey = SecretBox<[u8; 32]>;
+
+/// The addresses of all ports; `None`: the port is off.
+#[derive(Clone, Debug)]
+pub struct Listen {
+    /// Components, with TLS.
+    pub component: SocketAddr,
+    /// Further addresses for components and clients, with the same ports.
+    pub also_at: Vec<IpAddr>,
+    /// Components without TLS; a loopback address.
+    pub plain: Option<SocketAddr>,
+    /// Other nodes, with mutual TLS.
+    pub peer: SocketAddr,
+    /// Admin API, with mutual TLS.
+    pub admin: Option<SocketAddr>,
+    /// Admin API, unix socket.
+    pub socket: PathBuf,
+    /// Health and metrics, plain HTTP.
+    pub metrics: Option<SocketAddr>,
+}
+
+impl Settings {
+    /// Reads the file and all files that it names.
+    ///
+    /// # Errors
+    /// [`SettingsError`] with every fault found. No file is written or created.
+    pub fn load(path: &Path) -> Result<Self, SettingsError> {
+        let failed = |faults| SettingsError {
+            file: path.to_owned(),
+            faults,
+        };
+        let text = file::read_text(path).map_err(|fault| failed(vec![fault]))?;
+        let config = file::parse(&text).map_err(|fault| failed(vec![fault]))?;
+        let base = path.parent().unwrap_or_else(|| Path::new(""));
+        let mut settings = Self::check(config, base).map_err(failed)?;
+        // A time that the file sets also holds after a node has failed, even if it equals the default.
+        if file::sets(&text, "timing", "detach_timeout") {
+            let time = settings.timing.detach_timeout;
+            settings.clients.detach_timeout.get_or_insert(time);
+        }
+        settings.file = (path.to_owned(), text);
+        Ok(settings)
+    }
+
+    /// The keys that have other values in the file now than they had at the start, sorted.
+    ///
+    /// # Errors
+    /// The file cannot be read any more, or has a value with which the node would not start.
+    pub fn changed_keys(&self) -> Result<xmpp_node_api::admin::Reloaded, SettingsError> {
+        let (path, old) = &self.file;
+        let changed = file::read_text(path)
+            .map_err(|fault| vec![fault])
+            .and_then(|new| file::changed_keys(old, &new));
+        changed.map_err(|faults| SettingsError {
+            file: path.clone(),
+            faults,
+        })
+    }
+
+    fn check(config: Config, base: &Path) -> Result<Self, Vec<Fault>> {
+        let mut faults = config.faults();
+        let at = |path: &PathBuf| base.join(path);
+        let dir = at(&config.node.dir);
+        faults.extend(dir_fault(&dir));
+        let socket = config
+            .admin
+            .socket
+            .as_ref()
+            .map_or_else(|| dir.join("admin.sock"), at);
+        if socket.as_os_str().len() > MAX_SOCKET_PATH_BYTES {
+            let reason = format!(
+                "{}: is longer than 100 bytes, which no unix socket can have",
+                socket.display()
+            );
+            faults.push(Fault::new("admin.socket", reason));
+        }
+        let sealing_key = config
+            .cluster
+            .sealing_key
+            .as_ref()
+            .map(|path| sealing_key(&at(path)))
+            .transpose();
+        let trust = match (&config.peer.ca, &config.peer.trust) {
+            (Some(ca), _) => Some(Trust::Ca(at(ca))),
+            (None, Some(bundle)) => Some(Trust::Pinned {
+                bundle: at(bundle),
+                names: config.peer.trust_names.clone(),
+            }),
+            (None, None) => None,
+        };
+        let component = &config.component;
+        let web = web(&config.web, component, &dir, at);
+        let own = config.web.certificate.is_some();
+        let files = |trust| TlsFiles {
+            component: ComponentFiles {
+                certificate: at(&config.component.certificate),
+                key: at(&config.component.key),
+                chain: config.component.chain.as_ref().map(at),
+                client_ca: config.component.client_ca.as_ref().map(at),
+                domain: config.xmpp.domain.clone(),
+            },
+            users: config
+                .clients
+                .as_ref()
+                .and_then(|clients| clients.client_ca.as_ref())
+                .map(at),
+            peer: PeerFiles {
+                certificate: at(&config.peer.certificate),
+                key: at(&config.peer.key),
+                trust,
+                role: Some(PeerIdentity::node(&config.node.name)),
+            },
+        };
+        let token = config
+            .clients
+            .as_ref()
+            .and_then(|clients| clients.token.as_ref());
+        let tokens = token.map(|token| Tokens::load(token, base)).transpose();
+        let tokens = tokens.unwrap_or_else(|fault| {
+            faults.push(fault);
+            None
+        });
+        let relays = Relays::load(config.relays, base).unwrap_or_else(|bad| {
+            faults.extend(bad);
+            Relays::default()
+        });
+        // If there is no trust, `config.faults` has reported it.
+        let tls = trust.map_or_else(|| Err(Vec::new()), |trust| Tls::load(files(trust)));
+        let tls = tls.map(|tls| tls.with_ca_dir(config.cluster.ca_dir.as_ref().map(at)));
+        match (tls, sealing_key, web) {
+            (Ok(tls), Ok(sealing_key), Ok(web)) if faults.is_empty() => Ok(Self {
+                name: config.node.name,
+                dir,
+                store: config::Store {
+                    dir: config.store.dir.as_ref().map(at),
+                    ..config.store
+                },
+                domain: config.xmpp.domain,
+                listen: Listen {
+                    component: config.component.listen,
+                    also_at: config.xmpp.also_at,
+                    plain: config.component.plain_listen,
+                    peer: config.peer.listen,
+                    admin: config.admin.listen,
+                    socket,
+                    metrics: config.metrics.listen,
+                },
+                certified_bridges: config.component.client_ca.is_some(),
+                clients: config.clients.unwrap_or_else(|| Clients {
+                    listen: None,
+                    direct_listen: None,
+                    websocket_listen: None,
+                    ..Clients::default()
+                }),
+                advertise: config.peer.advertise,
+                cluster_id: config.cluster.id,
+                seeds: config.cluster.seeds,
+                sealing_key,
+                limits: config.limits,
+                timing: config.timing,
+                tls: Arc::new(tls),
+                web,
+                tokens: tokens.map(Arc::new),
+                relays: Arc::new(relays),
+                bridge_proxies: config.component.trusted_proxies,
+                file: Default::default(),
+            }),
+            (tls, sealing_key, web) => {
+                faults.extend(tls.err().into_iter().flatten());
+                faults.extend(sealing_key.err());
+                // Faults of the component's files were reported above.
+                faults.extend(web.err().filter(|_| own || faults.is_empty()));
+                Err(faults)
+            }
+        }
+    }
+}
+
+/// Reads only the configuration file, without checking its values.
+///
+/// # Errors
+/// [`SettingsError`] with the first fault.
+pub fn read(path: &Path) -> Result<Config, SettingsError> {
+    file::read_text(path)
+        .and_then(|text| file::parse(&text))
+        .map_err(|fault| SettingsError {
+            file: path.to_owned(),
+            faults: vec![fault],
+        })
+}
+
+/// The configuration file has faults.
+#[derive(Debug)]
+pub struct SettingsError {
+    /// The configuration file.
+    pub file: PathBuf,
+    /// Everything wrong with it, at least one.
+    pub faults: Vec<Fault>,
+}
+
+impl SettingsError {
+    /// Whether every fault passes by itself, or as soon as the host's clock is right.
+    #[must_use]
+    pub fn passes(&self) -> bool {
+        self.faults.iter().all(|fault| fault.passes)
+    }
+}
+
+impl fmt::Display for SettingsError {
+    /// One line a fault: file, key, reason.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut separator = "";
+        for fault in &self.faults {
+            write!(f, "{separator}{}: {fault}", self.file.display())?;
+            separator = "\n";
+        }
+        Ok(())
+    }
+}
+
+impl std::error::Error for SettingsError {}
+
+fn dir_fault(dir: &Path) -> Option<Fault> {
+    let exists = dir.exists();
+    let parent = dir.parent().filter(|parent| !parent.as_os_str().is_empty());
+    let reason = match parent {
+        _ if exists && !dir.is_dir() => "is not a directory",
+        Some(parent) if !exists && !parent.is_dir() => {
+            "cannot be made: its parent directory does not exist"
+        }
+        _ => return None,
+    };
+    Some(Fault::new(
+        "node.dir",
+        format!("{}: {reason}", dir.display()),
+    ))
+}
+
+fn web(
+    asked: &config::Web,
+    component: &config::Component,
+    dir: &Path,
+    at: impl Fn(&PathBuf) -> PathBuf,
+) -> Result<Option<Web>, Fault> {
+    let Some(listen) = asked.listen else {
+        return Ok(None);
+    };
+    let files = match (&asked.certificate, &asked.key) {
+        (Some(certificate), Some(key)) => CertificateFiles {
+            certificate: at(certificate),
+            key: at(key),
+            chain: None,
+        },
+        _ => CertificateFiles {
+            certificate: at(&component.certificate),
+            key: at(&component.key),
+            chain: component.chain.as_ref().map(&at),
+        },
+    };
+    let certificate =
+        Certificate::read(files).map_err(|reason| Fault::new("web.certificate", reason))?;
+    let passwords = asked.passwords.as_ref();
+    Ok(Some(Web {
+        listen,
+        certificate,
+        passwords: passwords.map_or_else(|| dir.join(PASSWORDS), at),
+    }))
+}
+
+fn sealing_key(path: &Path) -> Result<SealingKey, Fault> {
+    let fault = |reason: &str| {
+        Fault::new(
+            "cluster.sealing_key",
+            format!("{}: {reason}", path.display()),
+        )
+    };
+    let content = std::fs::read(path).map_err(|e| fault(&format!("cannot be read: {e}")))?;
+    let content = Zeroizing::new(content);
+    let mut key = Box::new([0; 32]);
+    if content.len() == key.len() {
+        key.copy_from_slice(&content);
+        return Ok(SealingKey::new(key));
+    }
+    let wrong = || fault("is neither 32 bytes nor 64 hexadecimal digits");
+    let digits = xmpp_files::text::decode(&content).map_err(|_| wrong())?;
+    let digits = digits.trim().as_bytes();
+    if digits.len() != 2 * key.len() {
+        return Err(wrong());
+    }
+    for (byte, pair) in key.iter_mut().zip(digits.chunks_exact(2)) {
+        let digit = |b: u8| char::from(b).to_digit(16);
+        let (high, low) = digit(pair[0]).zip(digit(pair[1])).ok_or_else(wrong)?;
+        // Both are below 16.
+        *byte = (high << 4 | low) as u8;
+    }
+    Ok(SealingKey::new(key))
+}
+
+/// File in a node's directory with the people who may log in to its pages, unless `web.passwords` names another one.
+pub const PASSWORDS: &str = "web-passwords";
+
+/// `sun_path` is 108 bytes on Linux, 104 elsewhere, with a final zero.
+const MAX_SOCKET_PATH_BYTES: usize = 100;
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,400 @@
+//! The status of a node and of the cluster as this node sees it. The command line, the metrics and the operator all
+//! take it from here.
+
+mod capacity;
+mod health;
+
+use std::collections::HashMap;
+use std::sync::{Mutex, PoisonError};
+
+use xmpp_core::router::Router;
+use xmpp_node_api::address::HostPort;
+use xmpp_node_api::status::{
+    Attachment, BridgeState, BridgeStatus, ConnectionStatus, DiskStatus, Leader, Ledger,
+    LimitUsage, MemberRole, NodeId, NodeRole, NodeStatus, PeerStatus, QueueStatus, RefusalStatus,
+    ServiceStatus, StrangerStatus, WebAppStatus,
+};
+use xmpp_node_api::time::Timestamp;
+use xmpp_node_api::version::VERSION;
+
+pub(crate) use self::capacity::Capacities;
+use crate::node::Node;
+use crate::replication::consensus::types::Member;
+
+/// The times of the last changes, by the node's own clock, so they are only for display.
+#[derive(Debug, Default)]
+pub(crate) struct Since {
+    inner: Mutex<Inner>,
+}
+
+#[derive(Debug, Default)]
+struct Inner {
+    state: Option<(RoleAndLeader, Timestamp)>,
+    reachable: HashMap<u64, (bool, Timestamp)>,
+}
+
+/// A node's role, and the leader's id.
+type RoleAndLeader = (NodeRole, Option<u64>);
+
+impl Since {
+    /// When the role of this node, or the leader, changed last. It is called often enough to notice each change.
+    fn state(&self, state: RoleAndLeader) -> Timestamp {
+        let mut inner = self.inner.lock().unwrap_or_else(PoisonError::into_inner);
+        match inner.state {
+            Some((known, since)) if known == state => since,
+            _ => inner.state.insert((state, Timestamp::now())).1,
+        }
+    }
+
+    /// When a member became reachable, or ceased to be.
+    pub(crate) fn reachable(&self, id: u64, reachable: bool) -> Timestamp {
+        let mut inner = self.inner.lock().unwrap_or_else(PoisonError::into_inner);
+        let entry = inner
+            .reachable
+            .entry(id)
+            .or_insert_with(|| (reachable, Timestamp::now()));
+        if entry.0 != reachable {
+            *entry = (reachable, Timestamp::now());
+        }
+        entry.1
+    }
+}
+
+impl Node {
+    /// Notices changes, for [`Since`].
+    pub(crate) fn note_changes(&self) {
+        self.since.state(self.role_and_leader());
+        for (id, _) in self.consensus.members() {
+            self.since.reachable(id, self.is_reachable(id));
+        }
+    }
+
+    fn is_reachable(&self, id: u64) -> bool {
+        id == self.consensus.local.id || self.peers.connected(id)
+    }
+
+    /// The leader, if this node can hear or reach it.
+    ///
+    /// Raft names the leader of the last vote, even if that one died together with the quorum and no other can be
+    /// elected. A reader of the status would wait for it in vain. For the same reason this node itself does not count
+    /// as leader without a quorum.
+    pub(crate) fn leader(&self) -> Option<u64> {
+        let leader = self.consensus.leader()?;
+        // A node whose state differs hears of no election.
+        self.consensus.divergence().is_none().then_some(())?;
+        let is_there = match leader == self.consensus.local.id {
+            true => self.consensus.sees_quorum(),
+            false => self.peers.connected(leader),
+        };
+        (is_there || self.streams.contact.is_open()).then_some(leader)
+    }
+
+    /// The role of this node, and the leader.
+    fn role_and_leader(&self) -> RoleAndLeader {
+        let leader = self.leader();
+        let role = match self.consensus.leadership().borrow().role {
+            _ if self.consensus.members().is_empty() => NodeRole::Uninitialized,
+            // A leader without a quorum waits for one, or for another leader.
+            NodeRole::Leader if leader != Some(self.consensus.local.id) => NodeRole::Follower,
+            role => role,
+        };
+        (role, leader)
+    }
+
+    /// The status.
+    #[must_use]
+    pub fn status(&self) -> NodeStatus {
+        let members = self.consensus.members();
+        let voters = self.consensus.voters();
+        let role_and_leader = self.role_and_leader();
+        let (role, leader) = role_and_leader;
+        let local = &self.consensus.local;
+        let seen = voters.iter().filter(|id| self.is_reachable(**id)).count();
+        let health = self.own_health();
+        let promoted = self.consensus.promoted_voters();
+        let mut peers: Vec<PeerStatus> = members
+            .iter()
+            .filter(|(id, _)| *id != local.id)
+            .map(|(id, member)| self.peer(*id, member, leader, promoted.contains(id)))
+            .collect();
+        peers.sort_by(|a, b| a.name.cmp(&b.name));
+        let (digest, configuration_digest, bridges, strangers, ledger, cluster, web_apps) = {
+            let router = self.streams.applied.router();
+            let name = |id: u64| {
+                members
+                    .iter()
+                    .find_map(|(member, known)| (*member == id).then(|| known.name.clone()))
+            };
+            let bridges = router.bridges().map(|(domain, bridge)| {
+                let sessions = || bridge.sessions().filter_map(|id| router.session(id));
+                let telling = sessions()
+                    .find(|session| session.attached.is_some())
+                    .or_else(|| sessions().next());
+                let since = telling.map(|session| Timestamp::from_unix_ms(session.since));
+                let mut room = QueueStatus::default();
+                for (stanzas, bytes) in
+                    sessions().map(|session| session.queue_limits(&router.limits()))
+                {
+                    room.stanzas += stanzas;
+                    room.bytes = room.bytes.saturating_add(bytes);
+                }
+                let connections: Vec<ConnectionStatus> = sessions()
+                    .map(|session| ConnectionStatus {
+                        attached: session.attached.map(|at| Attachment {
+                            node: name(at.node).unwrap_or_else(|| NodeId(at.node).to_string()),
+                            since: Timestamp::from_unix_ms(session.since),
+                        }),
+                        queue: QueueStatus {
+                            stanzas: session.queue.len() as u64,
+                            bytes: session.queue.cost(),
+                        },
+                        unconfirmed: session.unconfirmed,
+                    })
+                    .collect();
+                let attached = connections
+                    .iter()
+                    .find_map(|connection| connection.attached.clone());
+                let queues = || connections.iter().map(|connection| connection.queue);
+                BridgeStatus {
+                    name: self.bridge_name(domain),
+                    jid: domain.to_owned(),
+                    state: match (&attached, connections.is_empty()) {
+                        (Some(_), _) => BridgeState::Attached,
+                        (None, false) => BridgeState::Detached,
+                        (None, true) => BridgeState::Absent,
+                    },
+                    queue: QueueStatus {
+                        stanzas: queues().map(|queue| queue.stanzas).sum(),
+                        bytes: queues().map(|queue| queue.bytes).sum(),
+                    },
+                    since,
+                    room: (!connections.is_empty()).then_some(room),
+                    secret_generations: bridge
+                        .secrets
+                        .iter()
+                        .map(|secret| secret.generation.into())
+                        .collect(),
+                    unconfirmed: connections.iter().any(|connection| connection.unconfirmed),
+                    refusal: self
+                        .streams
+                        .refusals
+                        .of(domain)
+                        .map(|refusal| self.named(refusal)),
+                    attached,
+                    shared: bridge.is_shared(),
+                    connections: match bridge.is_shared() {
+                        true => connections,
+                        false => Vec::new(),
+                    },
+                }
+            });
+            let strangers = self.streams.refusals.strangers().into_iter();
+            // A name that has become a bridge since then is no longer a stranger.
+            let strangers = strangers.filter(|(domain, _)| router.bridge(domain).is_none());
+            let (known, queued) = (router.ledger(), router.queued());
+            let ledger = Ledger {
+                accepted: known.accepted,
+                delivered: known.delivered,
+                bounced: known.bounced,
+                expired: known.expired,
+                discarded: known.discarded,
+                queued,
+                unaccounted: known.unaccounted(queued),
+            };
+            let cluster = (!router.cluster().is_empty()).then(|| router.cluster().to_owned());
+            (
+                router.digest(),
+                router.configuration_digest(),
+                bridges.collect(),
+                strangers
+                    .map(|(domain, refusal)| self.stranger(&domain, refusal))
+                    .collect(),
+                ledger,
+                cluster,
+                self.web_apps(&router),
+            )
+        };
+        let budgets = budgets(&self.streams.applied.router());
+        NodeStatus {
+            name: local.name.clone(),
+            id: NodeId(local.id),
+            address: self.settings.advertise.clone(),
+            cluster_id: cluster.or_else(|| self.peers.local().cluster_id.clone()),
+            role,
+            term: self.consensus.term(),
+            leader: leader.map(|id| self.leader_status(id)),
+            applied: *self.streams.applied.index().borrow(),
+            committed: self.consensus.committed(),
+            digest,
+            configuration_digest,
+            votes_needed: u32::try_from(voters.len() / 2 + 1).unwrap_or(u32::MAX),
+            votes_seen: u32::try_from(seen).unwrap_or(u32::MAX),
+            last_state_change: self.since.state(role_and_leader),
+            ready: health.ready,
+            draining: health.draining,
+            divergence: self.consensus.divergence(),
+            peers,
+            bridges,
+            strangers,
+            client_refusals: self.streams.refusals.of_clients(),
+            ledger,
+            certificate: self.settings.tls.component_status(),
+            peer_certificate: self.settings.tls.peer_status(),
+            version: VERSION.to_owned(),
+            uptime_seconds: self.started.elapsed().as_secs(),
+            now: Some(Timestamp::now()),
+            serves: Some(self.serves()),
+            disk: Some(DiskStatus {
+                free_bytes: self.consensus.free_bytes(),
+                pending: health.pending,
+                ..self.metrics.syncs().status(self.settings.timing.heartbeat)
+            }),
+            timing: Some(self.timing()),
+            level: Some(self.consensus.level_status()),
+            web_apps: Some(web_apps),
+            budgets,
+            domains: self
+                .list_domains()
+                .into_iter()
+                .filter(|it| it.replicated)
+                .collect(),
+            jitsi: self.jitsi_status(),
+            capacities: self.capacities(health.store.as_ref()),
+            store: health.store,
+            erasures: self.erasure_status(),
+            overridden: self.overridden_keys(),
+        }
+    }
+
+    /// What this node offers to web apps, and who is there.
+    fn web_apps(&self, router: &Router) -> WebAppStatus {
+        let clients = &self.settings.clients;
+        let temporary_users = router.temporary_users() as u64;
+        let mut limits = router.room_usage();
+        if clients.anonymous || !router.domains().is_empty() {
+            limits.push((
+                "anonymous_users",
+                temporary_users,
+                clients.anonymous_users.into(),
+            ));
+        }
+        let limits = limits.into_iter().map(|(name, used, most)| LimitUsage {
+            name: name.to_owned(),
+            used,
+            most,
+        });
+        WebAppStatus {
+            limits: limits.collect(),
+            websocket: clients.websocket_listen,
+            anonymous: clients.anonymous,
+            tokens: clients.token.is_some(),
+            relays: self.settings.relays.status(),
+            temporary_users,
+            rooms: router.rooms().count() as u64,
+            occupants: router
+                .rooms()
+                .map(|(_, room)| room.occupants.len() as u64)
+                .sum(),
+        }
+    }
+
+    fn serves(&self) -> ServiceStatus {
+        let listen = &self.settings.listen;
+        ServiceStatus {
+            domain: self.settings.domain.clone(),
+            component: listen.component,
+            client: self.settings.clients.listen,
+            client_direct: self.settings.clients.direct_listen,
+            peer: listen.peer,
+            admin: listen.admin,
+            http: self.settings.clients.http_listen,
+            metrics: listen.metrics,
+        }
+    }
+
+    /// The refusal with the name of the secret's owner in place of its domain.
+    fn named(&self, refusal: RefusalStatus) -> RefusalStatus {
+        let secret_of = refusal.secret_of.map(|domain| self.bridge_name(&domain));
+        RefusalStatus {
+            secret_of,
+            ..refusal
+        }
+    }
+
+    /// `cb1` for `cb1.example.test`.
+    pub(crate) fn bridge_name(&self, domain: &str) -> String {
+        let front = domain.strip_suffix(&self.settings.domain);
+        front.unwrap_or(domain).trim_end_matches('.').to_owned()
+    }
+
+    fn stranger(&self, domain: &str, refusal: RefusalStatus) -> StrangerStatus {
+        StrangerStatus {
+            name: self.bridge_name(domain),
+            refusal: self.named(refusal),
+        }
+    }
+
+    fn peer(&self, id: u64, member: &Member, leader: Option<u64>, votes: bool) -> PeerStatus {
+        let reachable = self.is_reachable(id);
+        let differs = self.consensus.differs(id);
+        PeerStatus {
+            name: member.name.clone(),
+            id: NodeId(id),
+            address: address(member).unwrap_or_else(|| self.settings.advertise.clone()),
+            role: if votes {
+                MemberRole::Voter
+            } else {
+                MemberRole::Learner
+            },
+            leader: leader == Some(id),
+            reachable,
+            since: self.since.reachable(id, reachable),
+            caught_up: differs
+                .then_some(false)
+                .or_else(|| self.consensus.caught_up(id)),
+            differs,
+            failure: match reachable {
+                true => None,
+                false => self.peers.status(id).and_then(|peer| peer.failure),
+            },
+            build: self.consensus.build_status(id),
+            served_port: self.consensus.served_port(id),
+            round_trip_us: self.round_trip_us(id),
+            health: self.consensus.health(id),
+        }
+    }
+
+    /// The leader's name and address, for the status and for errors.
+    pub(crate) fn leader_status(&self, id: u64) -> Leader {
+        let member = self
+            .consensus
+            .members()
+            .into_iter()
+            .find_map(|(member, known)| (member == id).then_some(known));
+        Leader {
+            id: NodeId(id),
+            name: member
+                .as_ref()
+                .map_or_else(|| NodeId(id).to_string(), |member| member.name.clone()),
+            address: member.as_ref().and_then(address),
+        }
+    }
+}
+
+fn address(member: &Member) -> Option<HostPort> {
+    member.peer.parse().ok()
+}
+
+/// Below level 5 all modules share one budget, which no command can raise.
+fn budgets(router: &Router) -> Vec<LimitUsage> {
+    let all = router
+        .budgets()
+        .into_iter()
+        .filter(|_| router.level() >= xmpp_core::router::Level::V0_3);
+    all.map(|(name, it)| LimitUsage {
+        name: name.to_owned(),
+        used: it.used,
+        most: it.limit,
+    })
+    .collect()
+}

@@ -1,0 +1,354 @@
+//! BOSH (XEP-0124, XEP-0206): clients that poll by HTTP, whose requests may each reach another node.
+//!
+//! One node, the *owner*, has the stream of a session ([`PolledStream`]). It is the node to which the session is attached in the
+//! replicated state, and until a resource is bound the node that the `sid` names. Other nodes forward requests to it (`forwarding`).
+//! If the session is detached, or the owner cannot be reached, the node that has a request takes the session over. A request can be
+//! repeated without harm, so after any doubt it is simply dispatched again.
+//!
+//! | Bound | Value |
+//! |---|---|
+//! | sessions that authenticate | `limits.unauthenticated`; further ones wait for `limits.handshake_timeout` |
+//! | sessions without a resource, with those that wait | [`LOGINS`] times as many, and half of `limits.connections` |
+//! | requests of one session at a node | [`REQUESTS`] |
+//!
+//! These sessions have an [`Admission`] of their own. Each of their steps needs a new connection, so in one pool they could take all
+//! permits, and then wait for their own requests.
+
+mod forwarding;
+pub(crate) mod http;
+
+use std::collections::HashMap;
+use std::collections::hash_map::Entry;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use tokio::sync::{mpsc, oneshot};
+use tokio::time::timeout;
+use tokio_util::task::TaskTracker;
+use xmpp_core::error::{StreamCondition, StreamError};
+use xmpp_core::router::SessionId;
+use xmpp_core::stream::bosh::{self, Condition, Creation, MAX_WAIT, Request, Sid};
+
+use crate::connection::polling::{Exchange, Login, Outcome, PolledStream, Receipt};
+use crate::connection::{StreamContext, Welcome};
+use crate::replication::applied_state::Signal;
+use crate::replication::peer::Peers;
+use crate::runtime::admission::{Admission, Bounds, Refused, Source};
+use crate::security::sealing;
+use forwarding::Forwarding;
+pub(crate) use forwarding::KIND;
+
+/// The sessions that this node owns, and the requests that it has got for any session.
+pub(crate) struct Bosh {
+    context: Arc<StreamContext>,
+    logins: Arc<Admission>,
+    handshake: Duration,
+    tasks: TaskTracker,
+    owned: Mutex<HashMap<SessionId, mpsc::Sender<Exchange>>>,
+    /// How many requests of each session this node reads or waits for.
+    open: Mutex<HashMap<SessionId, usize>>,
+    forwarding: Forwarding,
+}
+
+/// Where a session is, by the applied state.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Place {
+    /// It is not in the state: it has no resource yet, or has ended.
+    Unknown,
+    Detached,
+    /// The node, and the number of the attachment.
+    Attached(u64, u32),
+}
+
+/// A request of a session at this node. It watches that session.
+struct Visit<'a> {
+    bosh: &'a Bosh,
+    sid: Sid,
+    signal: Arc<Signal>,
+}
+
+impl Bosh {
+    pub(crate) fn new(
+        context: Arc<StreamContext>,
+        peers: Peers,
+        bounds: Bounds,
+        handshake: Duration,
+        tasks: TaskTracker,
+    ) -> Arc<Self> {
+        let connections = (LOGINS * bounds.unauthenticated).min(bounds.connections.div_ceil(2));
+        Arc::new(Self {
+            forwarding: Forwarding::new(peers, context.applied.run()),
+            context,
+            logins: Admission::new(Bounds {
+                connections,
+                ..bounds
+            }),
+            handshake,
+            tasks,
+            owned: Mutex::default(),
+            open: Mutex::default(),
+        })
+    }
+
+    /// See [`Admission::displace_slow`].
+    pub(crate) async fn displace_slow(&self) {
+        self.logins.displace_slow().await;
+    }
+
+    /// Answers a session creation request.
+    async fn create(
+        self: &Arc<Self>,
+        creation: Creation,
+        request: Request,
+        token: Option<String>,
+        source: Source,
+    ) -> Option<Outcome> {
+        let context = &self.context;
+        if context.applied.router().level().is_legacy() {
+            let error = StreamError::new(StreamCondition::InternalServerError).with_text(TOO_OLD);
+            let body = bosh::terminate(
+                Some(Condition::RemoteStreamError),
+                error.to_xml().as_bytes(),
+            );
+            return Some(Outcome::Body(body));
+        }
+        let admitted = self
+            .logins
+            .admit_client(source)
+            .inspect_err(|refused| match refused {
+                Refused::Limit("connections") => context.refuse_at_limit("unauthenticated", source),
+                Refused::Limit(name) => context.refuse_at_limit(name, source),
+                Refused::Wait => {}
+            });
+        let (permit, unauthenticated) = admitted.ok()?;
+        tokio::select! {
+            placed = timeout(self.handshake, unauthenticated.placed()) => placed.ok()?,
+            () = unauthenticated.displaced() => {
+                context.displace(source);
+                return None;
+            }
+        }
+        let secret = u128::from_le_bytes(sealing::random().ok()?);
+        let (sid, text) = Sid::new(context.applied.run().node, secret);
+        let login = Login {
+            sid: Some(text),
+            creation,
+            handshake: self.handshake,
+            _permit: permit,
+            unauthenticated: Some(unauthenticated),
+        };
+        let first = (sid.session, request.rid);
+        let stream = PolledStream::create(Arc::clone(context), first, login, token);
+        self.own(sid.session, async { stream });
+        Some(self.serve_here(sid.session, request).await)
+    }
+
+    /// Starts the task of a session, unless this node has one.
+    fn own(
+        self: &Arc<Self>,
+        id: SessionId,
+        stream: impl Future<Output = Option<PolledStream>> + Send + 'static,
+    ) {
+        let mut owned = lock(&self.owned);
+        if owned.get(&id).is_some_and(|it| !it.is_closed()) {
+            return;
+        }
+        let (sender, inbox) = mpsc::channel(REQUESTS);
+        owned.insert(id, sender);
+        drop(owned);
+        let (bosh, stream) = (Arc::clone(self), Box::pin(stream));
+        self.tasks.spawn(async move {
+            match stream.await.map(Box::new) {
+                Some(stream) => stream.serve(inbox).await,
+                None => drop(inbox),
+            }
+            if let Entry::Occupied(entry) = lock(&bosh.owned).entry(id)
+                && entry.get().is_closed()
+            {
+                entry.remove();
+            }
+        });
+    }
+
+    /// Hands a request to the task of its session.
+    ///
+    /// # Errors
+    /// The outcome, if there is no such task or it has too many requests.
+    fn enqueue(
+        &self,
+        id: SessionId,
+        request: Request,
+    ) -> Result<impl Future<Output = (Outcome, Receipt)> + use<>, Outcome> {
+        let (reply, outcome) = oneshot::channel();
+        let owned = lock(&self.owned);
+        let sent = owned
+            .get(&id)
+            .ok_or(Outcome::Moved)?
+            .try_send((request, reply));
+        sent.map_err(|error| match error {
+            mpsc::error::TrySendError::Full(_) => Outcome::Unavailable,
+            mpsc::error::TrySendError::Closed(_) => Outcome::Moved,
+        })?;
+        Ok(async {
+            outcome
+                .await
+                .unwrap_or_else(|_| (Outcome::Moved, Receipt::default()))
+        })
+    }
+
+    async fn serve_here(&self, id: SessionId, request: Request) -> Outcome {
+        let (outcome, receipt) = match self.enqueue(id, request) {
+            Ok(outcome) => outcome.await,
+            Err(outcome) => return outcome,
+        };
+        receipt.sign();
+        outcome
+    }
+
+    /// Counts a request of a session; `None` if it has too many.
+    fn visit(&self, sid: Sid) -> Option<Visit<'_>> {
+        let mut open = lock(&self.open);
+        let count = open.entry(sid.session).or_default();
+        (*count < REQUESTS).then(|| *count += 1)?;
+        Some(Visit {
+            bosh: self,
+            sid,
+            signal: self.context.applied.watch_session(sid.session),
+        })
+    }
+
+    /// Brings a request to the owner of its session. Calls `bound` whenever it sees that the session has a resource.
+    async fn dispatch(
+        self: &Arc<Self>,
+        visit: &Visit<'_>,
+        request: &Request,
+        source: Source,
+        bound: impl Fn(),
+    ) -> Outcome {
+        let (context, id) = (&self.context, visit.sid.session);
+        let here = context.applied.run().node;
+        // Two nodes that cannot reach each other must not take a session back and forth.
+        let mut may_seize = true;
+        let mut seizes = false;
+        for _ in 0..ATTEMPTS {
+            let place = visit.place();
+            let owner = match place {
+                Place::Unknown => visit.sid.node,
+                Place::Attached(node, _) if !std::mem::take(&mut seizes) => node,
+                Place::Attached(..) | Place::Detached => here,
+            };
+            if place != Place::Unknown {
+                bound();
+                if owner == here {
+                    self.own(id, PolledStream::take_over(Arc::clone(context), id, source));
+                }
+            }
+            let attempt = async {
+                match owner == here {
+                    true => self.serve_here(id, request.clone()).await,
+                    false => self.forwarding.forward(owner, id, request).await,
+                }
+            };
+            // A task of this node notices by itself that its session has left.
+            let has_left = |now| match now {
+                Place::Unknown => false,
+                Place::Detached => owner != here,
+                Place::Attached(node, _) => owner != here && node != owner,
+            };
+            let left = visit.until(|now| {
+                if now != Place::Unknown {
+                    bound();
+                }
+                has_left(now)
+            });
+            let outcome = tokio::select! {
+                biased;
+                outcome = attempt => outcome,
+                () = left => continue,
+            };
+            if !matches!(outcome, Outcome::Moved) {
+                return outcome;
+            }
+            if visit.place() == Place::Unknown {
+                // This node may not have applied the binding yet.
+                context.contact.caught_up().await;
+                if visit.place() == Place::Unknown {
+                    return Outcome::terminal(Condition::ItemNotFound);
+                }
+            } else if owner != here {
+                // If the owner has failed, the leader detaches its sessions. If only a link has, nobody does.
+                let patience = context.contact.patience(context.contact.silence());
+                let moved = timeout(patience, visit.until(|now| now != place)).await;
+                let is_cut_off = moved.is_err() && !self.forwarding.reaches(owner);
+                seizes = is_cut_off && std::mem::take(&mut may_seize);
+            }
+        }
+        Outcome::Unavailable
+    }
+
+    /// The body that `answer` gives; `None` if the client must repeat its request, for instance because this node stops.
+    async fn body(&self, answer: impl Future<Output = Option<Outcome>>) -> Option<String> {
+        let mut welcome = self.context.welcome.subscribe();
+        let outcome = tokio::select! {
+            biased;
+            _ = welcome.wait_for(|now| *now == Welcome::Shut) => None,
+            outcome = timeout(LONGEST, answer) => outcome.ok().flatten(),
+        };
+        match outcome? {
+            Outcome::Body(body) => Some(body),
+            Outcome::Unavailable | Outcome::Moved => None,
+        }
+    }
+}
+
+impl std::fmt::Debug for Bosh {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Bosh").finish_non_exhaustive()
+    }
+}
+
+impl Visit<'_> {
+    fn place(&self) -> Place {
+        let router = self.bosh.context.applied.router();
+        let Some(session) = router.session(self.sid.session) else {
+            return Place::Unknown;
+        };
+        session.attached.map_or(Place::Detached, |at| {
+            Place::Attached(at.node, session.epoch)
+        })
+    }
+
+    /// Waits until the place of the session is one that `wanted` accepts. Cancel-safe.
+    async fn until(&self, wanted: impl Fn(Place) -> bool) {
+        while !wanted(self.place()) {
+            self.signal.changed().await;
+        }
+    }
+}
+
+impl Drop for Visit<'_> {
+    fn drop(&mut self) {
+        let id = self.sid.session;
+        self.bosh.context.applied.unwatch_session(id, &self.signal);
+        if let Entry::Occupied(mut count) = lock(&self.bosh.open).entry(id) {
+            *count.get_mut() -= 1;
+            if *count.get() == 0 {
+                count.remove();
+            }
+        }
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Sessions without a resource, for each one that may authenticate at a time.
+const LOGINS: usize = 4;
+/// Requests of one session at a node. A client has three at most; the others are copies that it has given up.
+const REQUESTS: usize = 8;
+/// How often a request is dispatched before its client must repeat it.
+const ATTEMPTS: usize = 8;
+/// The longest time from a request to its response. The owner keeps to the time of the session; this holds if it does not answer.
+pub(crate) const LONGEST: Duration = Duration::from_secs(MAX_WAIT as u64 + 10);
+const TOO_OLD: &str = "BOSH needs level 5 of the cluster: upgrade all nodes, then raise the level";

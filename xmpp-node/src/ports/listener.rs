@@ -1,0 +1,241 @@
+//! The ports of components and clients: accepts connections within the bounds of [`crate::runtime::admission`], does the TLS
+//! handshake, and starts a task of [`crate::connection`] for each stream.
+//!
+//! The handshake itself runs on the threads of `workers`. A peer must authenticate within `limits.handshake_timeout` after
+//! its connection was accepted, TLS included. The time in which it waits for a permit or a worker does not count.
+//!
+//! A connection of a trusted proxy counts for the address of the proxy only until that has named its peer: see
+//! [`crate::ports::proxies`].
+
+mod handshake;
+mod protocols;
+
+use std::io;
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use rustls::ServerConfig;
+use socket2::{SockRef, TcpKeepalive};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::task::yield_now;
+use tokio::time::{sleep, timeout};
+use tokio_rustls::TlsAcceptor;
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+use tracing::{debug, warn};
+use xmpp_node_api::status::ClientRefusalCause;
+use xmpp_web::log::Repeats;
+
+use crate::connection::StreamContext;
+use crate::ports::bosh::Bosh;
+use crate::ports::proxies::{self, Proxies};
+use crate::ports::upload::Files;
+use crate::runtime::admission::{Admission, ConnectionPermit, Refused, Source};
+use crate::security::tls::Swapped;
+use handshake::{Accepted, secure};
+
+/// How long a component may be silent before TCP asks whether its host is there.
+const KEEPALIVE: Duration = Duration::from_secs(15);
+/// Pause after a failed accept, for example if there are no file descriptors left.
+const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
+/// Connections that a port accepts before all other tasks that are ready run.
+const ACCEPTS: u64 = 32;
+
+/// The parts of the node that all ports share.
+#[derive(Debug, Clone)]
+pub struct Shared {
+    /// The parts of the node that all streams share.
+    pub context: Arc<StreamContext>,
+    /// Bounds on connections.
+    pub admission: Arc<Admission>,
+    /// The certificate that peers are shown.
+    pub shown: Arc<Swapped>,
+    /// Time from the accept until a peer must have authenticated.
+    pub handshake: Duration,
+    /// The tasks of all connections.
+    pub tasks: TaskTracker,
+    /// The sessions of clients that poll by HTTP.
+    pub(crate) bosh: Arc<Bosh>,
+    /// Uploaded files.
+    pub(crate) files: Arc<Files>,
+}
+
+/// The kind of stream at a port.
+#[derive(Clone)]
+pub enum Port {
+    /// Components, with TLS or without it. The settings allow the latter only on loopback.
+    Component(Option<TlsAcceptor>),
+    /// Clients with TLS from the first byte (XEP-0368).
+    Client(TlsAcceptor),
+    /// Clients that request TLS with `<starttls/>` (RFC 6120, 5).
+    StartTls(TlsAcceptor),
+    /// Browsers, by WebSocket (RFC 7395) or BOSH (XEP-0206) inside TLS.
+    WebSocket(TlsAcceptor),
+    /// Browsers, by WebSocket or BOSH through a proxy that ends TLS.
+    Http,
+}
+
+impl Port {
+    /// A port of components.
+    #[must_use]
+    pub fn component(tls: Option<Arc<ServerConfig>>) -> Self {
+        Self::Component(tls.map(TlsAcceptor::from))
+    }
+
+    /// The key of its address in the configuration.
+    pub(crate) const fn key(&self) -> &'static str {
+        match self {
+            Self::Component(Some(_)) => "component.listen",
+            Self::Component(None) => "component.plain_listen",
+            Self::Client(_) => "clients.direct_listen",
+            Self::StartTls(_) => "clients.listen",
+            Self::WebSocket(_) => "clients.websocket_listen",
+            Self::Http => "clients.http_listen",
+        }
+    }
+}
+
+/// Accepts until `stop`.
+pub async fn accept(
+    listener: TcpListener,
+    port: Port,
+    proxies: Proxies,
+    shared: Shared,
+    stop: CancellationToken,
+) {
+    let listening = Arc::new(Listening {
+        port,
+        proxies: Arc::new(proxies),
+        shared,
+    });
+    let mut failures = Repeats::default();
+    for count in 1_u64.. {
+        if count.is_multiple_of(ACCEPTS) {
+            yield_now().await;
+        }
+        let (socket, peer) = match stop.run_until_cancelled(listener.accept()).await {
+            Some(Ok((socket, peer))) => (socket, peer.ip()),
+            Some(Err(error)) => {
+                if let Some(unsaid) = failures.tell() {
+                    warn!(%error, unsaid, "cannot accept");
+                }
+                sleep(ACCEPT_PAUSE).await;
+                continue;
+            }
+            None => return,
+        };
+        let Shared {
+            context,
+            admission,
+            tasks,
+            ..
+        } = &listening.shared;
+        if listening.proxies.proxy_protocol && listening.proxies.trusts(peer) {
+            let Some(permit) = admission.reserve(peer.into()) else {
+                context.refuse_at_limit("connections", peer.into());
+                continue;
+            };
+            let proxied = Arc::clone(&listening).proxied(socket, peer, permit);
+            tasks.spawn(stop.clone().run_until_cancelled_owned(proxied));
+        } else if stop
+            .run_until_cancelled(listening.admit(socket, peer, peer))
+            .await
+            .is_none()
+        {
+            return;
+        }
+    }
+}
+
+/// What the connections of one listener share.
+struct Listening {
+    port: Port,
+    proxies: Arc<Proxies>,
+    shared: Shared,
+}
+
+impl Listening {
+    /// Reads the header of the PROXY protocol, and admits the peer that it names.
+    async fn proxied(
+        self: Arc<Self>,
+        mut socket: TcpStream,
+        proxy: IpAddr,
+        permit: ConnectionPermit,
+    ) {
+        let Shared {
+            context, handshake, ..
+        } = &self.shared;
+        match timeout(*handshake, proxies::read_header(&mut socket)).await {
+            Ok(Ok(address)) => {
+                drop(permit);
+                let _ = timeout(
+                    *handshake,
+                    self.admit(socket, proxy, address.unwrap_or(proxy)),
+                )
+                .await;
+            }
+            Ok(Err(error)) if error.kind() == io::ErrorKind::InvalidData => {
+                let detail = format!(
+                    "its header of the PROXY protocol at {} is malformed",
+                    self.port.key()
+                );
+                context.refuse(ClientRefusalCause::ProxyProtocol, proxy.into(), &detail);
+            }
+            Ok(Err(_)) | Err(_) => debug!(%proxy, "ended before its header"),
+        }
+    }
+
+    /// Waits for a permit for the peer at `address`, and starts the task of its connection. `peer` has made the connection.
+    async fn admit(self: &Arc<Self>, socket: TcpStream, peer: IpAddr, address: IpAddr) {
+        let Shared {
+            context,
+            admission,
+            tasks,
+            ..
+        } = &self.shared;
+        let source = Source::from(address);
+        let (permit, unauthenticated) = loop {
+            let admitted = match self.port {
+                Port::Component(_) => admission.admit(source),
+                Port::WebSocket(_) | Port::Http if self.proxies.trusts(address) => {
+                    admission.admit_proxy(source)
+                }
+                Port::Client(_) | Port::StartTls(_) | Port::WebSocket(_) | Port::Http => {
+                    admission.admit_client(source)
+                }
+            };
+            match admitted {
+                Ok(admitted) => break admitted,
+                // Waiting here leaves the next ones in the kernel's bounded backlog.
+                Err(Refused::Wait) => admission.freed().await,
+                Err(Refused::Limit(name)) => return context.refuse_at_limit(name, source),
+            }
+        };
+        let keepalive = match self.port {
+            Port::Component(_) => KEEPALIVE,
+            _ => context.client_timing.keepalive,
+        };
+        if let Err(error) = prepare(&socket, keepalive) {
+            debug!(%address, %error, "socket options");
+        }
+        let newcomer = Accepted {
+            peer,
+            address,
+            permit,
+            unauthenticated,
+        };
+        tasks.spawn(secure(Arc::clone(self), newcomer, socket));
+    }
+}
+
+/// Sets options of the socket: small writes are sent at once, and a peer whose machine is gone is noticed within twice the
+/// time `keepalive`.
+fn prepare(socket: &TcpStream, keepalive: Duration) -> io::Result<()> {
+    socket.set_nodelay(true)?;
+    let keepalive = TcpKeepalive::new()
+        .with_time(keepalive)
+        .with_interval(keepalive / 3)
+        .with_retries(3);
+    SockRef::from(socket).set_tcp_keepalive(&keepalive)
+}

@@ -1,0 +1,255 @@
+//! The port of browsers: XMPP in WebSocket messages (RFC 7395), and how browsers find it (XEP-0156).
+//!
+//! After the upgrade from HTTP, one task translates between messages and the bytes of an ordinary stream
+//! ([`xmpp_core::stream::websocket`]). That stream is served like the stream of any other client.
+//!
+//! | Path | Answer |
+//! |---|---|
+//! | `/xmpp-websocket` | the upgrade, for the subprotocol `xmpp`, and for pages of allowed origins; `token` in the query, or a bearer token, is kept for the log-in |
+//! | `/http-bind` | BOSH under the same rules, see [`crate::ports::bosh`] |
+//! | both, for a plain `GET` | 200 |
+//! | `/upload/...` | files, see [`crate::ports::upload`] |
+//! | `/.well-known/host-meta`, `/.well-known/host-meta.json` | the addresses of both |
+//! | `/health` | 200, or 503 while the node serves no streams |
+//! | `/` | 200 |
+//!
+//! | Bound | Value |
+//! |---|---|
+//! | everything before the upgrade | `limits.handshake_timeout`, which then begins anew, and 16 KiB |
+//! | a message | [`SLACK`] more than an element of the stream may have now, so that the stream can say what is wrong |
+//! | text on its way between the tasks | [`ROOM`] in each direction |
+//! | answers to pings that a browser does not read | a few; then the node stops reading |
+//! | the time in which a browser gets nothing | [`KEEPALIVE`]; then it gets a ping |
+
+mod conversation;
+mod discovery;
+mod gauge;
+mod http;
+
+use std::net::IpAddr;
+use std::pin::pin;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use futures::{SinkExt, StreamExt};
+use hyper::upgrade::Upgraded;
+use hyper_util::rt::TokioIo;
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, DuplexStream, duplex, split};
+use tokio::sync::mpsc;
+use tokio::time::{Instant, sleep, timeout};
+use tokio_tungstenite::WebSocketStream;
+use tokio_tungstenite::tungstenite::protocol::frame::coding::CloseCode;
+use tokio_tungstenite::tungstenite::protocol::{CloseFrame, Role, WebSocketConfig};
+use tokio_tungstenite::tungstenite::{Bytes, Error, Message};
+use xmpp_core::framer::{Frame, Framer, Limits};
+use xmpp_core::ns;
+use xmpp_core::scram::Channel;
+use xmpp_core::stream::websocket::{from_stream, to_stream};
+
+use crate::connection::{self, Identification, StreamContext};
+use crate::ports::listener::Shared;
+use crate::ports::proxies::Proxies;
+use crate::runtime::admission::{ConnectionPermit, Unauthenticated};
+use crate::runtime::stream_threads;
+use gauge::{Gauge, Most, TooLong};
+
+/// The path of the stream; also that of ejabberd and Prosody.
+const PATH: &str = "/xmpp-websocket";
+/// The path of BOSH; also that of Prosody.
+const BOSH_PATH: &str = "/http-bind";
+/// How much larger than the largest stanza a message may be.
+const SLACK: usize = 4096;
+/// Bytes that may be on their way between the stream and the translation, in each direction.
+const ROOM: usize = 16 * 1024;
+/// How long a browser may take to close its side after we closed ours.
+const CLOSING: Duration = Duration::from_secs(3);
+/// Proxies close a connection that is silent for 30 or 60 s. The stream itself may be silent for much longer.
+const KEEPALIVE: Duration = Duration::from_secs(25);
+
+/// A connection to a port for browsers.
+pub(crate) struct Browser {
+    /// Where it comes from, which may be a proxy.
+    pub(crate) address: IpAddr,
+    /// Whether it has TLS, or comes from a trusted proxy.
+    pub(crate) is_protected: bool,
+    pub(crate) proxies: Arc<Proxies>,
+    pub(crate) admitted: (ConnectionPermit, Unauthenticated),
+}
+
+/// Serves a connection of a browser until it is over.
+pub(crate) async fn serve<S>(socket: S, browser: Browser, shared: Shared)
+where
+    S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
+{
+    // In a box, since the stream does not need that memory.
+    let upgraded = Box::pin(conversation::converse(socket, browser, &shared)).await;
+    if let Some((upgraded, token, admitted)) = upgraded {
+        stream_threads::spawn(
+            &shared.tasks,
+            serve_stream(upgraded, token, admitted, shared.context, shared.handshake),
+        );
+    }
+}
+
+async fn serve_stream(
+    upgraded: Upgraded,
+    token: Option<String>,
+    (_place, unauthenticated): (ConnectionPermit, Unauthenticated),
+    context: Arc<StreamContext>,
+    handshake: Duration,
+) {
+    tokio::select! {
+        () = unauthenticated.placed() => {}
+        () = unauthenticated.displaced() => return context.displace(unauthenticated.source()),
+    }
+    // A proxy may have opened the connection long before a browser needed it.
+    let authenticate_by = Instant::now() + handshake;
+    let most = context.limits.framer.max_stanza_bytes + SLACK;
+    let at_first = context.limits.before_authentication().max_stanza_bytes + SLACK;
+    let now: Most = Arc::new(AtomicUsize::new(at_first));
+    let socket = Gauge::new(TokioIo::new(upgraded), Arc::clone(&now));
+    let config = WebSocketConfig::default()
+        .read_buffer_size(4096)
+        .write_buffer_size(ROOM)
+        .max_message_size(Some(most))
+        .max_frame_size(Some(most));
+    let socket = WebSocketStream::from_raw_socket(socket, Role::Server, Some(config)).await;
+    let (near, far) = duplex(ROOM);
+    // A proxy may end TLS, so the channel says nothing about the client.
+    let channel = Channel::default();
+    let stream = connection::serve_client(
+        near,
+        channel,
+        Identification {
+            certificate: None,
+            token,
+        },
+        context,
+        unauthenticated,
+        authenticate_by,
+    );
+    let mut translation = Box::pin(translate(socket, far, || {
+        now.store(most, Ordering::Relaxed)
+    }));
+    let mut stream = pin!(stream);
+    tokio::select! {
+        () = &mut translation => stream.await,
+        // A browser that reads nothing must not keep its connection after its stream is over.
+        () = &mut stream => {
+            let _ = timeout(CLOSING, translation).await;
+        }
+    }
+}
+
+/// Translates between messages and the stream until both have ended. Calls `authenticated` once the browser is.
+async fn translate(
+    socket: WebSocketStream<Gauge<TokioIo<Upgraded>>>,
+    stream: DuplexStream,
+    authenticated: impl Fn(),
+) {
+    let (mut sink, mut source) = socket.split();
+    let (mut reader, mut writer) = split(stream);
+    // What is wrong with a message that no stream can answer (RFC 6455, 7.4.1).
+    let fault = OnceLock::new();
+    let (pinged, mut pings) = mpsc::channel(1);
+    let incoming = async {
+        while let Some(message) = source.next().await {
+            let message = match message {
+                Ok(message) => message,
+                Err(error) => {
+                    let _ = fault.set(close_code(&error));
+                    break;
+                }
+            };
+            let text = match &message {
+                Message::Text(text) => to_stream(text),
+                // The library answers pings, and would keep any number of answers. So wait until they are written.
+                Message::Ping(_) => {
+                    let _ = pinged.send(()).await;
+                    continue;
+                }
+                Message::Pong(_) | Message::Frame(_) => continue,
+                Message::Binary(_) => {
+                    let _ = fault.set(CloseCode::Unsupported);
+                    break;
+                }
+                Message::Close(_) => break,
+            };
+            if writer.write_all(text.as_bytes()).await.is_err() {
+                break;
+            }
+        }
+        // Without its closing tag the stream has ended by accident, and its session can be resumed.
+        let _ = writer.shutdown().await;
+    };
+    let outgoing = async {
+        let mut framer = Framer::new(Limits::NONE);
+        // Without its closing tag the stream was ended so that the browser resumes its session elsewhere.
+        let mut ending = CloseCode::Away;
+        let code = loop {
+            match framer.next_frame() {
+                Ok(Some(frame)) => {
+                    if matches!(frame, Frame::Close) {
+                        ending = CloseCode::Normal;
+                    }
+                    let succeeds = matches!(&frame, Frame::Element(element) if element.is("success", ns::SASL));
+                    if succeeds {
+                        authenticated();
+                    }
+                    if sink.feed(Message::text(from_stream(&frame))).await.is_err() {
+                        break None;
+                    }
+                    // After it, the stream begins anew (RFC 6120, 6.4.6).
+                    if succeeds {
+                        framer.reset();
+                    }
+                }
+                Ok(None) => {
+                    if sink.flush().await.is_err() {
+                        break None;
+                    }
+                    tokio::select! {
+                        read = reader.read_buf(framer.buffer()) => if matches!(read, Ok(0) | Err(_)) {
+                            break Some(*fault.get().unwrap_or(&ending));
+                        },
+                        Some(()) = pings.recv() => {}
+                        () = sleep(KEEPALIVE) => if sink.feed(Message::Ping(Bytes::new())).await.is_err() {
+                            break None;
+                        },
+                    }
+                }
+                // Only a defect of ours leads here.
+                Err(error) => {
+                    tracing::warn!(%error, "cannot read what the server writes to a browser");
+                    break Some(CloseCode::Error);
+                }
+            }
+        };
+        if let Some(code) = code {
+            let frame = CloseFrame {
+                code,
+                reason: "".into(),
+            };
+            let _ = timeout(CLOSING, sink.send(Message::Close(Some(frame)))).await;
+        }
+        // If the browser has closed first, the library has an answer ready instead.
+        let _ = timeout(CLOSING, sink.flush()).await;
+    };
+    let (mut incoming, mut outgoing) = (Box::pin(incoming), Box::pin(outgoing));
+    tokio::select! {
+        () = &mut incoming => outgoing.await,
+        () = &mut outgoing => {
+            let _ = timeout(CLOSING, incoming).await;
+        }
+    }
+}
+
+fn close_code(error: &Error) -> CloseCode {
+    match error {
+        Error::Capacity(_) => CloseCode::Size,
+        Error::Io(error) if error.get_ref().is_some_and(|it| it.is::<TooLong>()) => CloseCode::Size,
+        Error::Utf8(_) => CloseCode::Invalid,
+        _ => CloseCode::Protocol,
+    }
+}

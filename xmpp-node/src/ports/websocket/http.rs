@@ -1,0 +1,386 @@
+//! Answers the requests at a port for browsers. Every answer but the upgrade and those of BOSH ends its connection, which would
+//! otherwise keep a permit among those that have not logged in.
+
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, PoisonError};
+
+use axum::body::Body;
+use hyper::body::Incoming;
+use hyper::header::{self, HeaderMap, HeaderValue};
+use hyper::upgrade::OnUpgrade;
+use hyper::{Method, Request, Response, StatusCode};
+use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
+use xmpp_node_api::status::ClientRefusalCause;
+
+use super::conversation::Conversation;
+use super::discovery::{for_any_origin, found, host_meta, host_meta_json};
+use super::{BOSH_PATH, PATH};
+use crate::connection::Welcome;
+use crate::ports::{bosh, upload};
+use crate::runtime::admission::{ConnectionPermit, Refused, Source, Unauthenticated};
+
+/// A request for the stream.
+pub(super) struct Asked {
+    pub(super) upgrade: OnUpgrade,
+    /// The token that it brings.
+    pub(super) token: Option<String>,
+    /// The permits of the client, if the connection has had those of a proxy until now.
+    pub(super) admitted: Option<(ConnectionPermit, Unauthenticated)>,
+}
+
+/// The status and the text of a refusal, which the log has too.
+type Refusal = (StatusCode, &'static str);
+
+/// Answers a request.
+pub(super) async fn answer(
+    request: Request<Incoming>,
+    conversation: &Conversation<'_>,
+) -> Response<Body> {
+    if !request.uri().path().starts_with(upload::PATH) {
+        return answer_for_streams(request, conversation)
+            .await
+            .map(Body::from);
+    }
+    let source = source(request.headers(), conversation);
+    if let Err((status, reason)) = check_protection(source, conversation) {
+        let mut response = plain(status, &format!("{reason}\n"));
+        let close = HeaderValue::from_static("close");
+        response.headers_mut().insert(header::CONNECTION, close);
+        return response.map(Body::from);
+    }
+    let admitted = Arc::clone(&conversation.admitted);
+    let client = upload::Client { source, admitted };
+    // In a box, since most connections are WebSockets.
+    Box::pin(conversation.shared.files.answer(request, client)).await
+}
+
+async fn answer_for_streams(
+    request: Request<Incoming>,
+    conversation: &Conversation<'_>,
+) -> Response<String> {
+    let context = &conversation.shared.context;
+    let host = request.headers().get(header::HOST);
+    let host = host
+        .and_then(|host| host.to_str().ok())
+        .unwrap_or(&context.server.domain);
+    let about = "this port serves XMPP clients by WebSocket at /xmpp-websocket, and by BOSH at /http-bind\n";
+    let wants_websocket = [header::SEC_WEBSOCKET_KEY, header::UPGRADE]
+        .iter()
+        .any(|name| request.headers().contains_key(name));
+    let is_look = matches!(*request.method(), Method::GET | Method::HEAD) && !wants_websocket;
+    let mut response = match request.uri().path() {
+        // Jitsi Meet keeps its connection alive by such requests, and its health checks make them.
+        PATH | BOSH_PATH | "/http-bind/" if is_look => found("text/plain", about.to_owned()),
+        PATH => match upgrade(request, conversation) {
+            Ok((response, asked)) => {
+                *conversation
+                    .asked
+                    .lock()
+                    .unwrap_or_else(PoisonError::into_inner) = Some(asked);
+                return response;
+            }
+            Err((status, reason)) => plain(status, &format!("{reason}\n")),
+        },
+        BOSH_PATH | "/http-bind/" if !wants_websocket => match (
+            check_client(request.headers(), conversation),
+            request.method(),
+        ) {
+            (Ok(source), &Method::POST) => {
+                let client = bosh::http::Client {
+                    source,
+                    token: token(request.uri().query(), request.headers()),
+                    admitted: &conversation.admitted,
+                };
+                let response = conversation
+                    .shared
+                    .bosh
+                    .answer(request.into_body(), client)
+                    .await;
+                return for_any_origin(response);
+            }
+            (Ok(_), &Method::OPTIONS) => for_any_origin(bosh::http::preflight()),
+            (Ok(_), _) => {
+                let mut response = plain(
+                    StatusCode::METHOD_NOT_ALLOWED,
+                    "a request of BOSH is a POST\n",
+                );
+                let allowed = HeaderValue::from_static("GET, HEAD, POST, OPTIONS");
+                response.headers_mut().insert(header::ALLOW, allowed);
+                response
+            }
+            (Err((status, reason)), _) => plain(status, &format!("{reason}\n")),
+        },
+        "/.well-known/host-meta" => found("application/xrd+xml", host_meta(host)),
+        "/.well-known/host-meta.json" => found("application/json", host_meta_json(host)),
+        "/health" => match *context.welcome.borrow() {
+            Welcome::Open => plain(StatusCode::OK, "OK\n"),
+            Welcome::Shut => plain(
+                StatusCode::SERVICE_UNAVAILABLE,
+                "this node serves no clients now\n",
+            ),
+        },
+        // The health checks of load balancers ask for it.
+        "/" => plain(StatusCode::OK, about),
+        _ => {
+            if request.headers().contains_key(header::SEC_WEBSOCKET_KEY) {
+                // The path itself may contain a token.
+                let detail = "it asks for a WebSocket at another path than /xmpp-websocket";
+                context.refuse(
+                    ClientRefusalCause::Upgrade,
+                    source(request.headers(), conversation),
+                    detail,
+                );
+            }
+            plain(StatusCode::NOT_FOUND, about)
+        }
+    };
+    let is_refusal = response.status() == StatusCode::BAD_REQUEST;
+    let headers = response.headers_mut();
+    headers.insert(header::CONNECTION, HeaderValue::from_static("close"));
+    if is_refusal {
+        // RFC 6455, 4.2.2
+        headers.insert(
+            header::SEC_WEBSOCKET_VERSION,
+            HeaderValue::from_static("13"),
+        );
+    }
+    response
+}
+
+fn source(headers: &HeaderMap, conversation: &Conversation<'_>) -> Source {
+    Source::from(
+        conversation
+            .proxies
+            .forwarded_for(conversation.address, headers),
+    )
+}
+
+fn check_protection(source: Source, conversation: &Conversation<'_>) -> Result<(), Refusal> {
+    if conversation.is_protected {
+        return Ok(());
+    }
+    let reason =
+        "without TLS, only the addresses in clients.trusted_proxies get a WebSocket, BOSH or files";
+    let context = &conversation.shared.context;
+    context.refuse(ClientRefusalCause::UntrustedProxy, source, reason);
+    Err((StatusCode::FORBIDDEN, reason))
+}
+
+/// The source of a request, if it may have a stream.
+fn check_client(headers: &HeaderMap, conversation: &Conversation<'_>) -> Result<Source, Refusal> {
+    let (context, source) = (&conversation.shared.context, source(headers, conversation));
+    check_protection(source, conversation)?;
+    if !is_allowed(headers, &context.origins) {
+        let origin = headers.get(header::ORIGIN).and_then(|it| it.to_str().ok());
+        let origin: String = origin.unwrap_or_default().chars().take(253).collect();
+        let detail =
+            format!("its web page is of {origin:?}, which is not in clients.websocket_origins");
+        context.refuse(ClientRefusalCause::Origin, source, &detail);
+        let reason = "web pages of this origin may not connect: clients.websocket_origins names those that may";
+        return Err((StatusCode::FORBIDDEN, reason));
+    }
+    Ok(source)
+}
+
+/// Accepts a request for a WebSocket.
+fn upgrade(
+    mut request: Request<Incoming>,
+    conversation: &Conversation<'_>,
+) -> Result<(Response<String>, Asked), Refusal> {
+    let (shared, headers) = (conversation.shared, request.headers());
+    let (context, source) = (&shared.context, check_client(headers, conversation)?);
+    let response = match *request.method() {
+        Method::GET => accepted(headers),
+        _ => Err("a WebSocket begins with GET"),
+    };
+    let response = response.map_err(|reason| {
+        if headers.contains_key(header::SEC_WEBSOCKET_KEY) {
+            context.refuse(ClientRefusalCause::Upgrade, source, reason);
+        }
+        (StatusCode::BAD_REQUEST, reason)
+    })?;
+    // A proxy may use a connection that has carried BOSH before.
+    let has_permits = source == Source::from(conversation.address)
+        && conversation.is_unauthenticated.load(Ordering::Relaxed);
+    let admitted = (!has_permits).then(|| shared.admission.admit_client(source));
+    let admitted = admitted.transpose().map_err(|refused| {
+        if let Refused::Limit(name) = refused {
+            context.refuse_at_limit(name, source);
+        }
+        (
+            StatusCode::TOO_MANY_REQUESTS,
+            "there are too many connections",
+        )
+    })?;
+    let asked = Asked {
+        token: token(request.uri().query(), request.headers()),
+        upgrade: hyper::upgrade::on(&mut request),
+        admitted,
+    };
+    Ok((response, asked))
+}
+
+/// Whether a page of this origin may connect (RFC 6455, 10.2). Only browsers say an origin.
+fn is_allowed(headers: &HeaderMap, origins: &[String]) -> bool {
+    let allowed = |origin: &HeaderValue| {
+        let mut origins = origins.iter();
+        origins.any(|allowed| as_sent(allowed).as_bytes() == origin.as_bytes())
+    };
+    origins.is_empty() || headers.get(header::ORIGIN).is_none_or(allowed)
+}
+
+/// An origin as browsers write it: without the usual port (RFC 6454, 6.2).
+fn as_sent(origin: &str) -> &str {
+    let port = match origin.starts_with("https:") {
+        true => ":443",
+        false => ":80",
+    };
+    origin.strip_suffix(port).unwrap_or(origin)
+}
+
+/// The token in the query of a URL, where its characters need no escapes, or else in the header `Authorization` (RFC 6750, 2.1).
+fn token(query: Option<&str>, headers: &HeaderMap) -> Option<String> {
+    let mut values = query.unwrap_or_default().split('&');
+    let in_query =
+        values.find_map(|value| value.strip_prefix("token=").filter(|it| !it.is_empty()));
+    let in_header = || {
+        let (scheme, token) = headers
+            .get(header::AUTHORIZATION)?
+            .to_str()
+            .ok()?
+            .split_once(' ')?;
+        scheme
+            .eq_ignore_ascii_case("bearer")
+            .then_some(token.trim())
+    };
+    in_query.or_else(in_header).map(str::to_owned)
+}
+
+/// The answer that begins a WebSocket (RFC 6455, 4.2.2).
+///
+/// # Errors
+/// What is wrong with the request, for people.
+fn accepted(headers: &HeaderMap) -> Result<Response<String>, &'static str> {
+    let has = |name, wanted: &str| {
+        let values = headers.get_all(name).iter();
+        let mut words = values
+            .filter_map(|value| value.to_str().ok())
+            .flat_map(|value| value.split(','));
+        words.any(|word| word.trim().eq_ignore_ascii_case(wanted))
+    };
+    if !has(header::UPGRADE, "websocket") || !has(header::CONNECTION, "upgrade") {
+        return Err(
+            "not a WebSocket request; a proxy must pass on the headers Upgrade and Connection",
+        );
+    }
+    if !has(header::SEC_WEBSOCKET_VERSION, "13") {
+        return Err("the version of WebSocket must be 13");
+    }
+    if !has(header::SEC_WEBSOCKET_PROTOCOL, "xmpp") {
+        return Err("the subprotocol must be xmpp (RFC 7395)");
+    }
+    let key = headers.get(header::SEC_WEBSOCKET_KEY);
+    let key = key.ok_or("the header Sec-WebSocket-Key is missing")?;
+    let mut response = Response::new(String::new());
+    *response.status_mut() = StatusCode::SWITCHING_PROTOCOLS;
+    let accept = HeaderValue::from_str(&derive_accept_key(key.as_bytes()));
+    let answers = [
+        (header::UPGRADE, HeaderValue::from_static("websocket")),
+        (header::CONNECTION, HeaderValue::from_static("upgrade")),
+        (
+            header::SEC_WEBSOCKET_PROTOCOL,
+            HeaderValue::from_static("xmpp"),
+        ),
+        (
+            header::SEC_WEBSOCKET_ACCEPT,
+            accept.map_err(|_| "the header Sec-WebSocket-Key is malformed")?,
+        ),
+    ];
+    response.headers_mut().extend(answers);
+    Ok(response)
+}
+
+fn plain(status: StatusCode, text: &str) -> Response<String> {
+    let mut response = Response::new(text.to_owned());
+    *response.status_mut() = status;
+    response
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const GOOD: [(&str, &str); 5] = [
+        ("connection", "keep-alive, Upgrade"),
+        ("upgrade", "websocket"),
+        ("sec-websocket-version", "13"),
+        ("sec-websocket-protocol", "mqtt, xmpp"),
+        ("sec-websocket-key", "dGhlIHNhbXBsZSBub25jZQ=="),
+    ];
+
+    fn headers(fields: &[(&'static str, &str)]) -> HeaderMap {
+        let value = |value| HeaderValue::from_str(value).expect("visible characters");
+        let fields = fields.iter();
+        fields
+            .map(|(name, text)| (header::HeaderName::from_static(name), value(text)))
+            .collect()
+    }
+
+    #[test]
+    fn a_request_for_xmpp_is_accepted_by_the_key_of_rfc_6455() {
+        let response = accepted(&headers(&GOOD)).expect("good");
+        assert_eq!(response.status(), StatusCode::SWITCHING_PROTOCOLS);
+        let said = |name: &str| response.headers()[name].to_str().expect("text").to_owned();
+        assert_eq!(said("sec-websocket-accept"), "s3pPLMBiTxaQ9kYGzzhZRbK+xOo=");
+        assert_eq!(said("sec-websocket-protocol"), "xmpp");
+    }
+
+    #[test]
+    fn a_refusal_names_what_is_missing() {
+        for (field, named) in [
+            ("connection", "a proxy must pass on"),
+            ("upgrade", "a proxy must pass on"),
+            ("sec-websocket-version", "must be 13"),
+            ("sec-websocket-protocol", "must be xmpp"),
+            ("sec-websocket-key", "Sec-WebSocket-Key is missing"),
+        ] {
+            let others: Vec<_> = GOOD
+                .into_iter()
+                .filter(|(name, _)| *name != field)
+                .collect();
+            let reason = accepted(&headers(&others)).expect_err(field);
+            assert!(reason.contains(named), "{reason}");
+        }
+    }
+
+    #[test]
+    fn only_pages_of_allowed_origins_connect() {
+        let [meet, other] = ["https://meet.test", "https://other.test"]
+            .map(|origin| headers(&[("origin", origin)]));
+        let allowed = ["https://meet.test".to_owned()];
+        assert!(is_allowed(&meet, &allowed) && !is_allowed(&other, &allowed));
+        let with_port = ["https://meet.test:443".to_owned()];
+        assert!(is_allowed(&meet, &with_port) && !is_allowed(&other, &with_port));
+        assert!(is_allowed(&headers(&[]), &allowed), "no browser");
+        assert!(is_allowed(&other, &[]), "without a rule");
+    }
+
+    #[test]
+    fn the_token_is_found_in_the_url_or_in_a_header() {
+        for (query, authorization, found) in [
+            (Some("room=tea&token=a.b.c&prefix="), "", Some("a.b.c")),
+            (Some("room=tea&previd=token"), "", None),
+            (None, "Bearer d.e.f", Some("d.e.f")),
+            (Some("token="), "bearer d.e.f", Some("d.e.f")),
+            (Some("token=a.b.c"), "Bearer d.e.f", Some("a.b.c")),
+            (None, "Basic d.e.f", None),
+        ] {
+            let headers = headers(&[("authorization", authorization)]);
+            assert_eq!(
+                token(query, &headers).as_deref(),
+                found,
+                "{query:?}, {authorization}"
+            );
+        }
+    }
+}

@@ -1,0 +1,104 @@
+//! Charges the time of each command to its sender.
+//!
+//! The monotonic clock is cheap, but also runs while the thread is preempted. The thread's CPU clock needs a system call, so it is read
+//! only after each [`CHECK`], and bounds what the other clock has measured.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use rustix::time::{ClockId, clock_gettime};
+use tokio::time::Instant;
+use xmpp_core::router::{Command, Observer, Router, SessionId, Step, Traffic};
+
+use crate::replication::meter::{Account, Cost, Meter};
+
+const CHECK: Duration = Duration::from_micros(200);
+
+/// Observes entries that one thread applies without a pause.
+pub(super) struct Metering<'a> {
+    meter: &'a Meter,
+    node: u64,
+    /// The last reading of both clocks.
+    checked: (Instant, Duration),
+    running: Option<Running>,
+}
+
+struct Running {
+    session: SessionId,
+    /// A session may begin or end with the command, so its account is looked for both before and after it.
+    account: Option<Arc<Account>>,
+    other_node: Option<u64>,
+    began: Instant,
+    stanzas: u32,
+    stored_bytes: u64,
+}
+
+impl<'a> Metering<'a> {
+    pub(super) fn new(meter: &'a Meter, node: u64) -> Self {
+        let now = Instant::now();
+        meter.sweep(now);
+        Self {
+            meter,
+            node,
+            checked: (now, cpu_time()),
+            running: None,
+        }
+    }
+}
+
+impl Observer for Metering<'_> {
+    fn begin(&mut self, router: &Router, step: Step<'_>) -> bool {
+        let Step::Command(command, at) = step else {
+            return true;
+        };
+        let stanzas = match command {
+            // These follow from what others send, and nobody must be able to get a recipient throttled.
+            Command::Acknowledge { .. } | Command::Condense { .. } | Command::Poll { .. } => {
+                return true;
+            }
+            Command::Stanzas { count, .. } => *count,
+            _ => 0,
+        };
+        self.running = command.summary().1.map(|session| Running {
+            session,
+            account: self.meter.account(router, session),
+            other_node: (at.node != self.node).then_some(at.node),
+            began: Instant::now(),
+            stanzas,
+            stored_bytes: router.persistent_bytes(),
+        });
+        true
+    }
+
+    fn end(&mut self, router: &Router, traffic: Traffic) {
+        let Some(running) = self.running.take() else {
+            return;
+        };
+        let now = Instant::now();
+        let mut time = now - running.began;
+        if now - self.checked.0 > CHECK {
+            let (_, before) = std::mem::replace(&mut self.checked, (now, cpu_time()));
+            time = time.min(self.checked.1.saturating_sub(before));
+        }
+        let cost = Cost {
+            time,
+            stanzas: running.stanzas,
+            traffic,
+            stored_bytes: router
+                .persistent_bytes()
+                .saturating_sub(running.stored_bytes),
+        };
+        if let Some(account) = running
+            .account
+            .or_else(|| self.meter.account(router, running.session))
+        {
+            account.charge(cost, running.other_node, now);
+        }
+    }
+}
+
+fn cpu_time() -> Duration {
+    clock_gettime(ClockId::ThreadCPUTime)
+        .try_into()
+        .unwrap_or_default()
+}

@@ -1,0 +1,209 @@
+//! The leader gathers the chunks of commands that all nodes send into batches, and proposes each batch as one log
+//! entry.
+//!
+//! Each entry needs syncs of the disks, however little it holds. So while one is in flight, further
+//! chunks gather until they are worth another entry ([`WORTH_BYTES`]), or until the first one is
+//! applied. Under little traffic nothing waits; under much traffic entries become large by
+//! themselves. In between, [`super::batch_linger`] makes short pauses. Where a quorum is far away, the disks are idle while an
+//! entry is on its way, so a further one follows every [`PIPELINE_PERIOD`].
+//!
+//! openraft refuses writes for a moment when the leader is new or its lease has expired. The leader then proposes the
+//! refused entries again, in order. It may do so, since `apply` skips commands that it has seen and commands that come
+//! too early. A node that no longer leads forgets its chunks: the nodes that sent them keep them, and send them to the
+//! next leader.
+//!
+//! Bounds: [`ENTRIES_IN_FLIGHT`] entries of about [`ENTRY_BYTES`], and those that fill a round trip. [`QUEUE_BYTES`] and
+//! one more chunk may wait. Further chunks are dropped, and the nodes that sent them send them again.
+
+use std::collections::VecDeque;
+use std::ops::Add;
+use std::pin::pin;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::StreamExt;
+use futures::stream::FuturesOrdered;
+use openraft::impls::ProgressResponder;
+use tokio::sync::Notify;
+use tokio::time::{Instant, sleep, sleep_until};
+use tracing::warn;
+use xmpp_core::router::BatchBuilder;
+
+use super::StateMachine;
+use super::batch_linger::{Amount, Linger};
+use super::clock::Clocks;
+use super::times::PIPELINE_PERIOD;
+use super::types::{Batch, Raft};
+use crate::observability::trace::{self, Step};
+
+/// Bytes that an entry is filled up to. Several large stanzas must fit, or each would pay for the syncs.
+pub(super) const ENTRY_BYTES: usize = 192 * 1024;
+/// Entries proposed and not applied.
+pub(super) const ENTRIES_IN_FLIGHT: usize = 4;
+/// If so much waits, it becomes an entry though others are in flight.
+pub(super) const WORTH_BYTES: usize = 16 * 1024;
+/// Bytes of chunks that may wait. A leader without a quorum gets the same chunks again and again.
+const QUEUE_BYTES: usize = 8 << 20;
+/// Pause between two attempts to propose an entry that was refused.
+const RETRY: Duration = Duration::from_micros(500);
+/// After so many attempts the leader forgets the chunks, and the nodes that sent them send them again.
+const ATTEMPTS: u32 = 400;
+
+/// The leader's queue of chunks. See the module documentation.
+#[derive(Debug, Default)]
+pub(super) struct Proposer {
+    queue: Mutex<VecDeque<Chunk>>,
+    wake: Notify,
+}
+
+#[derive(Debug)]
+struct Chunk {
+    pieces: Vec<Bytes>,
+    bytes: usize,
+    came: Instant,
+}
+
+impl Proposer {
+    /// Queues a chunk, given in pieces of which the first is its header. If there is no room, the node that sent it
+    /// sends it again.
+    pub(super) fn push(&self, pieces: Vec<Bytes>) {
+        let mut queue = self.lock();
+        if queue.iter().map(|chunk| chunk.bytes).sum::<usize>() >= QUEUE_BYTES {
+            return;
+        }
+        queue.push_back(Chunk {
+            bytes: pieces.iter().map(Bytes::len).sum(),
+            pieces,
+            came: Instant::now(),
+        });
+        drop(queue);
+        self.wake.notify_one();
+    }
+
+    /// Forgets all chunks.
+    pub(super) fn clear(&self) {
+        self.lock().clear();
+    }
+
+    /// Proposes until the Raft core ends. `pipeline` says how many entries fill a round trip.
+    pub(super) async fn run(
+        &self,
+        raft: &Raft<StateMachine>,
+        clocks: &Clocks,
+        pipeline: impl Fn() -> usize,
+    ) {
+        let mut in_flight = FuturesOrdered::new();
+        let mut batches: VecDeque<(Batch, Amount)> = VecDeque::new();
+        let mut attempts = 0;
+        let mut linger = Linger::new(Instant::now());
+        let mut alarm = pin!(sleep_until(Instant::now()));
+        let mut proposed = Instant::now();
+        loop {
+            let (now, mut pause) = (Instant::now(), None);
+            let pipeline = pipeline();
+            while in_flight.len() < ENTRIES_IN_FLIGHT + pipeline
+                && let (gathered, Some(since)) = self.gathered()
+            {
+                if !in_flight.is_empty() && gathered.bytes < WORTH_BYTES {
+                    let next = (in_flight.len() <= pipeline).then(|| proposed + PIPELINE_PERIOD);
+                    if next.is_none_or(|next| now < next) {
+                        pause = next;
+                        break;
+                    }
+                }
+                if gathered.bytes < ENTRY_BYTES
+                    && let Some(until) = linger.pause(gathered, since, now)
+                {
+                    pause = Some(until);
+                    break;
+                }
+                let (batch, amount) = self.take(clocks.now());
+                linger.proposed(amount, now);
+                proposed = now;
+                let (responder, answer) = ProgressResponder::complete_only();
+                batches.push_back((batch.clone(), amount));
+                if raft.write(batch).responder(responder).await.is_err() {
+                    return;
+                }
+                in_flight.push_back(answer);
+            }
+            if let Some(until) = pause.filter(|until| *until != alarm.deadline()) {
+                alarm.as_mut().reset(until);
+            }
+            let refused = tokio::select! {
+                () = self.wake.notified(), if in_flight.len() < ENTRIES_IN_FLIGHT + pipeline => continue,
+                () = &mut alarm, if pause.is_some() => continue,
+                Some(answer) = in_flight.next() => !matches!(answer, Ok(Ok(_))),
+            };
+            if !refused {
+                let amounts = batches.iter().map(|(_, amount)| *amount);
+                linger.applied(amounts.fold(self.gathered().0, Add::add));
+                batches.pop_front();
+                attempts = 0;
+                continue;
+            }
+            // Entries behind a refused one may have been accepted; `apply` skips them, as they come too early.
+            while in_flight.next().await.is_some() {}
+            attempts += 1;
+            if attempts >= ATTEMPTS || !raft.is_leader() {
+                if !batches.is_empty() && attempts >= ATTEMPTS {
+                    warn!(
+                        batches = batches.len(),
+                        "no quorum takes what is proposed; it stays with its origins"
+                    );
+                }
+                batches.clear();
+                self.clear();
+                attempts = 0;
+                continue;
+            }
+            sleep(RETRY).await;
+            for (batch, _) in &batches {
+                let (responder, answer) = ProgressResponder::complete_only();
+                if raft
+                    .write(batch.clone())
+                    .responder(responder)
+                    .await
+                    .is_err()
+                {
+                    return;
+                }
+                in_flight.push_back(answer);
+            }
+        }
+    }
+
+    /// What waits, and since when.
+    fn gathered(&self) -> (Amount, Option<Instant>) {
+        let queue = self.lock();
+        let amount = Amount {
+            chunks: queue.len(),
+            bytes: queue.iter().map(|chunk| chunk.bytes).sum(),
+        };
+        (amount, queue.front().map(|chunk| chunk.came))
+    }
+
+    /// Takes the chunks for one entry, which gets this time stamp.
+    fn take(&self, stamp: u64) -> (Batch, Amount) {
+        let mut queue = self.lock();
+        let mut amount = Amount::default();
+        for chunk in queue.iter() {
+            if amount.chunks > 0 && amount.bytes + chunk.bytes > ENTRY_BYTES {
+                break;
+            }
+            amount.chunks += 1;
+            amount.bytes += chunk.bytes;
+        }
+        let mut batch = BatchBuilder::new(stamp, amount.bytes);
+        for Chunk { pieces, .. } in queue.drain(..amount.chunks) {
+            trace::passed(Step::Batched, &pieces);
+            pieces.iter().for_each(|piece| batch.encoded(piece));
+        }
+        (Batch(batch.finish()), amount)
+    }
+
+    fn lock(&self) -> MutexGuard<'_, VecDeque<Chunk>> {
+        self.queue.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,130 @@
+//! Sends this node's commands to the leader, which may be this node itself.
+//!
+//! It sends them again whenever they may not have arrived: after a change of leader, on a new connection to the leader,
+//! and when nothing was applied for [`STALL`]. What this node decided as the leader, it takes back before.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::time::{Instant, sleep_until};
+use tracing::debug;
+use xmpp_node_api::config::MOST_STANZA_BYTES;
+use xmpp_node_api::status::NodeRole;
+
+use super::times::PIPELINE_PERIOD;
+use super::{Consensus, rpc};
+use crate::replication::peer::{Direction, LinkState, MAX_BODY_BYTES};
+use crate::replication::proposals::CHUNK_BYTES;
+use crate::runtime::ticks;
+
+/// Commands on their way are sent again if none was applied for so long, besides the way.
+const STALL: Duration = Duration::from_millis(250);
+const PERIOD: Duration = Duration::from_millis(50);
+/// A command that nobody waits for is held back for so long, to share a chunk with others: a chunk costs its syncs,
+/// whatever it holds.
+const LINGER: Duration = Duration::from_millis(5);
+/// The same for one that frees nothing which others need. From 20 commands a second on, it needs no entry of its own.
+const IDLE_LINGER: Duration = Duration::from_millis(50);
+
+/// The log adds at most so many bytes to a stanza: escaped addresses, domain, language, header.
+const GROWTH_BYTES: usize = 32 * 1024;
+/// The longest chunk: one that a stream fills up and then completes with its largest stanza.
+pub(super) const LONGEST_CHUNK_BYTES: usize = 2 * CHUNK_BYTES + MOST_STANZA_BYTES + GROWTH_BYTES;
+// A chunk that does not fit into a frame would be sent again for ever.
+const _: () = assert!(LONGEST_CHUNK_BYTES <= MAX_BODY_BYTES);
+
+/// Sends commands, for ever.
+pub(super) async fn run(consensus: Arc<Consensus>) {
+    let mut leadership = consensus.leadership.subscribe();
+    let mut events = consensus.peers.events();
+    let mut tick = ticks::every(PERIOD);
+    let (mut applied, mut moved) = (0, Instant::now());
+    let mut pipeline = ticks::every(PIPELINE_PERIOD);
+    let mut linger: Option<Instant> = None;
+    let mut known = *leadership.borrow();
+    loop {
+        let now = *leadership.borrow_and_update();
+        if now != known {
+            if known.role == NodeRole::Leader && !consensus.leads_in(known.term) {
+                consensus.proposals.end_term();
+                consensus.proposer.clear();
+            }
+            consensus.proposals.rewind();
+            known = now;
+        }
+        let leader = now.leader;
+        if !consensus.proposals.is_in_flight() {
+            moved = Instant::now();
+        }
+        let over = linger.is_some_and(|until| until <= Instant::now());
+        // Until it is confirmed, the log must not know this run: see `membership_check`.
+        if let Some(leader) = leader
+            && consensus.is_confirmed_member()
+        {
+            send(&consensus, leader, over).await;
+        }
+        linger = consensus.proposals.has_only_lazy().then(|| {
+            let until = Instant::now()
+                + if consensus.proposals.has_only_idle() {
+                    IDLE_LINGER
+                } else {
+                    LINGER
+                };
+            linger
+                .filter(|_| !over)
+                .map_or(until, |earlier| earlier.min(until))
+        });
+        let far = consensus.contact.round_trip() >= PIPELINE_PERIOD;
+        tokio::select! {
+            () = consensus.proposals.changed() => {}
+            // A chunk goes to the leader, and with its entry to a quorum.
+            _ = pipeline.tick(), if far && consensus.proposals.is_in_flight() => {
+                consensus.proposals.pipeline(2 * consensus.times().pipeline());
+            }
+            () = sleep_until(linger.unwrap_or(moved)), if linger.is_some() => {}
+            changed = leadership.changed() => if changed.is_err() {
+                return;
+            },
+            event = events.recv() => {
+                let reconnected = event.as_ref().is_ok_and(|event| {
+                    Some(event.peer) == leader
+                        && event.direction == Direction::Outgoing
+                        && matches!(event.state, LinkState::Up { .. })
+                });
+                if reconnected || event.is_err() {
+                    consensus.proposals.rewind();
+                }
+            }
+            _ = tick.tick(), if consensus.proposals.waiting().0 > 0 => {
+                let now_applied = consensus.applied.last_request();
+                if now_applied != applied || !consensus.proposals.is_in_flight() {
+                    (applied, moved) = (now_applied, Instant::now());
+                } else if moved.elapsed() >= consensus.times().patience(STALL) {
+                    debug!("nothing was applied for a while: sending again");
+                    consensus.proposals.rewind();
+                    moved = Instant::now();
+                }
+            }
+        }
+    }
+}
+
+async fn send(consensus: &Consensus, leader: u64, lazy: bool) {
+    if leader == consensus.local.id {
+        while let Some(chunk) = consensus.proposals.next_chunk(lazy) {
+            consensus.proposer.push(chunk.pieces);
+        }
+        return;
+    }
+    let Some(link) = consensus.peers.link(leader) else {
+        return;
+    };
+    while link.is_connected()
+        && let Some(chunk) = consensus.proposals.next_chunk(lazy)
+    {
+        if link.send(rpc::CHUNK, chunk.pieces).await.is_err() {
+            // The chunk is sent again on the next connection, whose beginning is an event.
+            return;
+        }
+    }
+}

@@ -1,0 +1,166 @@
+//! Members tell each other whether they can serve: whether they are ready, and whether their disks hang.
+//!
+//! A link that works says nothing about that, and an administrator often reaches only one member. So each member asks
+//! the others once a second, at a moment at which it is awake anyway ([`crate::runtime::ticks`]). Before a decision that relies on
+//! a member, it *examines* that member, which then syncs its log before it answers.
+//!
+//! The answer is the JSON of a [`Report`], so that it can get further fields. Builds up to 0.2.0 give an empty answer, and
+//! count as long as they are reachable.
+//!
+//! Bounds: one answer for each member, of at most [`MAX_BYTES`].
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::future::{join, join_all};
+use serde::{Deserialize, Serialize};
+use tokio::time::{sleep, timeout};
+use xmpp_node_api::status::{Health, Readiness};
+use xmpp_node_api::time::Timestamp;
+
+use super::Consensus;
+use crate::runtime::ticks;
+
+/// What a member answers.
+#[derive(Serialize, Deserialize)]
+struct Report {
+    #[serde(flatten)]
+    health: Health,
+    /// Its time of day, for [`super::clock`].
+    time: Option<u64>,
+}
+
+/// The last answers of the other members.
+#[derive(Debug, Default)]
+pub(super) struct Reports(Mutex<BTreeMap<u64, Health>>);
+
+impl Reports {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<u64, Health>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Asks the other members, for ever.
+pub(super) async fn run(consensus: Arc<Consensus>) {
+    loop {
+        ticks::next(PERIOD).await;
+        consensus.ask_all().await;
+    }
+}
+
+impl Consensus {
+    /// Asks all other members now.
+    pub(crate) async fn ask_all(&self) {
+        let members = self.members().into_iter().map(|(id, _)| id);
+        let others: Vec<u64> = members.filter(|id| *id != self.local.id).collect();
+        self.reports.lock().retain(|id, _| others.contains(id));
+        self.clocks.retain(&others);
+        join_all(others.iter().map(|id| self.ask_health(*id, ASK))).await;
+    }
+
+    /// What a reachable member said last; none if it does not tell.
+    #[must_use]
+    pub fn health(&self, id: u64) -> Option<Health> {
+        let told = self.reports.lock().get(&id).cloned();
+        told.filter(|_| self.peers.connected(id))
+    }
+
+    /// Whether a member said last that its disk hangs.
+    pub(super) fn disk_hangs(&self, id: u64) -> bool {
+        self.health(id).is_some_and(|it| it.hanging().is_some())
+    }
+
+    /// Whether a member said last that it cannot serve.
+    pub(super) fn is_unwell(&self, id: u64) -> bool {
+        self.health(id).is_some_and(|it| it.fault().is_some())
+    }
+
+    /// Asks the members again that could not serve, so that a status blames none that has just recovered.
+    pub(crate) async fn ask_unwell(&self) {
+        let members = self.members().into_iter().map(|(id, _)| id);
+        let unwell = members.filter(|id| self.is_unwell(*id));
+        join_all(unwell.map(|id| self.ask_health(id, ASK))).await;
+    }
+
+    /// The health of another member after it has synced its log; none if it is unreachable or does not tell.
+    pub(crate) async fn examine(&self, id: u64) -> Option<Health> {
+        self.ask_health(id, EXAMINE).await
+    }
+
+    /// Syncs the log, unless the disk hangs. Meanwhile a node that has just joined or seen an election may become ready.
+    pub(crate) async fn examine_self(&self, own: impl Fn() -> Health) {
+        let settled = async {
+            let waits = |it: Health| !it.ready.ok && !it.draining && it.hanging().is_none();
+            while waits(own()) {
+                sleep(LOOK).await;
+            }
+        };
+        let _ = join(self.try_disk(), timeout(self.hangs_after(), settled)).await;
+    }
+
+    /// Answers a request of the kind [`HEALTH`]. `own` gives the present health of this node.
+    pub(crate) async fn answer_health(&self, question: &[u8], own: impl Fn() -> Health) -> Bytes {
+        if question.starts_with(EXAMINE) {
+            self.examine_self(&own).await;
+        }
+        let report = Report {
+            health: own(),
+            time: Some(Timestamp::now().unix_ms()),
+        };
+        serde_json::to_vec(&report).unwrap_or_default().into()
+    }
+
+    async fn ask_health(&self, id: u64, question: &'static [u8]) -> Option<Health> {
+        let report = async {
+            // An examination may wait for two syncs: the one under way, and its own.
+            let patience = 2 * self.hangs_after();
+            let link = self.peers.link(id)?;
+            match link.request(HEALTH, vec![question.into()], patience).await {
+                Ok(answer) if answer.len() <= MAX_BYTES => serde_json::from_slice(&answer).ok(),
+                // Only a decision needs an answer. For a status, the link tells whether the member is there.
+                Ok(_) | Err(_) => (question == EXAMINE).then(|| Report {
+                    health: silent(),
+                    time: None,
+                }),
+            }
+        };
+        let report = report.await;
+        self.clocks.note(id, report.as_ref().and_then(|it| it.time));
+        let health = report.map(|it| it.health);
+        let mut reports = self.reports.lock();
+        match &health {
+            Some(health) => reports.insert(id, health.clone()),
+            None => reports.remove(&id),
+        };
+        health
+    }
+}
+
+/// Stands for the answer of a member that gave none in time.
+fn silent() -> Health {
+    Health {
+        ready: Readiness {
+            ok: false,
+            reason: "it did not confirm a sync of its log in time".to_owned(),
+        },
+        draining: false,
+        pending: None,
+        store: None,
+        backup_volume: None,
+    }
+}
+
+/// Kind of the request between nodes. The node as a whole answers it, since consensus alone does not know its readiness.
+pub(crate) const HEALTH: u8 = 33;
+/// Body of the request: answer at once.
+const ASK: &[u8] = &[0];
+/// Body of the request: sync the log first.
+const EXAMINE: &[u8] = &[1];
+/// How often a member asks the others.
+const PERIOD: Duration = Duration::from_secs(1);
+/// How often an examined node looks whether it is ready.
+const LOOK: Duration = Duration::from_millis(20);
+/// The longest answer that is read.
+const MAX_BYTES: usize = 4096;

@@ -1,0 +1,290 @@
+//! How a node joins the cluster.
+//!
+//! The node asks any member, which names the leader. The leader makes it a learner, and a voter once it has caught up.
+//!
+//! A node may bring the secrets of bridges that were set up on it before. The leader compares them with the cluster's
+//! before it takes the node in. So an administrator sees a difference at once, in the answer to the command, and
+//! nothing has to be undone. The secrets travel over the link by which the leader sends the sealing key.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use secrecy::ExposeSecret as _;
+use serde::{Deserialize, Serialize};
+use subtle::ConstantTimeEq as _;
+use tokio::time::sleep;
+
+use xmpp_node_api::address::HostPort;
+use xmpp_node_api::admin::KnownBridge;
+use xmpp_node_api::config::name_fault;
+
+use super::levels::Build;
+use super::members::PATIENCE;
+use super::types::Member;
+use super::{Consensus, ConsensusError, rpc};
+use crate::replication::peer::{Link, LinkError};
+use crate::security::sealing::SealingKey;
+
+/// Between two requests of a node that joins.
+const JOIN_PERIOD: Duration = Duration::from_millis(200);
+
+/// A request to become a member.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct JoinRequest {
+    /// Its id.
+    pub id: u64,
+    /// Its name and address.
+    pub member: Member,
+    /// Bridges that the cluster must know by these secrets.
+    pub bridges: Vec<KnownBridge>,
+}
+
+/// The answer to a [`JoinRequest`].
+#[derive(Debug, Serialize, Deserialize)]
+pub enum JoinAnswer {
+    /// The leader is at this address.
+    Elsewhere(String),
+    /// The node may not join, for this reason.
+    Refused(String),
+    /// The node is a learner. It asks again until it is a voter.
+    Learner(Invitation),
+    /// The node is a voter.
+    Voter(Invitation),
+}
+
+/// The facts about the cluster that a new member needs.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct Invitation {
+    /// The cluster's id.
+    pub cluster_id: String,
+    /// The XMPP domain. The node compares it with its own.
+    pub domain: String,
+    sealing_key: Vec<u8>,
+}
+
+impl Invitation {
+    /// The sealing key.
+    ///
+    /// # Errors
+    /// If the bytes are no key.
+    pub fn sealing_key(&self) -> Result<SealingKey, crate::security::sealing::SealingError> {
+        SealingKey::new(&self.sealing_key)
+    }
+}
+
+impl std::fmt::Debug for Invitation {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "invitation to {}", self.cluster_id)
+    }
+}
+
+/// Answers a request to become a member, from a build that does not tell its version.
+pub(super) async fn answer_join(consensus: &Arc<Consensus>, body: &[u8]) -> Option<Bytes> {
+    let request: JoinRequest = rpc::decode("request to join", body).ok()?;
+    let build = Build::before_levels();
+    Some(rpc::encode(&consensus.join_step(request, &build).await))
+}
+
+/// Answers a request to become a member, with the build of the node.
+pub(super) async fn answer_join_with_build(
+    consensus: &Arc<Consensus>,
+    body: &[u8],
+) -> Option<Bytes> {
+    let (request, build): (JoinRequest, Build) = rpc::decode("request to join", body).ok()?;
+    Some(rpc::encode(&consensus.join_step(request, &build).await))
+}
+
+/// Asks a member to take this node in.
+async fn ask_to_join(link: &Link, request: &JoinRequest) -> Result<Bytes, LinkError> {
+    let with_build = rpc::encode(&(request, Build::own()));
+    let answer = link
+        .request(rpc::JOIN_WITH_BUILD, vec![with_build], PATIENCE * 2)
+        .await?;
+    if !answer.is_empty() {
+        return Ok(answer);
+    }
+    // The member runs a build that knows only the other request.
+    let request = rpc::encode(request);
+    link.request(rpc::JOIN, vec![request], PATIENCE * 2).await
+}
+
+/// Why this name or address cannot be part of the membership, if it cannot.
+fn fault(member: &Member) -> Option<String> {
+    let name = name_fault(&member.name).map(|rule| format!("name: {rule}"));
+    let peer = || member.peer.parse::<HostPort>().err();
+    name.or_else(|| peer().map(|error| format!("address: {error}")))
+}
+
+impl Consensus {
+    /// Takes a node one step further: to a learner, then to a voter. The node asks again until it is a voter.
+    async fn join_step(&self, request: JoinRequest, build: &Build) -> JoinAnswer {
+        if !self.raft.is_leader() {
+            return match self.leader_member() {
+                Some(leader) => JoinAnswer::Elsewhere(leader.peer),
+                None => JoinAnswer::Refused("this node knows of no leader".to_owned()),
+            };
+        }
+        if let Some(fault) = fault(&request.member) {
+            return JoinAnswer::Refused(fault);
+        }
+        let Some(invitation) = self.invitation() else {
+            return JoinAnswer::Refused("the cluster is not configured yet".to_owned());
+        };
+        if self.applied.router().was_removed(request.id) {
+            let text = "this node was removed, and will notice within a second: then it can join as a new one";
+            return JoinAnswer::Refused(text.to_owned());
+        }
+        if self.voters().contains(&request.id) && !self.is_joint() {
+            return JoinAnswer::Voter(invitation);
+        }
+        if let Some(differences) = self.differences(&request.bridges) {
+            return JoinAnswer::Refused(differences);
+        }
+        let learner = self.members().iter().any(|(id, _)| *id == request.id);
+        let step = if !learner {
+            self.take_learner(request.id, request.member, Some(build))
+                .await
+        } else if self.caught_up(request.id) == Some(true) {
+            self.add_voter(request.id).await
+        } else {
+            Ok(())
+        };
+        match step {
+            Err(error) => JoinAnswer::Refused(error.to_string()),
+            Ok(()) if self.voters().contains(&request.id) => JoinAnswer::Voter(invitation),
+            Ok(()) => JoinAnswer::Learner(invitation),
+        }
+    }
+
+    fn invitation(&self) -> Option<Invitation> {
+        let sealing_key = self.sealing.load_full()?.expose().to_vec();
+        let router = self.applied.router();
+        (!router.cluster().is_empty()).then(|| Invitation {
+            cluster_id: router.cluster().to_owned(),
+            domain: router.domain().to_owned(),
+            sealing_key,
+        })
+    }
+
+    /// The bridges of a joining node that the cluster does not have, or has with another secret, each with what would
+    /// help.
+    fn differences(&self, bridges: &[KnownBridge]) -> Option<String> {
+        let key = self.sealing.load_full()?;
+        let router = self.applied.router();
+        let found = bridges.iter().filter_map(|KnownBridge { name, secret }| {
+            let domain = format!("{name}.{}", router.domain());
+            let Some(bridge) = router.bridge(&domain) else {
+                return Some(format!(
+                    "it has no bridge {name}: `xmpp callbridge remove {name}` here, or `xmpp callbridge add-secret {name}` on a member"
+                ));
+            };
+            let known = bridge.secrets.iter().any(|sealed| {
+                let opened = key.open(&domain, &sealed.sealed);
+                opened.is_ok_and(|opened| {
+                    let given = secret.expose().as_bytes();
+                    opened.expose_secret().ct_eq(given).into()
+                })
+            });
+            (!known).then(|| {
+                format!(
+                    "its secret of bridge {name} is another one: `xmpp callbridge add-secret {name}` here with the one that `xmpp callbridge list --reveal` shows on a member"
+                )
+            })
+        });
+        let found = found.collect::<Vec<_>>();
+        (!found.is_empty()).then(|| found.join("; "))
+    }
+
+    /// Whether this node is a voter, as far as it knows.
+    #[must_use]
+    pub fn votes(&self) -> bool {
+        self.voters().contains(&self.local.id)
+    }
+
+    /// Joins the cluster of the node at `address`, if that cluster has these bridges with these secrets. Returns once
+    /// this node is a voter. `admitted` gets what a member must know, before this node takes part.
+    ///
+    /// # Errors
+    /// [`ConsensusError::Unreachable`], [`ConsensusError::Untrusted`], [`ConsensusError::JoinRefused`].
+    pub async fn join(
+        &self,
+        address: &str,
+        bridges: &[KnownBridge],
+        mut admitted: impl FnMut(&Invitation) -> Result<(), ConsensusError>,
+    ) -> Result<(), ConsensusError> {
+        let member = Member {
+            name: self.local.name.clone(),
+            peer: self.local.advertise.clone(),
+        };
+        let request = JoinRequest {
+            id: self.local.id,
+            member,
+            bridges: bridges.to_vec(),
+        };
+        let mut link = self.dial(address).await?;
+        let mut told = false;
+        loop {
+            let answer = ask_to_join(&link, &request).await;
+            let answer = answer.map_err(|error| ConsensusError::Unreachable(error.to_string()))?;
+            match rpc::decode("answer to a request to join", &answer) {
+                Ok(JoinAnswer::Elsewhere(leader)) => link = self.dial(&leader).await?,
+                Ok(JoinAnswer::Refused(reason)) => return Err(ConsensusError::JoinRefused(reason)),
+                Ok(JoinAnswer::Learner(invitation) | JoinAnswer::Voter(invitation)) if !told => {
+                    admitted(&invitation)?;
+                    self.confirm_member();
+                    told = true;
+                }
+                Ok(JoinAnswer::Voter(_)) => return Ok(()),
+                Ok(JoinAnswer::Learner(_)) => {}
+                Err(_) => {
+                    return Err(ConsensusError::Unreachable(
+                        "the answer is unreadable".to_owned(),
+                    ));
+                }
+            }
+            sleep(JOIN_PERIOD).await;
+        }
+    }
+
+    async fn dial(&self, address: &str) -> Result<Link, ConsensusError> {
+        let dialled = self.peers.dial_once(address).await;
+        dialled
+            .map(|(_, link)| link)
+            .map_err(|error| ConsensusError::dialling(address, &error))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use xmpp_node_api::admin::Secret;
+
+    use super::*;
+
+    #[test]
+    fn requests_to_join_and_their_answers_are_written_as_before() {
+        let request = JoinRequest {
+            id: 7,
+            member: Member {
+                name: "a".to_owned(),
+                peer: "p:1".to_owned(),
+            },
+            bridges: vec![KnownBridge {
+                name: "cb".to_owned(),
+                secret: Secret::new("s".to_owned()),
+            }],
+        };
+        rpc::frozen(&request, b"\x07\x01a\x03p:1\x01\x02cb\x01s");
+        let invitation = Invitation {
+            cluster_id: "c".to_owned(),
+            domain: "d".to_owned(),
+            sealing_key: vec![5],
+        };
+        let elsewhere = JoinAnswer::Elsewhere("p:1".to_owned());
+        rpc::frozen(&elsewhere, b"\x00\x03p:1");
+        rpc::frozen(&JoinAnswer::Refused("no".to_owned()), b"\x01\x02no");
+        let learner = JoinAnswer::Learner(invitation.clone());
+        rpc::frozen(&learner, b"\x02\x01c\x01d\x01\x05");
+        rpc::frozen(&JoinAnswer::Voter(invitation), b"\x03\x01c\x01d\x01\x05");
+    }
+}

@@ -1,0 +1,397 @@
+//! The builds of the members, and when the level of the cluster rises.
+//!
+//! `xmpp_core::router::Level` says what a level is. Each node asks the other members which build they run. Once all of
+//! them, learners too, have supported a higher level for `timing.raise_level_after`, or when an administrator says so, the
+//! leader raises the cluster to the newest level that all support, with one command for each level in between. From then on
+//! no member can go back to a build that does not support it. So a member that cannot be asked blocks the rise, and nobody
+//! joins meanwhile.
+//!
+//! Builds before 0.2.0 give an empty answer to questions that they do not know. They support level 0 alone.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::future::join_all;
+use serde::{Deserialize, Serialize};
+use tokio::time::Instant;
+use tracing::{info, warn};
+use xmpp_core::router::{Command, Level};
+use xmpp_node_api::status::{BuildStatus, LevelStatus};
+use xmpp_node_api::version::VERSION;
+
+use super::types::Member;
+use super::{Consensus, ConsensusError, rpc};
+use crate::replication::peer::Link;
+use crate::runtime::ticks;
+
+/// How often a node asks the other members which build they run, if that may have changed.
+const PERIOD: Duration = Duration::from_secs(1);
+/// How long a member may take to answer.
+const PATIENCE: Duration = Duration::from_secs(1);
+
+/// A build of this program.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Build {
+    /// Such as `0.2.0 (1a2b3c4)`; empty if the build does not tell it.
+    version: String,
+    /// The lowest level that it supports.
+    oldest: Level,
+    /// The highest level that it supports.
+    newest: Level,
+}
+
+impl Build {
+    /// The build of this process.
+    pub(super) fn own() -> Self {
+        Self {
+            version: VERSION.to_owned(),
+            oldest: Level::OLDEST,
+            newest: newest(),
+        }
+    }
+
+    /// A build that does not know the question.
+    pub(super) fn before_levels() -> Self {
+        Self {
+            version: String::new(),
+            oldest: Level(0),
+            newest: Level(0),
+        }
+    }
+
+    fn read(answer: &[u8]) -> Option<Self> {
+        match answer {
+            [] => Some(Self::before_levels()),
+            answer => rpc::decode("build", answer).ok(),
+        }
+    }
+
+    /// Why a node of this build cannot become a member of a cluster with this level.
+    fn misfit(&self, node: &str, level: Level) -> Option<String> {
+        let Self { oldest, newest, .. } = self;
+        if *newest < level {
+            return Some(format!(
+                "{node} runs {self}, which supports no higher level than {newest}, and the cluster has level {level}: \
+                 install the release of the members on it ({VERSION}), and let it join again"
+            ));
+        }
+        (*oldest > level).then(|| {
+            format!(
+                "{node} runs {self}, which supports no lower level than {oldest}, and the cluster has level {level}: \
+                 upgrade the members ({VERSION}) first, raise the level (`xmpp cluster level raise`), and let it join again"
+            )
+        })
+    }
+}
+
+impl fmt::Display for Build {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.version.as_str() {
+            "" => f.write_str("a release before 0.2.0"),
+            version => f.write_str(version),
+        }
+    }
+}
+
+/// The highest level that this build supports. A simulated node may be of an older build.
+fn newest() -> Level {
+    #[cfg(test)]
+    if let Some(level) = crate::simulation::newest_level() {
+        return level;
+    }
+    Level::NEWEST
+}
+
+/// The last answers of the other members. A member that did not answer is missing.
+#[derive(Debug, Default)]
+pub(super) struct Builds(Mutex<BTreeMap<u64, Bytes>>);
+
+impl Builds {
+    fn answer(&self, id: u64) -> Option<Bytes> {
+        let answers = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        answers.get(&id).cloned()
+    }
+
+    fn of(&self, id: u64) -> Option<Build> {
+        Build::read(&self.answer(id)?)
+    }
+}
+
+/// The level to which the cluster can rise, and since when. Another level, or a new leader, starts the wait again: each
+/// release gets the whole time in which a member can go back.
+#[derive(Debug, Default)]
+struct Wait(Option<(Level, Instant)>);
+
+impl Wait {
+    /// Returns `target` once it has been the same for `after`.
+    fn due(&mut self, target: Option<Level>, after: Duration, now: Instant) -> Option<Level> {
+        if self.0.map(|(level, _)| level) != target {
+            self.0 = target.map(|level| (level, now));
+        }
+        let (level, since) = self.0?;
+        (now - since >= after).then_some(level)
+    }
+}
+
+/// Asks for the builds of the members, and raises the level when its time has come, for ever.
+pub(super) async fn run(consensus: Arc<Consensus>) {
+    let after = consensus.timing.raise_level_after;
+    let mut tick = ticks::every(PERIOD);
+    let mut wait = Wait::default();
+    let mut links = consensus.peers.events();
+    loop {
+        tick.tick().await;
+        // Another build is another process, and comes with a new connection.
+        if !links.is_empty() || !consensus.knows_builds() {
+            links = links.resubscribe();
+            consensus.ask_builds().await;
+        }
+        let raises = consensus.raft.is_leader() && !after.is_zero();
+        let current = consensus.applied.router().level();
+        let target = consensus
+            .common_level()
+            .filter(|to| raises && *to > current);
+        if let Some(to) = wait.due(target, after, Instant::now())
+            && let Err(error) = consensus.raise_level(to).await
+        {
+            warn!(level = to.0, %error, "the level of the cluster has not risen yet");
+        }
+    }
+}
+
+/// Answers which build this node runs. Older builds do not read the port behind it.
+pub(super) fn answer_build(consensus: &Consensus) -> Bytes {
+    rpc::encode(&(Build::own(), consensus.local.served_port))
+}
+
+async fn ask_build(link: &Link) -> Option<Bytes> {
+    link.request(rpc::BUILD, Vec::new(), PATIENCE).await.ok()
+}
+
+impl Consensus {
+    fn knows_builds(&self) -> bool {
+        let mut members = self.members().into_iter();
+        members.all(|(id, _)| id == self.local.id || self.builds.answer(id).is_some())
+    }
+
+    /// Asks all other members at once which build they run.
+    async fn ask_builds(&self) {
+        let members = self.members().into_iter();
+        let others = members.filter(|(id, _)| *id != self.local.id);
+        let asked = others.map(async |(id, _)| Some((id, ask_build(&self.peers.link(id)?).await?)));
+        let builds = join_all(asked).await.into_iter().flatten().collect();
+        *self.builds.0.lock().unwrap_or_else(PoisonError::into_inner) = builds;
+    }
+
+    /// The build of a member; none if it could not be asked.
+    #[must_use]
+    pub fn build_status(&self, id: u64) -> Option<BuildStatus> {
+        self.builds.of(id).map(|build| BuildStatus {
+            version: Some(build.version).filter(|version| !version.is_empty()),
+            supported: build.newest.0,
+        })
+    }
+
+    /// The port at which a member serves clients, or else bridges; none if it does not tell.
+    #[must_use]
+    pub fn served_port(&self, id: u64) -> Option<u16> {
+        let answer = rpc::decode::<(Build, u16)>("build", &self.builds.answer(id)?);
+        answer.ok().map(|(_, port)| port)
+    }
+
+    /// The level, and what keeps it from rising.
+    #[must_use]
+    pub fn level_status(&self) -> LevelStatus {
+        let level = self.applied.router().level();
+        LevelStatus {
+            current: level.0,
+            supported: newest().0,
+            blocked_by: if level < newest() {
+                self.obstacles(level.next())
+            } else {
+                Vec::new()
+            },
+        }
+    }
+
+    /// The newest level that all members support; none if a member could not be asked.
+    fn common_level(&self) -> Option<Level> {
+        let members = self.members().into_iter();
+        let mut others = members.filter(|(id, _)| *id != self.local.id);
+        others.try_fold(newest(), |level, (id, _)| {
+            Some(level.min(self.builds.of(id)?.newest))
+        })
+    }
+
+    /// Why the other members keep the level from rising to `to`.
+    fn obstacles(&self, to: Level) -> Vec<String> {
+        let members = self.members().into_iter();
+        let others = members.filter(|(id, _)| *id != self.local.id);
+        let obstacles = others.filter_map(|(id, member)| self.obstacle(id, &member, to));
+        obstacles.collect()
+    }
+
+    /// Why this member keeps the level from rising to `to`, if it does.
+    fn obstacle(&self, id: u64, member: &Member, to: Level) -> Option<String> {
+        let name = &member.name;
+        let Some(build) = self.builds.of(id) else {
+            return Some(format!("{name} does not answer which release it runs"));
+        };
+        (build.newest < to).then(|| {
+            format!(
+                "{name} runs {build}, which supports no higher level than {}",
+                build.newest
+            )
+        })
+    }
+
+    /// Raises the level of the cluster to `to`. Does nothing if the cluster has that level already.
+    ///
+    /// # Errors
+    /// [`ConsensusError::NotLeader`], [`ConsensusError::Level`] if a member does not support it, or an error of
+    /// [`Consensus::configure`].
+    pub async fn raise_level(&self, to: Level) -> Result<(), ConsensusError> {
+        // Nobody joins meanwhile.
+        let _one = self.changing.lock().await;
+        self.require_leader()?;
+        let term = self.term();
+        let mut level = self.applied.router().level();
+        if level >= to {
+            return Ok(());
+        }
+        if to > newest() {
+            let fault = format!("{VERSION} supports no higher level than {}", newest());
+            return Err(ConsensusError::Level(fault));
+        }
+        self.ask_builds().await;
+        let obstacles = self.obstacles(to);
+        if !obstacles.is_empty() {
+            return Err(ConsensusError::Level(obstacles.join("; ")));
+        }
+        while level < to {
+            level = level.next();
+            // A member may go back to an older build while the command waits for a later leader.
+            self.configure_in_term(&Command::Raise { to: level }, Some(term))
+                .await?;
+            info!(level = level.0, "the level of the cluster has risen");
+        }
+        Ok(())
+    }
+
+    /// Gives a new cluster, whose only member this node is, the highest level that it supports.
+    pub(super) async fn raise_first(&self) -> Result<(), ConsensusError> {
+        let mut level = self.applied.router().level();
+        while level < newest() {
+            level = level.next();
+            self.configure(&Command::Raise { to: level }).await?;
+        }
+        Ok(())
+    }
+
+    /// Refuses a node whose build does not fit the level of the cluster.
+    pub(super) fn require_fit(&self, node: &str, build: &Build) -> Result<(), ConsensusError> {
+        let misfit = build.misfit(node, self.applied.router().level());
+        misfit.map_or(Ok(()), |misfit| Err(ConsensusError::Level(misfit)))
+    }
+
+    /// Adds a learner that an administrator names. Only on the leader. If the node does not run yet, nobody knows its
+    /// build, so the level cannot rise before it answers.
+    ///
+    /// # Errors
+    /// As [`Consensus::take_learner`].
+    pub async fn add_learner(&self, id: u64, member: Member) -> Result<(), ConsensusError> {
+        self.require_leader()?;
+        let asked = async {
+            let (_, link) = self.peers.dial_once(&member.peer).await.ok()?;
+            Build::read(&ask_build(&link).await?)
+        };
+        let build = asked.await;
+        self.take_learner(id, member, build.as_ref()).await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_build_is_written_as_before() {
+        let build = Build {
+            version: "v".to_owned(),
+            oldest: Level::OLDEST,
+            newest: Level::OLDEST,
+        };
+        rpc::frozen(&build, &[1, b'v', 0, 0]);
+    }
+
+    #[test]
+    fn one_wait_covers_all_steps_and_starts_again_with_another_target() {
+        let (mut wait, start) = (Wait::default(), Instant::now());
+        for (second, target, due) in [
+            (0, Some(4), None),
+            (9, Some(6), None),
+            (18, Some(6), None),
+            (19, Some(6), Some(6)),
+            // The rise has failed halfway.
+            (20, Some(6), Some(6)),
+            (21, None, None),
+            (22, Some(6), None),
+        ] {
+            let now = start + Duration::from_secs(second);
+            let found = wait.due(target.map(Level), Duration::from_secs(10), now);
+            assert_eq!(found, due.map(Level), "{second}");
+        }
+    }
+
+    #[test]
+    fn an_empty_answer_is_that_of_a_build_before_levels() {
+        assert_eq!(Build::read(b""), Some(Build::before_levels()));
+        let own = rpc::encode(&Build::own());
+        assert_eq!(Build::read(&own), Some(Build::own()));
+        // A later build tells more.
+        let longer = [&own[..], b"more"].concat();
+        assert_eq!(Build::read(&longer), Some(Build::own()));
+        assert_eq!(Build::read(&[9]), None);
+    }
+
+    #[test]
+    fn a_node_joins_only_if_its_build_supports_the_level() {
+        let build = |oldest, newest| Build {
+            version: "9.9.9 (1a2b3c4)".to_owned(),
+            oldest: Level(oldest),
+            newest: Level(newest),
+        };
+        assert_eq!(build(0, 1).misfit("xmpp4", Level(0)), None);
+        assert_eq!(build(1, 3).misfit("xmpp4", Level(1)), None);
+        for (build, level, words) in [
+            (
+                Build::before_levels(),
+                1,
+                "a release before 0.2.0, which supports no higher level than 0",
+            ),
+            (
+                build(0, 1),
+                2,
+                "9.9.9 (1a2b3c4), which supports no higher level than 1",
+            ),
+            (
+                build(2, 3),
+                1,
+                "9.9.9 (1a2b3c4), which supports no lower level than 2",
+            ),
+        ] {
+            let text = build.misfit("xmpp4", Level(level)).expect("is refused");
+            for part in [
+                words,
+                "xmpp4 runs",
+                &format!("the cluster has level {level}"),
+                VERSION,
+            ] {
+                assert!(text.contains(part), "{text}");
+            }
+        }
+    }
+}

@@ -1,0 +1,384 @@
+//! Checks whether this node is still a member, and whether its persistent state has everything that it once acknowledged.
+//!
+//! Raft relies on the persistent state of its members. A member whose directory was restored from an older copy has lost
+//! votes and entries. That member could elect a leader that lacks accepted stanzas, and they would be lost. So each member
+//! reports its run and the end of its log to the others every half second ([`super::member_reports`]), and they answer with
+//! its earlier report. The state of a member is *outdated* if
+//! - a later run of it is known, from a report or from the log: the copy was made before that run;
+//! - one of its runs is known with another process than it had ([`super::runs`]): the copy was started several times;
+//! - its log ends before an entry that it once held: the copy was made during that run, or a virtual machine was reverted;
+//! - the cluster was recovered without this member ([`super::recovery`]);
+//! - another process answers as this member: both have the same directory.
+//!
+//! An outdated member does not vote, append or replicate, and serves no streams. As soon as the others have a leader without
+//! it, it rejoins as a new member. Until then it keeps its data, which may be the best copy that is left. An ordinary restart
+//! is never taken for an old copy: a member reports only entries that are committed and synced.
+//!
+//! A member that was offline for long may not know the present voters. So it appends entries as soon as the members that it
+//! reaches have no objection, and votes once a quorum has confirmed it.
+//!
+//! With each request the member also compares its state with the others' ([`super::comparison`]). Answers of a member whose
+//! state has diverged are ignored: they concern an abandoned history.
+//!
+//! An answer covers only what happened before the request, and the member compares the answer with its own state on arrival.
+//! So commands and entries in flight cannot make a member look outdated.
+//!
+//! An old copy goes unnoticed in two cases: all members that know of the newer state are offline; or the copy was made from
+//! a running member that afterwards only acknowledged entries, and only in the last half second before it stopped.
+
+mod memory;
+mod witnesses;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::future::{join_all, join3};
+use openraft::async_runtime::WatchReceiver as _;
+
+use self::memory::{Answer, LEFT_BEHIND, Memory, Question};
+pub(super) use self::witnesses::Witnesses;
+use super::member_reports::{LogPosition, MemberReport};
+use super::types::Member;
+use super::{Consensus, rpc};
+use crate::replication::peer::{Hello, Link};
+
+/// How long another member may take to answer.
+pub(super) const PATIENCE: Duration = Duration::from_millis(500);
+/// How long a process may take to answer that seems to be the same member.
+const TWIN: Duration = Duration::from_millis(150);
+/// How long a starting member waits for silent members, which may know more than those that answer.
+const GRACE: Duration = Duration::from_secs(1);
+/// How long a member that knows no others waits for [`Witnesses`]: they dial it twice a second, and ask as often.
+const ALONE: Duration = Duration::from_millis(1250);
+
+/// How far this node takes part.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Participation {
+    /// The node has not asked the others yet, has an old copy of its directory, or its state has diverged.
+    Nothing,
+    /// The node appends entries, which it may need to learn the present voters.
+    Follows,
+    /// The node also votes, leads and proposes.
+    Votes,
+}
+
+/// This node's membership according to the others.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum MembershipState {
+    /// A quorum confirms that the node is a member.
+    Member,
+    /// A quorum says that the node was removed while it was offline.
+    Removed,
+    /// The node's persistent state is outdated.
+    Outdated {
+        /// The evidence.
+        why: String,
+        /// The address of a member that has a leader and a quorum.
+        through: Option<String>,
+    },
+    /// Too few voters answer, or its state differs from theirs.
+    Unknown,
+}
+
+enum Reply {
+    Full(Answer),
+    /// From a node that knows only the older request.
+    Member(bool),
+}
+
+impl Consensus {
+    /// A quorum has confirmed that this node's id is a member, and nobody knows more of it than itself. So it takes part.
+    pub fn confirm_member(&self) {
+        self.take_part(Participation::Votes);
+    }
+
+    /// This node is empty and has nothing to forget, so it takes entries from the cluster that makes it a member.
+    pub fn follow_anyone(&self) {
+        self.take_part(Participation::Follows);
+    }
+
+    /// This node takes no part until it is confirmed again.
+    pub fn suspend(&self) {
+        self.part.send_replace(Participation::Nothing);
+    }
+
+    /// Raises the participation to at least this.
+    fn take_part(&self, part: Participation) {
+        self.part.send_if_modified(|now| {
+            let before = *now;
+            if !self.comparison.holds_back() {
+                *now = before.max(part);
+            }
+            *now != before
+        });
+    }
+
+    /// Whether this node votes, leads and proposes.
+    #[must_use]
+    pub fn is_confirmed_member(&self) -> bool {
+        *self.part.borrow() == Participation::Votes
+    }
+
+    /// Whether this node takes entries.
+    pub(super) fn follows(&self) -> bool {
+        *self.part.borrow() >= Participation::Follows
+    }
+
+    /// This node's own report.
+    pub(super) fn own_report(&self) -> MemberReport {
+        let flushed = self.raft.watch_log_progress().get();
+        let flushed = flushed.and_then(|flushed| flushed.last_log_id);
+        let committed = self.raft.data_metrics().borrow_watched().local_committed;
+        // What is not committed may be replaced, and what is not synced may be lost: neither is a promise.
+        // An earlier entry of the same leader is committed too.
+        let same_leader = flushed.map(|it| it.leader_id) == committed.map(|it| it.leader_id);
+        let holds = committed
+            .min(flushed)
+            .filter(|_| flushed >= committed || same_leader);
+        MemberReport {
+            // The runs of an old copy must not count against the newer directory, which may be found again.
+            run: self.runs.outdated().map_or(self.peers.local().run, |_| 0),
+            process: self.process,
+            holds: holds.map(LogPosition::from).unwrap_or_default(),
+            address: self.local.advertise.clone(),
+        }
+    }
+
+    fn memory(&self) -> Memory {
+        let snapshot = self.raft.data_metrics().borrow_watched().snapshot;
+        let last = self.log.last_log_id().max(snapshot);
+        Memory {
+            run: self.peers.local().run,
+            process: self.process,
+            request: self.proposals.left(),
+            last: last.map(LogPosition::from).unwrap_or_default(),
+        }
+    }
+
+    /// Asks the other members whether this node still is one, and whether its state is outdated.
+    pub async fn check_membership(&self) -> MembershipState {
+        let members = self.members();
+        let others = members.iter().filter(|(id, _)| *id != self.local.id);
+        let question = rpc::encode(&Question {
+            said: self.own_report(),
+            starts: !self.is_confirmed_member(),
+        });
+        let replies = join_all(others.clone().map(async |(id, member)| {
+            let reply = self.ask(self.peers.link(*id)?, &question).await?;
+            Some((*id, member, reply))
+        }));
+        let (replies, mut through, apart) =
+            join3(replies, self.ask_witnesses(&question), self.compare()).await;
+        let replies: Vec<(u64, &Member, Reply)> = replies.into_iter().flatten().collect();
+        if let Some(why) = self.own_evidence() {
+            self.runs.condemn(&why);
+        }
+        let voters = self.voters();
+        let mut yes = usize::from(voters.contains(&self.local.id));
+        let (mut no, mut left_behind) = (0, false);
+        for (id, member, reply) in &replies {
+            let said = match reply {
+                Reply::Member(said) => *said,
+                Reply::Full(answer) if apart.contains(id) && answer.member => continue,
+                Reply::Full(answer) if apart.contains(id) => false,
+                Reply::Full(answer) => {
+                    left_behind |= answer.logged == Some(LEFT_BEHIND);
+                    self.hear(*id, &member.name, answer);
+                    if answer.settled {
+                        through.get_or_insert_with(|| answer.said.address.clone());
+                    }
+                    answer.member
+                }
+            };
+            if voters.contains(id) {
+                *(if said { &mut yes } else { &mut no }) += 1;
+            }
+        }
+        let needed = voters.len() / 2 + 1;
+        let complete = match members.len() {
+            // A node that has dialled may be far away, and needs further round trips to ask.
+            1 if self.peers.was_dialled() => {
+                self.started.elapsed() >= ALONE + 4 * self.longest_round_trip()
+            }
+            1 => self.started.elapsed() >= ALONE,
+            all => {
+                replies.len() + 1 >= all || self.started.elapsed() >= self.times().patience(GRACE)
+            }
+        };
+        let why = self.runs.outdated();
+        if why.is_none() && complete {
+            self.take_part(Participation::Follows);
+        }
+        if no >= needed {
+            MembershipState::Removed
+        } else if self.comparison.holds_back() && !left_behind {
+            // The node gives up its data only if an administrator has decided so.
+            MembershipState::Unknown
+        } else if let Some(why) = why {
+            MembershipState::Outdated { why, through }
+        } else if voters.is_empty() || (yes >= needed && (complete || self.is_confirmed_member())) {
+            MembershipState::Member
+        } else {
+            MembershipState::Unknown
+        }
+    }
+
+    /// The ids of nodes that take this one for a member, and that it does not know.
+    #[must_use]
+    pub fn witnesses(&self) -> Vec<u64> {
+        self.witnesses
+            .recent()
+            .into_iter()
+            .map(|(id, _)| id)
+            .collect()
+    }
+
+    /// A link to each of the [`Witnesses`] that can be reached, with its address.
+    pub(super) async fn reach_witnesses(&self) -> Vec<(Arc<Hello>, Link, String)> {
+        let recent = self.witnesses.recent().into_iter();
+        let reached = recent.map(async |(id, address)| {
+            let dialled = self.peers.dial_once(&address).await;
+            let (hello, link) = dialled.ok().filter(|(it, _)| it.node_id == id)?;
+            Some((hello, link, address))
+        });
+        join_all(reached).await.into_iter().flatten().collect()
+    }
+
+    /// Asks the [`Witnesses`]. Returns the address of one that has a leader.
+    async fn ask_witnesses(&self, question: &Bytes) -> Option<String> {
+        let reached = self.reach_witnesses().await.into_iter();
+        let asked = reached.map(async |(hello, link, address)| {
+            let Reply::Full(answer) = self.ask(link, question).await? else {
+                return None;
+            };
+            self.hear(hello.node_id, &hello.name, &answer);
+            answer.settled.then_some(address)
+        });
+        join_all(asked).await.into_iter().flatten().next()
+    }
+
+    /// The log may have reached this node from a leader that does not know that it is outdated.
+    fn own_evidence(&self) -> Option<String> {
+        let logged = self.applied.router().node(self.local.id)?;
+        // Read later, so that it is never behind.
+        let Memory { run, request, .. } = self.memory();
+        let logged = (logged.run, logged.last_request);
+        (logged > (run, request)).then(|| format!("the log knows run {} of this node", logged.0))
+    }
+
+    async fn ask(&self, link: Link, question: &Bytes) -> Option<Reply> {
+        let answer = link.request(rpc::MEMBERSHIP_CHECK, vec![question.clone()], PATIENCE);
+        let answer = answer.await.ok()?;
+        if !answer.is_empty() {
+            return rpc::decode("standing", &answer).ok().map(Reply::Full);
+        }
+        let body = rpc::encode(&self.local.id);
+        let answer = link.request(rpc::MEMBER, vec![body], PATIENCE).await.ok()?;
+        rpc::decode("membership", &answer).ok().map(Reply::Member)
+    }
+
+    /// Takes an answer into account. The member that gave it may know less at the next question, or be gone.
+    fn hear(&self, id: u64, name: &str, answer: &Answer) {
+        if let Some(how) = self.memory().outdated(answer, |run| self.runs.process(run)) {
+            self.runs.condemn(&format!("{name} knows that {how}"));
+        }
+        self.record_report(id, &answer.said);
+        for (id, said) in &answer.others {
+            self.record_report(*id, said);
+        }
+    }
+
+    fn record_report(&self, id: u64, said: &MemberReport) {
+        let is_member = || self.members().iter().any(|(member, _)| *member == id);
+        if id != self.local.id && said.is_sound() && is_member() {
+            self.member_reports.take(id, said.clone());
+        }
+    }
+
+    /// Exchanges reports with the node at the other end of a link.
+    pub(super) async fn introduce(&self, hello: &Hello, address: &str, link: &Link) {
+        let question = rpc::encode(&Question {
+            said: self.own_report(),
+            starts: !self.is_confirmed_member(),
+        });
+        match self.ask(link.clone(), &question).await {
+            Some(Reply::Full(answer)) => self.hear(hello.node_id, &hello.name, &answer),
+            Some(Reply::Member(_)) | None => {
+                let said = MemberReport {
+                    run: hello.run,
+                    process: 0,
+                    holds: LogPosition::default(),
+                    address: address.to_owned(),
+                };
+                self.record_report(hello.node_id, &said);
+            }
+        }
+    }
+
+    /// What is known of a member: its report, and what it acknowledged to this node as its leader.
+    fn known(&self, id: u64) -> Option<MemberReport> {
+        let mut known = self.member_reports.of(id)?;
+        let metrics = self.raft.data_metrics();
+        let metrics = metrics.borrow_watched();
+        let confirmed = metrics.replication.as_ref().and_then(|all| *all.get(&id)?);
+        let confirmed = confirmed
+            .min(metrics.local_committed)
+            .map(LogPosition::from);
+        known.holds = known.holds.max(confirmed.unwrap_or_default());
+        Some(known)
+    }
+
+    /// Whether this node's link to a member leads to another process than the one that asks.
+    async fn has_twin(&self, id: u64, process: u64) -> bool {
+        let Some(link) = self.peers.link(id) else {
+            return false;
+        };
+        let answer = link.request(rpc::PROCESS, Vec::new(), TWIN).await;
+        let other = |answer: Bytes| rpc::decode::<u64>("process", &answer).ok();
+        answer
+            .ok()
+            .and_then(other)
+            .is_some_and(|other| other != process)
+    }
+}
+
+/// Answers which process this is.
+pub(super) fn answer_process(consensus: &Consensus) -> Bytes {
+    rpc::encode(&consensus.process)
+}
+
+/// Answers a member what is known of it. A node without a cluster cannot tell.
+pub(super) async fn answer(consensus: &Consensus, from: &Hello, body: &[u8]) -> Option<Bytes> {
+    let Question { said, starts } = rpc::decode("question", body).ok()?;
+    let members = consensus.members();
+    if members.is_empty() || !said.is_sound() {
+        return None;
+    }
+    let id = from.node_id;
+    let twin = starts && consensus.has_twin(id, said.process).await;
+    let known = consensus.known(id);
+    if !twin {
+        consensus.record_report(id, &said);
+    }
+    let logged = {
+        let router = consensus.applied.router();
+        let record = router.node(id);
+        let last = record.map(|node| (node.run, node.last_request));
+        last.or_else(|| router.was_left_behind(id).then_some(LEFT_BEHIND))
+    };
+    let member = members.iter().any(|(member, _)| *member == id);
+    // A node that was removed or left behind has no say.
+    if !member && !consensus.applied.router().was_removed(id) {
+        consensus.witnesses.note(id, &said.address);
+    }
+    Some(rpc::encode(&Answer {
+        said: consensus.own_report(),
+        member,
+        known,
+        logged,
+        twin,
+        settled: consensus.contact.is_open(),
+        others: consensus.member_reports.others(id),
+    }))
+}

@@ -1,0 +1,192 @@
+//! The messages of the membership check, and when an answer shows that a node's persistent state is outdated. Pure.
+
+use serde::{Deserialize, Serialize};
+
+use crate::replication::consensus::member_reports::{LogPosition, MemberReport};
+
+/// The last run and request of a member that the cluster was recovered without. Any memory is older.
+pub(super) const LEFT_BEHIND: (u64, u64) = (u64::MAX, u64::MAX);
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Question {
+    pub(super) said: MemberReport,
+    /// The asking node has just started, so another process may be the same member.
+    pub(super) starts: bool,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Answer {
+    /// The report of the answering node.
+    pub(super) said: MemberReport,
+    /// Whether the asking node is a member.
+    pub(super) member: bool,
+    /// The earlier report of the asking node.
+    pub(super) known: Option<MemberReport>,
+    /// The last run of the asking node in the log, and the last request of that run.
+    pub(super) logged: Option<(u64, u64)>,
+    /// Another process answers as the same member.
+    pub(super) twin: bool,
+    /// Whether the answering node has a leader with a quorum.
+    pub(super) settled: bool,
+    /// The reports of the other members.
+    pub(super) others: Vec<(u64, MemberReport)>,
+}
+
+/// This node's state at the time of an answer.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Memory {
+    pub(super) run: u64,
+    pub(super) process: u64,
+    /// The last request that left it in this run.
+    pub(super) request: u64,
+    pub(super) last: LogPosition,
+}
+
+impl Memory {
+    /// How the answer of a member shows that this memory is outdated, if it does. `process_of` knows this node's earlier runs.
+    pub(super) fn outdated(
+        &self,
+        answer: &Answer,
+        process_of: impl Fn(u64) -> Option<u64>,
+    ) -> Option<String> {
+        let ended = |at: LogPosition| {
+            format!(
+                "its log held entry {}, and ends at {}",
+                at.index, self.last.index
+            )
+        };
+        let later = |run: u64| {
+            format!(
+                "its run {run} came before this one, which is run {}",
+                self.run
+            )
+        };
+        if answer.twin {
+            return Some("another process runs as the same member".to_owned());
+        }
+        if answer.logged == Some(LEFT_BEHIND) {
+            return Some("the cluster was recovered without this node".to_owned());
+        }
+        if let Some(logged) = answer
+            .logged
+            .filter(|logged| *logged > (self.run, self.request))
+        {
+            return Some(later(logged.0));
+        }
+        let known = answer.known.as_ref()?;
+        let same = known.run == self.run && known.is_process(self.process);
+        if known.run >= self.run && !same {
+            return Some(later(known.run));
+        }
+        if process_of(known.run).is_some_and(|process| !known.is_process(process)) {
+            return Some(format!(
+                "its run {} took place with another directory",
+                known.run
+            ));
+        }
+        (known.holds > self.last).then(|| ended(known.holds))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::replication::consensus::rpc;
+
+    fn said(run: u64, process: u64, index: u64) -> MemberReport {
+        MemberReport {
+            run,
+            process,
+            holds: LogPosition { term: 2, index },
+            address: "a:1".to_owned(),
+        }
+    }
+
+    #[test]
+    fn what_members_tell_each_other_is_written_as_before() {
+        let bytes = [5, 6, 2, 7, 3, b'a', b':', b'1'];
+        let question = Question {
+            said: said(5, 6, 7),
+            starts: true,
+        };
+        rpc::frozen(&question, &[&bytes[..], &[1]].concat());
+        let answer = Answer {
+            said: said(5, 6, 7),
+            member: true,
+            known: Some(said(5, 6, 7)),
+            logged: Some((5, 9)),
+            twin: false,
+            settled: true,
+            others: vec![(8, said(5, 6, 7))],
+        };
+        let expected = [&bytes[..], &[1, 1], &bytes, &[1, 5, 9, 0, 1, 1, 8], &bytes];
+        rpc::frozen(&answer, &expected.concat());
+    }
+
+    fn answer(known: Option<MemberReport>, logged: Option<(u64, u64)>, twin: bool) -> Answer {
+        Answer {
+            said: said(1, 1, 1),
+            member: true,
+            known,
+            logged,
+            twin,
+            settled: true,
+            others: Vec::new(),
+        }
+    }
+
+    /// Run 5, process 9, which has sent 3 requests and holds 100 entries.
+    const MEMORY: Memory = Memory {
+        run: 5,
+        process: 9,
+        request: 3,
+        last: LogPosition {
+            term: 2,
+            index: 100,
+        },
+    };
+
+    /// Its run 4 had process 8.
+    fn earlier(run: u64) -> Option<u64> {
+        (run == 4).then_some(8)
+    }
+
+    #[test]
+    fn an_honest_start_and_a_running_member_are_not_outdated() {
+        // Run 3 is forgotten, and an older release names no process.
+        let before = [(3, 7), (4, 0), (4, 8), (5, 9)].map(|(run, it)| Some(said(run, it, 100)));
+        for known in before.into_iter().chain([None]) {
+            for logged in [None, Some((4, 700)), Some((5, 3))] {
+                let answer = answer(known.clone(), logged, false);
+                assert_eq!(MEMORY.outdated(&answer, earlier), None, "{answer:?}");
+            }
+        }
+        // A later leader has replaced what was never committed.
+        let memory = Memory {
+            last: LogPosition { term: 3, index: 99 },
+            ..MEMORY
+        };
+        assert_eq!(
+            memory.outdated(&answer(Some(said(5, 9, 100)), None, false), earlier),
+            None
+        );
+    }
+
+    #[test]
+    fn a_later_run_a_longer_log_and_a_twin_show_an_old_copy() {
+        for (known, logged, twin) in [
+            (Some(said(6, 8, 1)), None, false),
+            // A copy that counts the same run.
+            (Some(said(5, 8, 1)), None, false),
+            // A copy that was started so often that it has overtaken the run.
+            (Some(said(4, 7, 1)), None, false),
+            (Some(said(4, 8, 101)), None, false),
+            (None, Some((6, 1)), false),
+            (None, Some((5, 4)), false),
+            (None, None, true),
+        ] {
+            let answer = answer(known, logged, twin);
+            assert!(MEMORY.outdated(&answer, earlier).is_some(), "{answer:?}");
+        }
+    }
+}

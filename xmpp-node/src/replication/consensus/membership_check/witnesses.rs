@@ -1,0 +1,41 @@
+//! Nodes of this cluster that take this node for a member, although it does not know them as members.
+//!
+//! An old copy of a directory may be from before they joined. Then none of the members that it knows can tell it that it is
+//! outdated, so it asks these nodes too. They count for no quorum.
+//!
+//! Bounds: [`MAX_MEMBERS`] nodes, each for [`KEPT`] after its last question.
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use crate::replication::consensus::members::MAX_MEMBERS;
+
+/// Members ask twice a second.
+const KEPT: Duration = Duration::from_secs(2);
+
+/// The address of each witness, and the time of its last request.
+#[derive(Debug, Default)]
+pub(in crate::replication::consensus) struct Witnesses(Mutex<BTreeMap<u64, (String, Instant)>>);
+
+impl Witnesses {
+    /// Records a request of a witness.
+    pub(super) fn note(&self, id: u64, address: &str) {
+        let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if known.len() < MAX_MEMBERS || known.contains_key(&id) {
+            known.insert(id, (address.to_owned(), Instant::now()));
+        }
+    }
+
+    /// The ids and addresses of the recent witnesses.
+    pub(super) fn recent(&self) -> Vec<(u64, String)> {
+        let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        known.retain(|_, (_, asked)| asked.elapsed() < KEPT);
+        known
+            .iter()
+            .map(|(id, (address, _))| (*id, address.clone()))
+            .collect()
+    }
+}

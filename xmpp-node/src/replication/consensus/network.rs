@@ -1,0 +1,383 @@
+//! openraft's network: sends its requests, and a pipelined stream of appends, over the links of [`crate::replication::peer`].
+//!
+//! The other end is in [`super::service`].
+
+mod search;
+
+use std::future::Future;
+use std::pin::pin;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use futures::future::OptionFuture;
+use futures::{FutureExt as _, Stream, StreamExt, stream};
+use openraft::OptionalSend;
+use openraft::base::{BoxFuture, BoxStream};
+use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
+use openraft::network::{Backoff, RPCOption, RaftNetworkFactory, v2::RaftNetworkV2};
+use openraft::raft::{
+    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendError,
+    StreamAppendResult, TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
+};
+use openraft::type_config::alias::SnapshotOf;
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep, sleep_until};
+use tokio_util::task::AbortOnDropHandle;
+use tracing::info;
+use xmpp_node_api::status::NodeId;
+
+use super::lagging::Lagging;
+use super::log::LogReader;
+use super::matched::Matched;
+use super::membership_check::Participation;
+use super::pacing::{Pacing, Urgency};
+use super::rpc::{self, Unreadable};
+use super::snapshot::SnapshotData;
+use super::snapshot_transfer;
+use super::types::{Member, TypeConfig, Vote};
+use super::wire_types::Wire;
+use crate::replication::applied_state::AppliedState;
+use crate::replication::peer::{Link, LinkError, Peers, StreamSender};
+use crate::runtime::ticks;
+use search::Search;
+
+/// How often to look whether a member is too far behind.
+const LOOK: Duration = Duration::from_secs(1);
+/// Pause between two attempts to reach a member that did not answer.
+const BACKOFF: Duration = Duration::from_millis(20);
+
+/// Makes a [`Client`] for each member. They send nothing unless this node votes.
+#[derive(Clone)]
+pub(super) struct Network {
+    pub(super) peers: Peers,
+    pub(super) part: watch::Receiver<Participation>,
+    pub(super) log: LogReader,
+    pub(super) lagging: Lagging,
+    pub(super) matched: Arc<Matched>,
+    pub(super) applied: Arc<AppliedState>,
+    /// How long a member may take to answer a heartbeat, besides the way: the next one waits for it.
+    pub(super) heartbeat: Duration,
+}
+
+impl Network {
+    fn client(&self, target: u64, for_heartbeats: bool) -> Client {
+        Client {
+            network: self.clone(),
+            target,
+            for_heartbeats,
+            search: Search::default(),
+        }
+    }
+}
+
+impl RaftNetworkFactory<TypeConfig> for Network {
+    type Network = Client;
+
+    async fn new_client(&mut self, target: u64, _: &Member) -> Client {
+        self.client(target, false)
+    }
+
+    async fn new_heartbeat_client(&mut self, target: u64, _: &Member) -> Client {
+        self.client(target, true)
+    }
+}
+
+/// openraft's client of one member.
+#[derive(Clone)]
+pub(super) struct Client {
+    network: Network,
+    target: u64,
+    for_heartbeats: bool,
+    search: Search,
+}
+
+/// What was sent on a stream of appends.
+#[derive(Default)]
+struct Sent {
+    appends: AtomicU64,
+    term: AtomicU64,
+}
+
+impl Client {
+    /// Sends the appends of a stream when they are due, until they or the stream end.
+    async fn pump(
+        self,
+        mut input: impl Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin,
+        mut sender: StreamSender,
+        sent: Arc<Sent>,
+    ) -> Option<()> {
+        let mut concerned = self.network.applied.commit_interest().of(self.target);
+        let mut pacing = Pacing::default();
+        let (mut alarm, mut armed) = (pin!(OptionFuture::default()), None);
+        loop {
+            let deadline = pacing.deadline();
+            // A timer that is reset to a later time, or no longer awaited, would still wake the thread at its old one.
+            if std::mem::replace(&mut armed, deadline) != deadline {
+                alarm.set(deadline.map(sleep_until).into());
+            }
+            tokio::select! {
+                biased;
+                next = input.next() => match next {
+                    Some(append) => pacing.push(append, Instant::now()),
+                    None => return self.send(&mut sender, &sent, pacing.finish()?).await,
+                },
+                Ok(()) = concerned.changed(), if deadline.is_some() => {}
+                Some(()) = &mut alarm => {}
+            }
+            let urgency = Urgency {
+                quick: self.network.matched.is_quick(self.target),
+                concerned: *concerned.borrow_and_update(),
+            };
+            if let Some(append) = pacing.due(urgency, Instant::now()) {
+                self.send(&mut sender, &sent, append).await?;
+            }
+        }
+    }
+
+    async fn send(
+        &self,
+        sender: &mut StreamSender,
+        sent: &Sent,
+        append: AppendEntriesRequest<TypeConfig>,
+    ) -> Option<()> {
+        if *self.network.part.borrow() != Participation::Votes {
+            return None;
+        }
+        let term = append.vote.leader_id().term;
+        sent.term.store(term, Ordering::Release);
+        // Counted before it is sent, so an answer is never ahead of the count.
+        sent.appends.fetch_add(1, Ordering::AcqRel);
+        sender.send(rpc::encode_append(&append)).await.ok()
+    }
+
+    /// openraft opens a stream for each heartbeat. A request does the same with fewer packets and tasks.
+    async fn heartbeat(
+        mut self,
+        append: AppendEntriesRequest<TypeConfig>,
+    ) -> Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>> {
+        let option = RPCOption::new(self.network.heartbeat);
+        let (term, last) = (append.vote.leader_id().term, append.prev_log_id);
+        let answer = match self.append_entries(append, option).await? {
+            AppendEntriesResponse::Conflict if last.is_none() => {
+                return Err(unreachable(LinkError::Failed));
+            }
+            answer => answer.into_stream_result(last, last),
+        };
+        self.judge(term, answer)
+    }
+
+    /// Notes what the member confirms, and keeps from openraft that it has forgotten some of that: see [`Matched`].
+    fn judge(
+        &self,
+        term: u64,
+        answer: StreamAppendResult<TypeConfig>,
+    ) -> Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>> {
+        let (matched, target) = (&self.network.matched, self.target);
+        match &answer {
+            Ok(Some(done)) => {
+                matched.note(
+                    target,
+                    term,
+                    done.index,
+                    self.network.log.has_synced(done.index),
+                );
+                if matched.votes(target) {
+                    self.network.log.copied_upto(done.index);
+                }
+            }
+            Err(StreamAppendError::Conflict(lacks)) if matched.has(target, term, lacks.index) => {
+                return Err(unreachable(LinkError::Failed));
+            }
+            _ => {}
+        }
+        Ok(answer)
+    }
+
+    fn link(&self) -> Result<Link, RPCError<TypeConfig>> {
+        let link = self.network.peers.link(self.target);
+        link.filter(|_| *self.network.part.borrow() == Participation::Votes)
+            .ok_or_else(|| unreachable(LinkError::Down))
+    }
+
+    async fn ask<Q: Wire, A: Wire>(
+        &self,
+        kind: u8,
+        request: &Q,
+        option: &RPCOption,
+    ) -> Result<A, RPCError<TypeConfig>> {
+        let body = rpc::encode_raft(request);
+        let answer = self
+            .link()?
+            .request(kind, vec![body], option.soft_ttl())
+            .await
+            .map_err(unreachable)?;
+        rpc::decode_raft("answer", &answer).map_err(unreadable)
+    }
+}
+
+impl RaftNetworkV2<TypeConfig> for Client {
+    type SnapshotData = SnapshotData;
+
+    async fn append_entries(
+        &mut self,
+        request: AppendEntriesRequest<TypeConfig>,
+        option: RPCOption,
+    ) -> Result<AppendEntriesResponse<TypeConfig>, RPCError<TypeConfig>> {
+        let pieces = rpc::encode_append(&request);
+        let answer = self
+            .link()?
+            .request(rpc::APPEND, pieces, option.hard_ttl())
+            .await
+            .map_err(unreachable)?;
+        rpc::decode_raft("answer to an append", &answer).map_err(unreadable)
+    }
+
+    fn stream_append<'s, S>(
+        &'s mut self,
+        input: S,
+        _: RPCOption,
+    ) -> BoxFuture<
+        's,
+        Result<
+            BoxStream<'s, Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>>>,
+            RPCError<TypeConfig>,
+        >,
+    >
+    where
+        S: Stream<Item = AppendEntriesRequest<TypeConfig>> + OptionalSend + Unpin + 'static,
+    {
+        Box::pin(async move {
+            if self.for_heartbeats {
+                let send = move |append| self.clone().heartbeat(append);
+                return Ok(input.then(send).boxed());
+            }
+            // An append of the search is there at once. Others may take long, and the stream must not wait for them.
+            let mut input = input.fuse();
+            let first = input.next().now_or_never().flatten();
+            if let Some(append) = &first
+                && let Some(last) = self.skips(append).await
+            {
+                return Ok(stream::iter([Ok(Ok(Some(last)))]).boxed());
+            }
+            let (this, input) = (&*self, stream::iter(first).chain(input));
+            let opened = self
+                .link()
+                .and_then(|link| link.stream(rpc::APPENDS).map_err(unreachable));
+            let (sender, receiver) = match opened {
+                Ok(ends) => ends,
+                Err(error) => {
+                    // openraft waits between attempts only if a stream was opened. Without this pause, one member that
+                    // is gone would keep the leader's only thread busy, and heartbeats to the others would come too
+                    // late.
+                    sleep(BACKOFF).await;
+                    return Err(error);
+                }
+            };
+            // The task that sends ends with the stream of answers, which holds its handle. If the peer is silent, the
+            // link ends, and both with it.
+            let sent = Arc::<Sent>::default();
+            let pump = self.clone().pump(input, sender, Arc::clone(&sent));
+            let pump = AbortOnDropHandle::new(tokio::spawn(pump));
+            let (matched, target) = (&self.network.matched, self.target);
+            let lagging = &self.network.lagging;
+            let mut look = ticks::every(LOOK);
+            // The first tick comes at once, before the member could confirm anything.
+            look.reset_at(ticks::last_before(Instant::now() + 2 * LOOK, LOOK));
+            let answers = stream::unfold(Some((receiver, pump, 0, look)), move |state| {
+                let sent = Arc::clone(&sent);
+                async move {
+                    let (mut receiver, pump, answered, mut look) = state?;
+                    let answer = loop {
+                        tokio::select! {
+                            biased;
+                            _ = look.tick() => if lagging.is_too_long(matched.last(target)) {
+                                info!(member = %NodeId(target), "is too far behind: it gets a snapshot");
+                                return Some((Err(unreachable(LinkError::Full)), None));
+                            },
+                            answer = receiver.recv() => break answer,
+                        }
+                    };
+                    let Some(answer) = answer else {
+                        // The end is in order if everything that was sent has been answered.
+                        let orderly = sent.appends.load(Ordering::Acquire) == answered;
+                        return (!orderly).then(|| (Err(unreachable(LinkError::Closed)), None));
+                    };
+                    let term = sent.term.load(Ordering::Acquire);
+                    let answer = rpc::decode_raft("answer to an append", &answer)
+                        .map_err(unreadable)
+                        .and_then(|answer| this.judge(term, answer));
+                    let goes_on = matches!(answer, Ok(Ok(_)));
+                    Some((
+                        answer,
+                        goes_on.then_some((receiver, pump, answered + 1, look)),
+                    ))
+                }
+            });
+            let answers: BoxStream<'s, _> = Box::pin(answers);
+            Ok(answers)
+        })
+    }
+
+    async fn vote(
+        &mut self,
+        request: VoteRequest<TypeConfig>,
+        option: RPCOption,
+    ) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
+        self.ask(rpc::VOTE, &request, &option).await
+    }
+
+    async fn pre_vote(
+        &mut self,
+        request: VoteRequest<TypeConfig>,
+        option: RPCOption,
+    ) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
+        self.ask(rpc::PRE_VOTE, &request, &option).await
+    }
+
+    async fn full_snapshot(
+        &mut self,
+        vote: Vote,
+        snapshot: SnapshotOf<TypeConfig, SnapshotData>,
+        cancel: impl Future<Output = ReplicationClosed> + OptionalSend + 'static,
+        _: RPCOption,
+    ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
+        let link = self
+            .link()
+            .map_err(|_| StreamingError::Unreachable(Unreachable::new(&LinkError::Down)))?;
+        let last = snapshot.meta.last_log_id;
+        let votes = self.network.matched.votes(self.target);
+        tokio::select! {
+            never = self.network.lagging.sending(votes) => never,
+            closed = cancel => Err(StreamingError::Closed(closed)),
+            sent = snapshot_transfer::send(&link, vote, snapshot) => {
+                let answer = sent.map_err(|error| StreamingError::Unreachable(Unreachable::new(&error)))?;
+                if let Some(last) = last.filter(|_| answer.vote == vote) {
+                    let term = vote.leader_id().term;
+                    self.network.matched.note(self.target, term, last.index, true);
+                }
+                Ok(answer)
+            }
+        }
+    }
+
+    async fn transfer_leader(
+        &mut self,
+        request: TransferLeaderRequest<TypeConfig>,
+        option: RPCOption,
+    ) -> Result<TransferLeaderResponse<TypeConfig>, RPCError<TypeConfig>> {
+        self.ask(rpc::TRANSFER, &request, &option).await
+    }
+
+    fn backoff(&self) -> Option<Backoff> {
+        Some(Backoff::new(std::iter::repeat(BACKOFF)))
+    }
+}
+
+fn unreachable(error: LinkError) -> RPCError<TypeConfig> {
+    RPCError::Unreachable(Unreachable::new(&error))
+}
+
+fn unreadable(error: Unreadable) -> RPCError<TypeConfig> {
+    RPCError::Network(NetworkError::new(&error))
+}

@@ -1,0 +1,184 @@
+//! Whether a command of this node would be applied soon, and why not.
+//!
+//! Contact with a leader does not show that: commands take another link than heartbeats, and need disks. So the node also
+//! looks at its link to the leader, at its own commands, and at entries that stay uncommitted, by which a node without
+//! traffic learns what the others suffer. At rest, its own disk shows a hang by the sync of [`super::disk`].
+
+use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
+
+use tokio::time::Instant;
+use xmpp_node_api::status::reason;
+
+use super::{Consensus, Times};
+
+/// One look counts for so long at most. A process that was paused has not seen what happened meanwhile.
+const LONGEST_LOOK: Duration = Duration::from_millis(250);
+
+/// For how long a condition has held, at each look without a break.
+#[derive(Debug, Default)]
+pub(crate) struct Lasting {
+    /// The last look, and how long the condition had held then.
+    seen: Option<(Instant, Duration)>,
+}
+
+impl Lasting {
+    /// Takes a look into account. Looks must come more often than [`LONGEST_LOOK`].
+    pub(crate) fn observe(&mut self, holds: bool, now: Instant) -> Duration {
+        let since = |(at, held): (Instant, Duration)| held + (now - at).min(LONGEST_LOOK);
+        self.seen = holds.then(|| (now, self.seen.map_or(Duration::ZERO, since)));
+        self.held()
+    }
+
+    fn held(&self) -> Duration {
+        self.seen.map_or(Duration::ZERO, |(_, held)| held)
+    }
+}
+
+/// What the node has seen of its progress.
+#[derive(Debug, Default)]
+pub(super) struct Progress(Mutex<Watched>);
+
+#[derive(Debug, Default)]
+struct Watched {
+    last: Look,
+    unlinked: Lasting,
+    unreached: Lasting,
+    commands: Lasting,
+    entries: Lasting,
+}
+
+/// The node at one moment.
+#[derive(Debug, Clone, Copy, Default)]
+struct Look {
+    /// It follows a leader to which it has no link.
+    unlinked: bool,
+    /// It follows a leader that has no link to it. At rest, read indexes alone would keep up its contact.
+    unreached: bool,
+    /// Its last request that was applied, if further ones wait.
+    request: Option<u64>,
+    /// The last entry that was applied, if its log has further ones.
+    index: Option<u64>,
+}
+
+impl Watched {
+    fn observe(&mut self, look: Look, now: Instant) {
+        let last = std::mem::replace(&mut self.last, look);
+        let stands = |before, after: Option<u64>| after.is_some() && before == after;
+        self.unlinked.observe(look.unlinked, now);
+        self.unreached.observe(look.unreached, now);
+        self.commands
+            .observe(stands(last.request, look.request), now);
+        self.entries.observe(stands(last.index, look.index), now);
+    }
+
+    fn obstacle(&self, times: &Times) -> Option<&'static str> {
+        if self.unlinked.held() >= times.silence {
+            Some(reason::NO_LINK)
+        } else if self.unreached.held() >= times.silence {
+            Some(reason::NOT_REACHED)
+        } else if self.entries.held() >= times.stall {
+            Some(reason::NO_COMMIT)
+        } else if self.commands.held() >= times.stall {
+            Some(reason::NO_PROGRESS)
+        } else {
+            None
+        }
+    }
+}
+
+impl Consensus {
+    /// Looks at the progress of this node, as it must do several times a second.
+    pub(crate) fn observe_progress(&self) {
+        let applied = *self.applied.index().borrow();
+        let leader = self.leader().filter(|leader| *leader != self.local.id);
+        let behind = self.log.last_log_id().is_some_and(|it| it.index > applied);
+        let look = Look {
+            unlinked: leader.is_some_and(|leader| !self.peers.connected(leader)),
+            unreached: leader.is_some_and(|leader| !self.peers.dials(leader)),
+            request: (self.proposals.waiting().0 > 0).then(|| self.applied.last_request()),
+            index: behind.then_some(applied),
+        };
+        let mut watched = self
+            .progress
+            .0
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        watched.observe(look, Instant::now());
+    }
+
+    /// Why a command of this node would not be applied soon, if it would not.
+    pub(crate) fn obstacle_to_commands(&self) -> Option<&'static str> {
+        let times = self.times();
+        let syncing = self.log.syncing_for().unwrap_or_default();
+        // Only a leader with followers can do without its own disk.
+        if syncing >= times.stall && !(self.leads_in(self.term()) && self.voters().len() > 2) {
+            return Some(reason::DISK_HANGS);
+        }
+        // Until the others have confirmed it, it proposes nothing, and they may not know its address.
+        let obstacle = match self.contact.is_open() && self.is_confirmed_member() {
+            true => {
+                let watched = self
+                    .progress
+                    .0
+                    .lock()
+                    .unwrap_or_else(PoisonError::into_inner);
+                watched.obstacle(&times)?
+            }
+            false => reason::NO_CONTACT,
+        };
+        let hangs = syncing >= times.silence;
+        Some(if hangs { reason::DISK_HANGS } else { obstacle })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::replication::consensus::Timing;
+
+    /// The obstacle after looks that are 100 ms apart, for so many milliseconds.
+    fn after(milliseconds: u64, look: impl Fn(u64) -> Look) -> Option<&'static str> {
+        let (mut watched, start) = (Watched::default(), Instant::now());
+        for at in (0..=milliseconds).step_by(100) {
+            watched.observe(look(at), start + Duration::from_millis(at));
+        }
+        watched.obstacle(&Timing::usual().at(Duration::ZERO))
+    }
+
+    #[test]
+    fn only_what_waits_without_any_progress_is_an_obstacle() {
+        let look = |unlinked, request, index| Look {
+            unlinked,
+            unreached: false,
+            request,
+            index,
+        };
+        assert_eq!(after(9000, |_| Look::default()), None);
+        assert_eq!(after(9000, |at| look(false, Some(at), Some(at))), None);
+        assert_eq!(after(200, |_| look(true, None, None)), None);
+        assert_eq!(
+            after(300, |_| look(true, None, None)),
+            Some(reason::NO_LINK)
+        );
+        let unreached = |_| Look {
+            unreached: true,
+            ..Look::default()
+        };
+        assert_eq!(after(300, unreached), Some(reason::NOT_REACHED));
+        let ignored = |at| look(false, Some(7), Some(at));
+        assert_eq!(after(1000, ignored), None);
+        assert_eq!(after(1300, ignored), Some(reason::NO_PROGRESS));
+        let uncommitted = |_| look(false, None, Some(7));
+        assert_eq!(after(1300, uncommitted), Some(reason::NO_COMMIT));
+    }
+
+    #[test]
+    fn a_pause_of_the_process_hardly_counts() {
+        let (mut lasting, start) = (Lasting::default(), Instant::now());
+        lasting.observe(true, start);
+        let later = start + Duration::from_secs(60);
+        assert_eq!(lasting.observe(true, later), LONGEST_LOOK);
+        assert_eq!(lasting.observe(false, later), Duration::ZERO);
+    }
+}

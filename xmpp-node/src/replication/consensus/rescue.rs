@@ -1,0 +1,226 @@
+//! Reads the stanzas that wait in a node's directory, and writes them as lines of JSON.
+//!
+//! It changes nothing in the directory and takes no lock, so it needs no quorum, and the node may run or not. It applies the
+//! whole log to the snapshot. If the node has stopped because its state differs, entries of another log may have removed
+//! stanzas from its queues just before; so those that waited at the last good comparison are included.
+//!
+//! Bounds: it needs as much memory as the node does for its state and its log.
+
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::{self, File};
+use std::io::{self, BufWriter, Write};
+use std::os::unix::fs::OpenOptionsExt as _;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use bytes::Bytes;
+use serde::Serialize;
+use tracing::warn;
+use xmpp_core::router::{Queue, Router};
+use xmpp_core::stanza::Kind;
+use xmpp_node_api::status::NodeId;
+use xmpp_node_api::time::Timestamp;
+
+use super::divergence::Record;
+use super::log::{self, LogError};
+use super::snapshot::SnapshotStore;
+use super::types::Payload;
+use crate::replication::poison::{self, Fault, Guard, Halt};
+use crate::security::identity::sync_parent;
+
+/// The stanzas that wait in a directory: all accepted ones, and messages that the server has passed on, such as those of rooms.
+#[derive(Debug, Default)]
+pub struct Rescued {
+    /// By their places in the log and their texts, since a stanza may wait in several queues.
+    stanzas: BTreeMap<(u64, u32, Bytes), Waiting>,
+    /// The index of the last entry that was read.
+    pub index: u64,
+    /// Why the entries after it could not be read.
+    pub incomplete: Option<String>,
+    /// The steps that failed and were left out, apart from those that the cluster has skipped.
+    pub skipped: Vec<Fault>,
+}
+
+#[derive(Debug)]
+struct Waiting {
+    recipients: BTreeSet<Arc<str>>,
+    stamp: u64,
+    stanza_id: String,
+}
+
+#[derive(Serialize)]
+struct Line<'a> {
+    recipients: Vec<&'a str>,
+    accepted: Timestamp,
+    stanza_id: &'a str,
+    stanza: Cow<'a, str>,
+}
+
+impl Rescued {
+    /// Reads the directory of a node. If its log is damaged, the result has what the snapshot has, and is
+    /// [`Self::incomplete`].
+    ///
+    /// # Errors
+    /// The directory has no log, or its snapshot cannot be read.
+    pub fn read(dir: &Path) -> io::Result<Self> {
+        let known = poison::skipped(dir)?;
+        let mut skipped = Vec::from_iter(Halt::read(dir)?.map(|it| it.fault));
+        loop {
+            let dir = dir.to_owned();
+            match Guard::isolate([&*known, &*skipped].concat(), move |guard| {
+                Self::replay(&dir, guard)
+            })? {
+                Ok(rescued) => return Ok(Self { skipped, ..rescued }),
+                Err(fault) if skipped.contains(&fault) => return Err(io::Error::other(fault)),
+                Err(fault) => skipped.push(fault),
+            }
+        }
+    }
+
+    fn replay(dir: &Path, guard: &Guard) -> io::Result<Result<Self, Fault>> {
+        let log = dir.join("log");
+        fs::read_dir(&log)
+            .map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", log.display())))?;
+        // The log comes first, since a running node drops only entries that its snapshot has. It may begin or delete a
+        // segment meanwhile.
+        let entries = (1..ATTEMPTS).fold(log::read(&log), |read: Result<_, LogError>, _| {
+            read.or_else(|_| log::read(&log))
+        });
+        let (mut router, last) = match SnapshotStore::at(&dir.join("snapshots")).load()? {
+            Some((meta, data)) => (Router::read_snapshot(&mut data.reader())?, meta.last_log_id),
+            None => (Router::new(), None),
+        };
+        let intact = Record::read(dir).map(|record| record.intact);
+        let first = last.map_or(0, |last| last.index + 1);
+        let mut rescued = Self {
+            index: first.saturating_sub(1),
+            incomplete: entries.as_ref().err().map(ToString::to_string),
+            ..Self::default()
+        };
+        let entries = entries.unwrap_or_default().into_iter();
+        for (entry, index) in entries.filter(|it| it.log_id.index >= first).zip(first..) {
+            if entry.log_id.index != index {
+                rescued.incomplete = Some(format!("the log lacks entry {index}"));
+                break;
+            }
+            if intact.is_some_and(|intact| index == first.max(intact + 1)) {
+                rescued.gather(&router);
+            }
+            if let Payload::Normal(batch) = &entry.payload {
+                match guard.apply(&mut router, (index, &batch.0), &mut Vec::new(), &mut ()) {
+                    Ok(Ok(())) => {}
+                    Ok(Err(error)) => {
+                        rescued.incomplete = Some(format!("entry {index}: {error}"));
+                        break;
+                    }
+                    Err(fault) => return Ok(Err(fault)),
+                }
+            }
+            rescued.index = index;
+        }
+        rescued.gather(&router);
+        Ok(Ok(rescued))
+    }
+
+    /// The number of stanzas.
+    #[must_use]
+    pub fn stanzas(&self) -> usize {
+        self.stanzas.len()
+    }
+
+    /// Writes one line for each stanza, in the order in which they were accepted.
+    ///
+    /// # Errors
+    /// Those of `out`.
+    pub fn write(&self, out: impl Write) -> io::Result<()> {
+        let mut out = BufWriter::new(out);
+        for ((_, _, text), waiting) in &self.stanzas {
+            let line = Line {
+                recipients: waiting.recipients.iter().map(|it| &**it).collect(),
+                accepted: Timestamp::from_unix_ms(waiting.stamp),
+                stanza_id: &waiting.stanza_id,
+                stanza: String::from_utf8_lossy(text),
+            };
+            serde_json::to_writer(&mut out, &line)?;
+            out.write_all(b"\n")?;
+        }
+        out.flush()
+    }
+
+    /// Writes the lines into a new file that only its owner can read, and syncs it.
+    ///
+    /// # Errors
+    /// The file exists, or cannot be written; no part of it is left then.
+    pub fn save(&self, path: &Path) -> io::Result<()> {
+        let mut options = File::options();
+        let file = options
+            .write(true)
+            .create_new(true)
+            .mode(0o600)
+            .open(path)?;
+        let written = self.write(&file).and_then(|()| file.sync_all());
+        if written.is_err() {
+            let _ = fs::remove_file(path);
+        }
+        written.and_then(|()| sync_parent(path))
+    }
+
+    fn gather(&mut self, router: &Router) {
+        for (_, session) in router.sessions() {
+            self.gather_queue(router, session.name.as_str(), &session.queue);
+        }
+        for (name, user) in router.users().filter(|(_, user)| !user.offline.is_empty()) {
+            let address = crate::auth::domains::address(name, router.domain());
+            self.gather_queue(router, &address, &user.offline);
+        }
+    }
+
+    fn gather_queue(&mut self, router: &Router, recipient: &str, queue: &Queue) {
+        let recipient: Arc<str> = recipient.into();
+        let items = queue.after(queue.confirmed());
+        for item in items.filter(|item| item.original || item.stanza.kind == Kind::Message) {
+            let key = (item.index, item.offset, item.stanza.bytes.clone());
+            let waiting = self.stanzas.entry(key).or_insert_with(|| Waiting {
+                recipients: BTreeSet::new(),
+                stamp: item.stamp,
+                stanza_id: router.stanza_id(item.index, item.offset),
+            });
+            waiting.recipients.insert(Arc::clone(&recipient));
+        }
+    }
+}
+
+/// Saves the stanzas of the node with this id into a file in its own directory, which nothing deletes by itself. Returns
+/// that file; none if no stanza waits.
+///
+/// # Errors
+/// As [`Rescued::read`] and [`Rescued::save`].
+pub fn keep(dir: &Path, node: u64) -> io::Result<Option<PathBuf>> {
+    let rescued = Rescued::read(dir)?;
+    if let Some(why) = &rescued.incomplete {
+        return Err(io::Error::other(why.clone()));
+    }
+    if rescued.stanzas.is_empty() {
+        return Ok(None);
+    }
+    let file = dir.join(format!("rescued-{}-{}.jsonl", NodeId(node), rescued.index));
+    // A crash must not leave a file that looks complete.
+    let part = file.with_extension("part");
+    let _ = fs::remove_file(&part);
+    rescued.save(&part)?;
+    fs::rename(&part, &file).and_then(|()| sync_parent(&file))?;
+    warn!(file = %file.display(), stanzas = rescued.stanzas(), "the stanzas that waited at this node are saved");
+    Ok(Some(file))
+}
+
+/// As [`keep`], if the node in this directory has stopped because its state differs.
+///
+/// # Errors
+/// As [`keep`].
+pub fn keep_if_differing(dir: &Path) -> io::Result<Option<PathBuf>> {
+    Record::read(dir).map_or(Ok(None), |record| keep(dir, record.node))
+}
+
+/// How often a log is read before it counts as damaged.
+const ATTEMPTS: u32 = 3;

@@ -1,0 +1,197 @@
+//! Answers the messages of consensus that other nodes send.
+//!
+//! The leader checks a chunk of commands completely before it proposes it, and takes only a node's own commands from
+//! that node: an entry that cannot be decoded would stop every node of the cluster.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use futures::StreamExt;
+use futures::future::BoxFuture;
+use openraft::raft::{AppendEntriesResponse, TransferLeaderRequest, VoteRequest};
+use tokio::sync::mpsc;
+use tokio::time::timeout;
+use tracing::warn;
+use xmpp_core::router::check_chunk;
+use xmpp_node_api::status::NodeId;
+
+use super::membership_check::Participation;
+use super::types::TypeConfig;
+use super::{Consensus, rpc};
+use crate::replication::peer::{Hello, STREAM_WINDOW, Service, StreamEnds};
+
+/// So many answers to appends may wait for another one; far fewer than the leader may be waiting for.
+const HELD_ANSWERS: usize = STREAM_WINDOW / 16;
+
+/// Answers for a [`Consensus`].
+#[derive(Debug)]
+pub(super) struct Answers(pub(super) Arc<Consensus>);
+
+impl Service for Answers {
+    fn request(&self, from: &Hello, kind: u8, body: Bytes) -> BoxFuture<'static, Bytes> {
+        let consensus = Arc::clone(&self.0);
+        let from = from.clone();
+        // An empty answer is unreadable to the asker, which takes it for a failure.
+        Box::pin(async move {
+            answer(&consensus, &from, kind, body)
+                .await
+                .unwrap_or_default()
+        })
+    }
+
+    fn message(&self, from: &Hello, kind: u8, body: Bytes) {
+        // A node that does not lead drops chunks. The node that sent one sends it again, to the leader.
+        if kind != rpc::CHUNK || !self.0.raft.is_leader() {
+            return;
+        }
+        match check_chunk(&body) {
+            Ok(header) if header.node == from.node_id => self.0.proposer.push(vec![body]),
+            Ok(header) => {
+                warn!(
+                    peer = from.name,
+                    node = %NodeId(header.node),
+                    "sent commands of another node: not proposed"
+                );
+            }
+            Err(error) => {
+                warn!(peer = from.name, %error, "sent commands that cannot be read: not proposed")
+            }
+        }
+    }
+
+    fn stream(&self, from: &Hello, kind: u8) -> Option<StreamEnds> {
+        if !matches!(kind, rpc::APPENDS | rpc::HEARTBEATS) || left_behind(&self.0, from) {
+            return None;
+        }
+        let (items, incoming) = mpsc::channel(STREAM_WINDOW);
+        let (outgoing, answers) = mpsc::channel(STREAM_WINDOW);
+        tokio::spawn(append(Arc::clone(&self.0), incoming, outgoing));
+        Some((items, answers))
+    }
+}
+
+/// Appends entries in order. It ends at the first refusal, at a body that cannot be decoded, and with the connection.
+async fn append(
+    consensus: Arc<Consensus>,
+    incoming: mpsc::Receiver<Bytes>,
+    outgoing: mpsc::Sender<Bytes>,
+) {
+    let gate = (Arc::clone(&consensus), outgoing.downgrade());
+    let requests = futures::stream::unfold((incoming, gate), |(mut incoming, gate)| async move {
+        let request = rpc::decode_append(incoming.recv().await?).ok()?;
+        let (consensus, answers) = &gate;
+        if !consensus.follows() {
+            let mut part = consensus.part.subscribe();
+            let answers = answers.upgrade()?;
+            tokio::select! {
+                // The sender lives as long as this does.
+                _ = part.wait_for(|part| *part >= Participation::Follows) => {}
+                // The leader has given up, and sends it again.
+                () = answers.closed() => return None,
+            }
+        }
+        consensus
+            .admits(&request)
+            .then_some((request, (incoming, gate)))
+    });
+    let log = consensus.log.clone();
+    let requests = requests.enumerate().map(move |(earlier, request)| {
+        // The leader waits for the answer to a heartbeat or a probe, each of which begins a stream.
+        match request.leader_commit.filter(|_| earlier > 0) {
+            Some(committed) => log.defer_upto(committed.index),
+            None => log.hurry(),
+        }
+        request
+    });
+    let mut results = std::pin::pin!(consensus.raft.stream_append(requests));
+    let (mut held, mut last) = (Vec::new(), None);
+    loop {
+        let result = results.next().await.and_then(Result::ok);
+        held.extend(result.as_ref().map(rpc::encode_raft));
+        let matched = result.and_then(Result::ok);
+        if let Some(matched) = matched {
+            consensus.contact.heard();
+            // The answer to a mere commit index tells nothing new, and is not worth a packet of its own.
+            if last.replace(matched) == Some(matched) && held.len() < HELD_ANSWERS {
+                continue;
+            }
+        }
+        for answer in held.drain(..) {
+            if outgoing.send(answer).await.is_err() {
+                return;
+            }
+        }
+        if matched.is_none() {
+            return;
+        }
+    }
+}
+
+/// Whether the cluster was recovered without this node. To itself it is still a member, and may even have a majority.
+fn left_behind(consensus: &Consensus, node: &Hello) -> bool {
+    consensus.applied.router().was_left_behind(node.node_id)
+}
+
+async fn answer(consensus: &Arc<Consensus>, from: &Hello, kind: u8, body: Bytes) -> Option<Bytes> {
+    let raft = &consensus.raft;
+    match kind {
+        rpc::VOTE..=rpc::LOST if left_behind(consensus, from) => None,
+        // A node that was removed, or has an old copy of its directory, must not take part.
+        rpc::VOTE | rpc::PRE_VOTE | rpc::TRANSFER if !consensus.is_confirmed_member() => None,
+        rpc::APPEND | rpc::SNAPSHOT if !consensus.follows() => None,
+        rpc::VOTE | rpc::PRE_VOTE => {
+            let request: VoteRequest<TypeConfig> = rpc::decode_raft("vote", &body).ok()?;
+            let response = if kind == rpc::VOTE {
+                consensus.vote(request).await?
+            } else {
+                consensus.pre_vote(&request)
+            };
+            Some(rpc::encode_raft(&response))
+        }
+        rpc::APPEND => {
+            let _awaited = consensus.log.awaited();
+            let append = rpc::decode_append(body).ok();
+            let append = append.filter(|it| consensus.admits(it))?;
+            consensus.renew_lease(&append.vote);
+            let appended = raft.append_entries(append);
+            // While the disk stalls, heartbeats must not take the places of all other requests.
+            let response = timeout(consensus.timing.election_max, appended)
+                .await
+                .ok()?
+                .ok()?;
+            if matches!(
+                response,
+                AppendEntriesResponse::Success | AppendEntriesResponse::PartialSuccess(_)
+            ) {
+                consensus.contact.heard();
+            }
+            Some(rpc::encode_raft(&response))
+        }
+        rpc::TRANSFER => {
+            let request: TransferLeaderRequest<TypeConfig> =
+                rpc::decode_raft("transfer of leadership", &body).ok()?;
+            consensus.log.hurry();
+            let term = request.from_leader().leader_id().term;
+            consensus.election.release(term);
+            raft.handle_transfer_leader(request)
+                .await
+                .ok()
+                .map(|response| rpc::encode_raft(&response))
+        }
+        rpc::SNAPSHOT if !consensus.admits_snapshot(from.node_id).await => None,
+        rpc::SNAPSHOT => Some(consensus.receiver.take(from.node_id, body, raft).await),
+        rpc::READ_INDEX => super::read_index::answer(consensus, from.node_id).await,
+        rpc::LOST => super::failover::answer(consensus, &body).await,
+        rpc::HEARS => super::failure_detector::answer(consensus, &body),
+        rpc::MEMBER => super::members::answer_member(consensus, &body),
+        rpc::MEMBERSHIP_CHECK => super::membership_check::answer(consensus, from, &body).await,
+        rpc::COMPARE if left_behind(consensus, from) => None,
+        rpc::COMPARE => super::comparison::answer(consensus, &body),
+        rpc::END => Some(super::survivors::answer(consensus)),
+        rpc::PROCESS => Some(super::membership_check::answer_process(consensus)),
+        rpc::JOIN => super::joining::answer_join(consensus, &body).await,
+        rpc::BUILD => Some(super::levels::answer_build(consensus)),
+        rpc::JOIN_WITH_BUILD => super::joining::answer_join_with_build(consensus, &body).await,
+        _ => None,
+    }
+}

@@ -1,0 +1,222 @@
+//! Sends a snapshot to another member, from file to file. It goes in pieces, so that heartbeats can pass between them.
+//!
+//! Bounds: pieces of [`PIECE_BYTES`], one of them in memory at each end; one snapshot at a time at the receiver, of at
+//! most [`SNAPSHOT_BYTES`].
+
+use std::io;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use bytes::Bytes;
+use openraft::raft::SnapshotResponse;
+use openraft::type_config::alias::SnapshotOf;
+use serde::{Deserialize, Serialize};
+use tracing::warn;
+
+use super::StateMachine;
+use super::log::LogReader;
+use super::rpc::{self, Unreadable};
+use super::snapshot::{Incoming, SnapshotData, SnapshotStore};
+use super::state_machine::run_blocking;
+use super::types::{Raft, SnapshotMeta, TypeConfig, Vote};
+use super::wire_types::{Wire as _, WireType};
+use crate::replication::peer::{Link, LinkError};
+
+/// Bytes of one piece.
+pub(super) const PIECE_BYTES: usize = 512 * 1024;
+/// The largest snapshot that a node receives: twice the highest `limits.state_bytes`.
+pub(super) const SNAPSHOT_BYTES: u64 = 128 << 30;
+/// How long the receiver may take for a piece; the last one includes the installation.
+const PATIENCE: Duration = Duration::from_secs(10);
+
+/// Why a snapshot did not arrive.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum TransferError {
+    /// The link failed.
+    #[error(transparent)]
+    Link(#[from] LinkError),
+    /// The receiver's answer cannot be read.
+    #[error(transparent)]
+    Unreadable(#[from] Unreadable),
+    /// The snapshot cannot be read.
+    #[error("cannot read the snapshot: {0}")]
+    Disk(#[from] io::Error),
+    /// The receiver refused the snapshot, or has lost the pieces before.
+    #[error("the receiver did not take the snapshot")]
+    Refused,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+struct Head {
+    vote: WireType<Vote>,
+    meta: WireType<SnapshotMeta>,
+    total: u64,
+    offset: u64,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+enum Taken {
+    More,
+    Refused,
+    Done(WireType<SnapshotResponse<TypeConfig>>),
+}
+
+/// Sends a snapshot.
+pub(super) async fn send(
+    link: &Link,
+    vote: Vote,
+    snapshot: SnapshotOf<TypeConfig, SnapshotData>,
+) -> Result<SnapshotResponse<TypeConfig>, TransferError> {
+    let data = snapshot.snapshot;
+    let mut head = Head {
+        vote: vote.form(),
+        meta: snapshot.meta.form(),
+        total: data.len(),
+        offset: 0,
+    };
+    loop {
+        let (from, offset) = (data.clone(), head.offset);
+        let piece = run_blocking(move || from.piece(offset, PIECE_BYTES)).await?;
+        let next = head.offset + piece.len() as u64;
+        let pieces = vec![rpc::encode(&head), piece];
+        let answer = link.request(rpc::SNAPSHOT, pieces, PATIENCE).await?;
+        match rpc::decode("answer to a snapshot", &answer)? {
+            Taken::Done(done) => {
+                return SnapshotResponse::of(done).ok_or(TransferError::Refused);
+            }
+            Taken::More if next < data.len() => head.offset = next,
+            Taken::More | Taken::Refused => return Err(TransferError::Refused),
+        }
+    }
+}
+
+/// Puts the pieces of a snapshot together.
+#[derive(Debug)]
+pub(super) struct Receiver {
+    store: Arc<SnapshotStore>,
+    log: LogReader,
+    partial: Arc<Mutex<Option<Partial>>>,
+}
+
+#[derive(Debug)]
+struct Partial {
+    sender: u64,
+    meta: SnapshotMeta,
+    data: Incoming,
+}
+
+impl Receiver {
+    /// A receiver that writes the pieces into the directory of `store`.
+    pub(super) fn new(store: Arc<SnapshotStore>, log: LogReader) -> Self {
+        Self {
+            store,
+            log,
+            partial: Arc::default(),
+        }
+    }
+
+    /// The store of snapshots.
+    pub(super) fn store(&self) -> &SnapshotStore {
+        &self.store
+    }
+
+    /// Takes a piece from a member, and returns the answer.
+    pub(super) async fn take(&self, from: u64, body: Bytes, raft: &Raft<StateMachine>) -> Bytes {
+        let (store, partial) = (Arc::clone(&self.store), Arc::clone(&self.partial));
+        // The sender waits for the answer, so there is one piece at a time.
+        let collected = run_blocking(move || {
+            let mut partial = partial.lock().unwrap_or_else(PoisonError::into_inner);
+            let _writing = store.receiving.begin();
+            collect(&store, &mut partial, from, &body)
+        });
+        let taken = match collected.await {
+            Ok(Collected::More) => Taken::More,
+            Ok(Collected::Whole(vote, snapshot)) => {
+                let installed = raft.install_full_snapshot(vote, snapshot).await;
+                // If the log has these entries already, openraft skips the snapshot. Its answer confirms them, but they
+                // may still be on their way to the disk.
+                match (installed, self.log.synced().await) {
+                    (Ok(done), Ok(())) => Taken::Done(done.form()),
+                    _ => Taken::Refused,
+                }
+            }
+            Ok(Collected::Misfit) => Taken::Refused,
+            Err(error) => {
+                warn!(%error, "cannot take a snapshot");
+                Taken::Refused
+            }
+        };
+        rpc::encode(&taken)
+    }
+}
+
+enum Collected {
+    More,
+    Whole(Vote, SnapshotOf<TypeConfig, SnapshotData>),
+    /// It cannot be decoded, is too large, or is not the next piece.
+    Misfit,
+}
+
+fn collect(
+    store: &SnapshotStore,
+    partial: &mut Option<Partial>,
+    sender: u64,
+    body: &[u8],
+) -> io::Result<Collected> {
+    let Ok((head, piece)) = postcard::take_from_bytes::<Head>(body) else {
+        return Ok(Collected::Misfit);
+    };
+    let (Some(vote), Some(meta)) = (Vote::of(head.vote), SnapshotMeta::of(head.meta)) else {
+        return Ok(Collected::Misfit);
+    };
+    let before = if head.offset == 0 {
+        Some(Partial {
+            sender,
+            meta: meta.clone(),
+            data: store.incoming()?,
+        })
+    } else {
+        partial.take()
+    };
+    let fits = |partial: &Partial| {
+        partial.sender == sender
+            && partial.meta == meta
+            && partial.data.len() == head.offset
+            && head.offset + piece.len() as u64 <= head.total
+            && head.total <= SNAPSHOT_BYTES
+    };
+    let Some(mut now) = before.filter(fits) else {
+        return Ok(Collected::Misfit);
+    };
+    now.data.push(piece)?;
+    if now.data.len() < head.total {
+        *partial = Some(now);
+        return Ok(Collected::More);
+    }
+    let snapshot = SnapshotOf::<TypeConfig, _> {
+        meta,
+        snapshot: now.data.finish(),
+    };
+    Ok(Collected::Whole(vote, snapshot))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn pieces_and_their_answers_are_written_as_before() {
+        let vote = Vote::new_committed(3, 2);
+        let head = Head {
+            vote: vote.form(),
+            meta: SnapshotMeta::default().form(),
+            total: 9,
+            offset: 4,
+        };
+        rpc::frozen(&head, &[3, 1, 2, 1, 0, 0, 0, 0, 0, 9, 4]);
+        rpc::frozen(&Taken::More, &[0]);
+        rpc::frozen(&Taken::Refused, &[1]);
+        let done = SnapshotResponse::<TypeConfig>::new(vote);
+        rpc::frozen(&Taken::Done(done.form()), &[2, 3, 1, 2, 1]);
+    }
+}

@@ -1,0 +1,246 @@
+//! The router as openraft's state machine: applies entries, writes snapshots and installs them.
+//!
+//! A snapshot is never held in memory as a whole, so even a full state neither needs twice its
+//! memory nor delays `apply`. It is written from a clone of the router, which shares queues and
+//! stanzas with it, while `apply` goes on. It is written, sent and read piece by piece. Once it is
+//! durable, the log drops its entries; stanzas that still wait in queues are then copied out of
+//! them, one queue at a time.
+
+use std::io;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use futures::{Stream, StreamExt};
+use openraft::storage::{EntryResponder, RaftStateMachine};
+use openraft::type_config::alias::{SnapshotOf, StoredMembershipOf};
+use openraft::{OptionalSend, RaftSnapshotBuilder};
+use tokio::time::Instant;
+use tracing::info;
+use xmpp_core::router::Router;
+
+use super::comparison::Samples;
+use super::snapshot::{SnapshotData, SnapshotStore};
+use super::types::{LogId, Payload, SnapshotMeta, TypeConfig};
+use crate::replication::applied_state::AppliedState;
+use crate::replication::proposals::Proposals;
+
+/// A backlog is applied for this long. Then heartbeats and streams get the thread and the router.
+const SLICE: Duration = Duration::from_millis(5);
+
+/// The state machine. Clones share one state.
+#[derive(Clone, Debug)]
+pub struct StateMachine {
+    samples: Arc<Samples>,
+    applied: Arc<AppliedState>,
+    proposals: Arc<Proposals>,
+    store: Arc<SnapshotStore>,
+    last: Arc<Mutex<Last>>,
+    /// The time in `apply` since it last yielded at its end.
+    busy: Duration,
+}
+
+#[derive(Clone, Debug, Default)]
+struct Last {
+    log_id: Option<LogId>,
+    membership: StoredMembershipOf<TypeConfig>,
+}
+
+impl StateMachine {
+    /// Starts from the newest snapshot on disk, if there is one.
+    ///
+    /// # Errors
+    /// The snapshot is damaged or cannot be read. The node must not start then.
+    pub(super) fn open(
+        samples: Arc<Samples>,
+        applied: Arc<AppliedState>,
+        proposals: Arc<Proposals>,
+        store: Arc<SnapshotStore>,
+    ) -> io::Result<Self> {
+        let mut last = Last::default();
+        if let Some((meta, data)) = store.load()? {
+            let router = Router::read_snapshot(&mut data.reader())?;
+            samples.install(router, meta.last_log_id.map(Into::into));
+            last = Last {
+                log_id: meta.last_log_id,
+                membership: meta.last_membership,
+            };
+        }
+        Ok(Self {
+            samples,
+            applied,
+            proposals,
+            store,
+            last: Arc::new(Mutex::new(last)),
+            busy: Duration::ZERO,
+        })
+    }
+
+    fn last(&self) -> Last {
+        self.last
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone()
+    }
+
+    fn set_last(&self, change: impl FnOnce(&mut Last)) {
+        change(&mut self.last.lock().unwrap_or_else(PoisonError::into_inner));
+    }
+}
+
+impl RaftStateMachine<TypeConfig> for StateMachine {
+    type SnapshotData = SnapshotData;
+    type SnapshotBuilder = Builder;
+
+    async fn applied_state(
+        &mut self,
+    ) -> io::Result<(Option<LogId>, StoredMembershipOf<TypeConfig>)> {
+        let last = self.last();
+        Ok((last.log_id, last.membership))
+    }
+
+    async fn apply<S>(&mut self, entries: S) -> io::Result<()>
+    where
+        S: Stream<Item = io::Result<EntryResponder<TypeConfig>>> + Unpin + OptionalSend,
+    {
+        // Entries that openraft has ready together are applied under one lock.
+        let mut ready = entries.ready_chunks(64);
+        let (began, mut deadline) = (Instant::now(), Instant::now() + SLICE);
+        while let Some(chunk) = ready.next().await {
+            let chunk: Vec<_> = chunk.into_iter().collect::<io::Result<_>>()?;
+            let mut entries = chunk.iter().map(|(entry, _)| entry);
+            while entries.len() > 0 {
+                if Instant::now() >= deadline {
+                    tokio::task::yield_now().await;
+                    deadline = Instant::now() + SLICE;
+                }
+                let slice =
+                    std::iter::from_fn(|| (Instant::now() < deadline).then(|| entries.next())?);
+                let seen = self.samples.apply(slice).map_err(io::Error::other)?;
+                self.proposals.applied(seen);
+            }
+            self.set_last(|last| {
+                for (entry, _) in &chunk {
+                    last.log_id = Some(entry.log_id);
+                    if let Payload::Membership(membership) = &entry.payload {
+                        last.membership = StoredMembershipOf::<TypeConfig>::new(
+                            Some(entry.log_id),
+                            membership.clone(),
+                        );
+                    }
+                }
+            });
+            for (_, responder) in chunk {
+                if let Some(responder) = responder {
+                    responder.send(());
+                }
+            }
+        }
+        // openraft may have further entries ready, and would pass them without a pause.
+        self.busy += began.elapsed();
+        if self.busy >= SLICE {
+            self.busy = Duration::ZERO;
+            tokio::task::yield_now().await;
+        }
+        Ok(())
+    }
+
+    async fn get_snapshot_builder(&mut self) -> Builder {
+        // openraft calls this between two applies, so the log id and the router belong together.
+        let last = self.last();
+        let router = self.applied.router().clone();
+        Builder {
+            samples: Arc::clone(&self.samples),
+            applied: Arc::clone(&self.applied),
+            store: Arc::clone(&self.store),
+            last,
+            router,
+        }
+    }
+
+    async fn install_snapshot(
+        &mut self,
+        meta: &SnapshotMeta,
+        snapshot: SnapshotData,
+    ) -> io::Result<()> {
+        let (store, saved) = (Arc::clone(&self.store), meta.clone());
+        let (bytes, samples) = (snapshot.len(), Arc::clone(&self.samples));
+        let router = run_blocking(move || {
+            samples.save();
+            let router = Router::read_snapshot(&mut snapshot.reader())?;
+            store.save(&saved, |out| {
+                io::copy(&mut snapshot.reader(), out).map(drop)
+            })?;
+            Ok(router)
+        })
+        .await?;
+        let index = meta.last_log_id.as_ref().map_or(0, |id| id.index);
+        let seen = self
+            .samples
+            .install(router, meta.last_log_id.map(Into::into));
+        info!(index, bytes, "caught up by a snapshot");
+        self.proposals.applied(seen);
+        self.set_last(|last| {
+            *last = Last {
+                log_id: meta.last_log_id,
+                membership: meta.last_membership.clone(),
+            };
+        });
+        Ok(())
+    }
+
+    async fn get_current_snapshot(
+        &mut self,
+    ) -> io::Result<Option<SnapshotOf<TypeConfig, SnapshotData>>> {
+        let kept = self.store.kept();
+        Ok(kept.map(|(meta, snapshot)| SnapshotOf::<TypeConfig, _> { meta, snapshot }))
+    }
+}
+
+/// Writes one snapshot.
+#[derive(Debug)]
+pub struct Builder {
+    samples: Arc<Samples>,
+    applied: Arc<AppliedState>,
+    store: Arc<SnapshotStore>,
+    last: Last,
+    router: Router,
+}
+
+impl RaftSnapshotBuilder<TypeConfig> for Builder {
+    type SnapshotData = SnapshotData;
+
+    async fn build_snapshot(&mut self) -> io::Result<SnapshotOf<TypeConfig, SnapshotData>> {
+        let meta = SnapshotMeta {
+            last_log_id: self.last.log_id,
+            last_membership: self.last.membership.clone(),
+        };
+        let (router, saved) = (std::mem::take(&mut self.router), meta);
+        let (applied, store) = (Arc::clone(&self.applied), Arc::clone(&self.store));
+        let samples = Arc::clone(&self.samples);
+        let (meta, snapshot) = run_blocking(move || {
+            samples.save();
+            let snapshot = store.save(&saved, |out| router.write_snapshot(out))?;
+            // The log drops its entries up to here. Stanzas that still wait in queues would keep their memory alive.
+            if let Some(log_id) = &saved.last_log_id {
+                let sessions: Vec<_> = router.sessions().map(|(id, _)| id).collect();
+                // As long as this clone shares the queues, changing one would copy it.
+                drop(router);
+                for session in sessions {
+                    applied.router_mut().unpin(session, log_id.index);
+                }
+            }
+            Ok(snapshot)
+        })
+        .await?;
+        Ok(SnapshotOf::<TypeConfig, _> { meta, snapshot })
+    }
+}
+
+/// Runs work that waits for the disk on a thread of its own.
+pub(super) async fn run_blocking<T: Send + 'static>(
+    work: impl FnOnce() -> io::Result<T> + Send + 'static,
+) -> io::Result<T> {
+    tokio::task::spawn_blocking(work)
+        .await
+        .map_err(io::Error::other)?
+}

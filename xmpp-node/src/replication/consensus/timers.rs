@@ -1,0 +1,318 @@
+//! Decisions that the leader makes by its clock, and proposes to the cluster: a session expires, the holder of a name
+//! does not answer, a node is gone, rooms are told of further departures, a module's deadline has come.
+//!
+//! `apply` has no clock, so time enters the replicated state only by these commands. A new leader starts all timers
+//! anew, so no session expires because of an outage. There are as many timers as sessions and members.
+//!
+//! A leader that is cut off takes everybody else for gone. So it proposes a decision only after a quorum has confirmed
+//! that it still leads, and hands none to a later leader ([`Proposals::bind_to_term`](crate::replication::proposals::Proposals::bind_to_term)).
+
+use std::collections::HashMap;
+use std::hash::Hash;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::time::{Instant, sleep};
+use tracing::info;
+use xmpp_core::router::{Command, NodeRun, SessionId};
+use xmpp_node_api::status::{NodeId, NodeRole};
+
+use super::Consensus;
+use super::failure_detector::{CLOSED, FailureDetector};
+use super::read_index::read_index;
+use crate::replication::detach_times;
+use crate::replication::proposals::FAN_OUT;
+use crate::runtime::ticks;
+
+/// How often the leader looks at its timers, half as often at rest. It also does so when a link or the leader changes.
+const PERIOD: Duration = Duration::from_millis(50);
+/// How often it looks at sessions that wait for a stream. There may be many, and they wait for long.
+const DETACHED_PERIOD: Duration = Duration::from_millis(100);
+/// How long the holder of a name may take to answer when another stream wants the name, besides the way.
+const PROBE: Duration = Duration::from_secs(1);
+/// The state forgets a node that was no member for so long. A node that is just becoming one takes less.
+const STRAY: Duration = Duration::from_secs(5);
+/// A proposal without effect is repeated after this time.
+const AGAIN: Duration = Duration::from_secs(1);
+
+#[derive(Default)]
+struct Timers {
+    /// By session, epoch and the time that the client asked for, in seconds.
+    detached: HashMap<(SessionId, u32, u32), Instant>,
+    /// When to look at them next.
+    look_at: Option<Instant>,
+    /// The number of the last request that ends one of them.
+    expiring: u64,
+    /// The number of the last request that tells rooms of departures.
+    telling: u64,
+    /// The number of the last request for the deadline of a module.
+    ticking: u64,
+    held: HashMap<(SessionId, u32, SessionId), Instant>,
+    /// When a node that is no member is forgotten.
+    strays: HashMap<u64, Instant>,
+    detector: FailureDetector,
+    /// When a node was last found gone.
+    gone: HashMap<u64, Instant>,
+    /// Decisions that a quorum has yet to confirm.
+    decided: Vec<Command<'static>>,
+}
+
+/// Runs the timers while this node leads, for ever.
+pub(super) async fn run(consensus: Arc<Consensus>) {
+    let mut timers = Timers::default();
+    let (mut last, mut last_term) = (Instant::now(), 0);
+    let (mut links, mut leadership) = (consensus.peers.events(), consensus.leadership());
+    loop {
+        let leads = leadership.borrow().role == NodeRole::Leader;
+        let closing = timers.detector.is_undecided();
+        // The senders live as long as this does.
+        tokio::select! {
+            () = consensus.next_tick(PERIOD), if leads => {}
+            () = sleep(CLOSED), if closing => {}
+            _ = links.recv() => {}
+            _ = leadership.changed() => {}
+        }
+        let paused = leads && last.elapsed() > consensus.times().silence;
+        last = Instant::now();
+        // If this process was stopped for a while, it has heard nobody, and cannot tell who is gone.
+        let term = consensus.term();
+        if std::mem::replace(&mut last_term, term) != term {
+            timers = Timers::default();
+        }
+        if !consensus.leads_in(term) || paused || !consensus.contact.is_open() {
+            timers = Timers::default();
+            continue;
+        }
+        timers.sessions(&consensus);
+        timers.departures(&consensus);
+        timers.deadline(&consensus);
+        timers.strays(&consensus);
+        timers.nodes(&consensus).await;
+        // The timers that were due come again after a second.
+        if timers.propose(&consensus, term).await.is_none() {
+            timers.decided.clear();
+            timers.gone.clear();
+        }
+        last = Instant::now();
+    }
+}
+
+impl Timers {
+    fn sessions(&mut self, consensus: &Consensus) {
+        let now = Instant::now();
+        if self.look_at.is_none_or(|at| at <= now) {
+            self.look_at = Some(ticks::last_before(now + DETACHED_PERIOD, PERIOD));
+            self.expire(consensus, now);
+        }
+        let held: Vec<_> = consensus.applied.router().contested().collect();
+        let probe = consensus.times().patience(PROBE);
+        for (session, epoch, newcomer) in due(&mut self.held, &held, now, |_| probe) {
+            info!(?session, "did not answer: its name goes to the newcomer");
+            self.decided.push(Command::Evict {
+                session,
+                epoch,
+                newcomer,
+            });
+        }
+    }
+
+    /// Ends sessions that were not resumed in time.
+    fn expire(&mut self, consensus: &Consensus, now: Instant) {
+        let detached: Vec<_> = {
+            let router = consensus.applied.router();
+            let asked = |id| {
+                router
+                    .session(id)
+                    .map_or(0, |session| session.detach_seconds)
+            };
+            let detached = router.detached().map(|(id, epoch)| (id, epoch, asked(id)));
+            // These get a second timer, with the usual time.
+            let large = detach_times::too_large_to_wait(&router).into_iter();
+            detached
+                .chain(large.map(|(id, epoch)| (id, epoch, 0)))
+                .collect()
+        };
+        let wait = |(_, _, asked): &(SessionId, u32, u32)| match *asked {
+            0 => consensus.timing.detach_timeout,
+            asked => Duration::from_secs(asked.into()),
+        };
+        // All occupants of a large room may be due at once, and each of them is told of each. So they end a few at a time.
+        let mut left = match consensus.applied.last_request() < self.expiring {
+            true => 0,
+            false => FAN_OUT,
+        };
+        for key @ (session, epoch, _) in due(&mut self.detached, &detached, now, wait) {
+            if left == 0 {
+                self.detached.insert(key, now);
+                continue;
+            }
+            let router = consensus.applied.router();
+            let found = router.session(session);
+            left = left.saturating_sub(found.map_or(0, |it| router.fan_out_of_leaving(&it.name)));
+            drop(router);
+            info!(?session, "expires");
+            self.decided.push(Command::Expire { session, epoch });
+        }
+    }
+
+    /// Lets rooms be told of departures that were put off, by one command at a time.
+    fn departures(&mut self, consensus: &Consensus) {
+        let untold = consensus.applied.router().deferred_leaves();
+        if untold > 0
+            && consensus.applied.last_request() >= self.telling
+            && !has_failed(consensus, &Command::TellDepartures)
+        {
+            self.telling = consensus.proposals.propose(&Command::TellDepartures);
+        }
+    }
+
+    /// Tells the modules that a time has come which one of them waits for. They judge by the time stamp of the entry, so a tick is harmless in any term.
+    fn deadline(&mut self, consensus: &Consensus) {
+        let deadline = consensus.applied.router().deadline();
+        if deadline.is_some_and(|it| it <= consensus.clocks.now())
+            && consensus.applied.last_request() >= self.ticking
+            && !has_failed(consensus, &Command::Tick)
+        {
+            self.ticking = consensus.proposals.propose(&Command::Tick);
+        }
+    }
+
+    /// Forgets nodes that are no members, and gives their sessions up. A removal that was interrupted at its end leaves
+    /// such a node behind.
+    fn strays(&mut self, consensus: &Consensus) {
+        let now = Instant::now();
+        let members = consensus.members();
+        let known: Vec<u64> = consensus.applied.router().nodes().collect();
+        let strays: Vec<u64> = known
+            .into_iter()
+            .filter(|id| members.iter().all(|(member, _)| member != id))
+            .collect();
+        for node in due(&mut self.strays, &strays, now, |_| STRAY) {
+            info!(node = %NodeId(node), "is no member: it is forgotten");
+            self.decided.push(Command::ForgetNode { node });
+        }
+    }
+
+    /// Gives up the sessions of nodes that are gone.
+    async fn nodes(&mut self, consensus: &Consensus) {
+        let now = Instant::now();
+        self.gone.retain(|_, proposed| now - *proposed < AGAIN);
+        for NodeRun { node, run } in self.detector.suspects(consensus, now) {
+            if !self.gone.contains_key(&node) && self.detector.confirms(consensus, node).await {
+                self.gone.insert(node, now);
+                self.decided.push(Command::NodeDown { node, run });
+            }
+        }
+    }
+
+    /// Proposes what was decided, if a quorum confirms that this node still leads in `term`. `None` if it does not.
+    async fn propose(&mut self, consensus: &Consensus, term: u64) -> Option<()> {
+        self.decided.retain(|it| !has_failed(consensus, it));
+        if self.decided.is_empty() {
+            return Some(());
+        }
+        read_index(consensus).await?;
+        consensus.leads_in(term).then_some(())?;
+        for command in self.decided.drain(..) {
+            match command {
+                // It has come back meanwhile.
+                Command::NodeDown { node, .. } if consensus.hears(node) => continue,
+                Command::NodeDown { node, .. } => info!(
+                    node = %NodeId(node),
+                    "is gone: its sessions wait for their next stream"
+                ),
+                _ => {}
+            }
+            let request = consensus.proposals.propose(&command);
+            consensus.proposals.bind_to_term(request);
+            if matches!(command, Command::Expire { .. }) {
+                self.expiring = request;
+            }
+        }
+        Some(())
+    }
+}
+
+/// Whether the command would halt the cluster again; see [`crate::replication::poison`].
+fn has_failed(consensus: &Consensus, command: &Command<'_>) -> bool {
+    let applied = &consensus.applied;
+    applied.guard().has_failed(&applied.router(), command)
+}
+
+/// Those of `present` that were there for the time that `after` gives them, and again after each [`AGAIN`]. `times` says when each is
+/// due next.
+fn due<K: Copy + Eq + Hash>(
+    times: &mut HashMap<K, Instant>,
+    present: &[K],
+    now: Instant,
+    after: impl Fn(&K) -> Duration,
+) -> Vec<K> {
+    let known = std::mem::take(times);
+    let mut due = Vec::new();
+    for key in present {
+        let mut time = known.get(key).copied().unwrap_or_else(|| now + after(key));
+        if time <= now {
+            due.push(*key);
+            time = now + AGAIN;
+        }
+        times.insert(*key, time);
+    }
+    due
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+    use std::hash::Hasher;
+
+    use super::*;
+
+    const NONE: [u32; 0] = [];
+
+    #[test]
+    fn what_is_due_is_due_again_after_a_second() {
+        let (mut times, start) = (HashMap::new(), Instant::now());
+        let mut due_at = |seconds, present: &[u32]| {
+            let now = start + Duration::from_secs(seconds);
+            due(&mut times, present, now, |_| Duration::from_secs(60))
+        };
+        assert_eq!(due_at(0, &[1, 2]), NONE);
+        assert_eq!(due_at(59, &[1, 2]), NONE);
+        assert_eq!(due_at(60, &[1, 2, 3]), [1, 2]);
+        assert_eq!(due_at(60, &[1, 2, 3]), NONE);
+        assert_eq!(due_at(61, &[1, 3]), [1], "its proposal had no effect");
+        // Its time begins anew, since it was away.
+        assert_eq!(due_at(62, &[2]), NONE);
+    }
+
+    thread_local! {
+        static COMPARED: Cell<usize> = const { Cell::new(0) };
+    }
+
+    #[derive(Clone, Copy, Eq)]
+    struct Key(u32);
+
+    impl Hash for Key {
+        fn hash<H: Hasher>(&self, state: &mut H) {
+            self.0.hash(state);
+        }
+    }
+
+    impl PartialEq for Key {
+        fn eq(&self, other: &Self) -> bool {
+            COMPARED.set(COMPARED.get() + 1);
+            self.0 == other.0
+        }
+    }
+
+    /// When a node with many clients is gone, all of its sessions wait at once, and the leader looks ten times a second.
+    #[test]
+    fn a_look_takes_time_linear_in_the_sessions() {
+        let present: Vec<Key> = (0..2_000).map(Key).collect();
+        let (mut times, now) = (HashMap::new(), Instant::now());
+        for _ in 0..2 {
+            due(&mut times, &present, now, |_| PROBE);
+        }
+        assert!(COMPARED.get() < 10 * present.len(), "{}", COMPARED.get());
+    }
+}

@@ -1,0 +1,351 @@
+//! Admission control: the number of connections to the ports of components and clients, and of those that have not
+//! authenticated yet, in all and from one address.
+//!
+//! This module knows no socket. A *source*, which stands for an address, asks for a [`ConnectionPermit`], and gives it back by
+//! dropping it. Until it has authenticated, a connection needs a second permit. Bridges and clients each have
+//! `limits.unauthenticated` of those, so no crowd of clients keeps a bridge out.
+//!
+//! | bound | setting | past it |
+//! |---|---|---|
+//! | connections | `limits.connections` | closed at once, unless a client that waits can be closed instead |
+//! | connections of a source | `limits.connections_per_address` | closed at once |
+//! | unauthenticated connections of a source | `limits.unauthenticated_per_address` | closed at once |
+//! | bridges that authenticate | `limits.unauthenticated` | the source that has the most loses its oldest, see `bridges` |
+//! | clients that authenticate | `limits.unauthenticated` | the next ones wait, see `clients` |
+
+mod bridges;
+mod clients;
+
+use std::collections::HashMap;
+use std::net::{IpAddr, Ipv6Addr};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use tokio::sync::{Notify, Semaphore};
+use tokio::task::yield_now;
+use tokio::time::sleep;
+use tokio_util::sync::CancellationToken;
+use xmpp_node_api::config::Limits;
+
+use crate::runtime::workers::{Rank, Requester};
+use bridges::Bridges;
+use clients::{Client, Clients, SLOW};
+
+/// What counts as one address. It is an IPv4 address, also if a socket for both families shows it as IPv6; or an IPv6
+/// network of 64 bits, since a host with one address in it can have all others.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Source(IpAddr);
+
+impl std::fmt::Display for Source {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self.0 {
+            IpAddr::V4(address) => write!(f, "{address}"),
+            IpAddr::V6(network) => write!(f, "{network}/64"),
+        }
+    }
+}
+
+impl From<IpAddr> for Source {
+    fn from(address: IpAddr) -> Self {
+        Self(match address.to_canonical() {
+            IpAddr::V6(address) => IpAddr::V6(Ipv6Addr::from_bits(address.to_bits() >> 64 << 64)),
+            address @ IpAddr::V4(_) => address,
+        })
+    }
+}
+
+/// Bounds of all ports for components and clients together.
+#[derive(Debug, Clone, Copy)]
+pub struct Bounds {
+    /// Connections.
+    pub connections: usize,
+    /// Connections of a source.
+    pub connections_per_source: usize,
+    /// Bridges that authenticate at once, and as many clients; at least 1.
+    pub unauthenticated: usize,
+    /// Unauthenticated connections of a source, also those that wait. With 0, a source may have
+    /// [`Limits::BRIDGES_OF_ADDRESS`] bridges, and any number of clients.
+    pub unauthenticated_per_source: usize,
+}
+
+/// Why a connection gets no permit.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Refused {
+    /// This limit of the configuration is reached.
+    Limit(&'static str),
+    /// All permits are taken, each by another source. There may be one after the next [`Admission::freed`].
+    Wait,
+}
+
+/// See the module documentation.
+#[derive(Debug)]
+pub struct Admission {
+    bounds: Bounds,
+    table: Mutex<Table>,
+    freed: Notify,
+    queued: Notify,
+    steps: Semaphore,
+}
+
+#[derive(Debug)]
+struct Table {
+    connections: usize,
+    per_source: HashMap<Source, usize>,
+    bridges: Bridges,
+    clients: Clients,
+    next: u64,
+}
+
+impl Admission {
+    /// An admission control with these bounds.
+    #[must_use]
+    pub fn new(bounds: Bounds) -> Arc<Self> {
+        let table = Table {
+            connections: 0,
+            per_source: HashMap::new(),
+            bridges: Bridges::default(),
+            clients: Clients::new(bounds.unauthenticated),
+            next: 0,
+        };
+        Arc::new(Self {
+            bounds,
+            table: Mutex::new(table),
+            freed: Notify::new(),
+            queued: Notify::new(),
+            steps: Semaphore::new(STEPS),
+        })
+    }
+
+    /// Admits the connection of a bridge.
+    ///
+    /// # Errors
+    /// [`Refused`].
+    pub fn admit(
+        self: &Arc<Self>,
+        source: Source,
+    ) -> Result<(ConnectionPermit, Unauthenticated), Refused> {
+        let mut table = self.table();
+        table.check_source(source, &self.bounds)?;
+        if self.bounds.unauthenticated_per_source == 0
+            && table.bridges.of(source) >= Limits::BRIDGES_OF_ADDRESS
+        {
+            return Err(Refused::Limit("unauthenticated_per_address"));
+        }
+        if table.connections >= self.bounds.connections && !table.clients.shorten_queue(None) {
+            return Err(Refused::Limit("connections"));
+        }
+        if table.bridges.len() >= self.bounds.unauthenticated {
+            table.bridges.displace(source)?;
+        }
+        let (permit, new) = self.enter(&mut table, source, Rank::Bridge);
+        let displaced = new.displaced.clone();
+        table.bridges.insert(source, new.number, displaced);
+        new.placed.cancel();
+        Ok((permit, new))
+    }
+
+    /// Admits the connection of a client, which must then wait until it is [placed](Unauthenticated::placed).
+    ///
+    /// # Errors
+    /// [`Refused::Limit`].
+    pub fn admit_client(
+        self: &Arc<Self>,
+        source: Source,
+    ) -> Result<(ConnectionPermit, Unauthenticated), Refused> {
+        self.table().check_source(source, &self.bounds)?;
+        self.admit_proxy(source)
+    }
+
+    /// The same for a trusted proxy that has not said yet for whom it connects. The bounds of a source do not hold for it.
+    ///
+    /// # Errors
+    /// [`Refused::Limit`].
+    pub fn admit_proxy(
+        self: &Arc<Self>,
+        source: Source,
+    ) -> Result<(ConnectionPermit, Unauthenticated), Refused> {
+        let mut table = self.table();
+        if table.connections >= self.bounds.connections
+            && !table.clients.shorten_queue(Some(source))
+        {
+            return Err(Refused::Limit("connections"));
+        }
+        let (permit, new) = self.enter(&mut table, source, Rank::Client);
+        let client = Client {
+            placed: new.placed.clone(),
+            displaced: new.displaced.clone(),
+            stopwatch: new.requester.stopwatch.clone(),
+        };
+        table.clients.insert(source, new.number, client);
+        if table.clients.has_queue() {
+            self.queued.notify_one();
+        }
+        Ok((permit, new))
+    }
+
+    /// A permit for a trusted proxy while its header of the PROXY protocol is read; `None` if there are too many connections.
+    pub fn reserve(self: &Arc<Self>, source: Source) -> Option<ConnectionPermit> {
+        let mut table = self.table();
+        let has_room =
+            table.connections < self.bounds.connections || table.clients.shorten_queue(None);
+        has_room.then(|| self.permit(&mut table, source))
+    }
+
+    /// Gives the permits of slow clients to others while clients wait, for ever.
+    pub async fn displace_slow(&self) {
+        loop {
+            self.queued.notified().await;
+            while self.table().clients.has_queue() {
+                self.table().clients.displace_slow();
+                sleep(SLOW / 10).await;
+            }
+        }
+    }
+
+    /// Waits until an unauthenticated bridge is gone. Cancel-safe.
+    pub async fn freed(&self) {
+        self.freed.notified().await;
+    }
+
+    /// Connections that have not authenticated, also those that wait.
+    #[must_use]
+    pub fn unauthenticated(&self) -> usize {
+        let table = self.table();
+        table.bridges.len() + table.clients.len()
+    }
+
+    fn permit(self: &Arc<Self>, table: &mut Table, source: Source) -> ConnectionPermit {
+        table.connections += 1;
+        *table.per_source.entry(source).or_default() += 1;
+        ConnectionPermit {
+            admission: Arc::clone(self),
+            source,
+        }
+    }
+
+    fn enter(
+        self: &Arc<Self>,
+        table: &mut Table,
+        source: Source,
+        rank: Rank,
+    ) -> (ConnectionPermit, Unauthenticated) {
+        table.next += 1;
+        let permit = self.permit(table, source);
+        let unauthenticated = Unauthenticated {
+            admission: Arc::clone(self),
+            source,
+            number: table.next,
+            is_client: rank == Rank::Client,
+            placed: CancellationToken::new(),
+            displaced: CancellationToken::new(),
+            requester: Requester::new(rank, Some(source)),
+        };
+        (permit, unauthenticated)
+    }
+
+    fn table(&self) -> MutexGuard<'_, Table> {
+        self.table.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Table {
+    fn check_source(&self, source: Source, bounds: &Bounds) -> Result<(), Refused> {
+        let connections = self.per_source.get(&source).copied().unwrap_or_default();
+        if connections >= bounds.connections_per_source {
+            return Err(Refused::Limit(match connections >= bounds.connections {
+                true => "connections",
+                false => "connections_per_address",
+            }));
+        }
+        let most = bounds.unauthenticated_per_source;
+        if most > 0 && self.bridges.of(source) + self.clients.of(source) >= most {
+            return Err(Refused::Limit("unauthenticated_per_address"));
+        }
+        Ok(())
+    }
+}
+
+/// The permit for one connection. Dropping it frees the permit.
+#[derive(Debug)]
+pub struct ConnectionPermit {
+    admission: Arc<Admission>,
+    source: Source,
+}
+
+impl Drop for ConnectionPermit {
+    fn drop(&mut self) {
+        let mut table = self.admission.table();
+        table.connections -= 1;
+        if let Some(count) = table.per_source.get_mut(&self.source) {
+            *count -= 1;
+            if *count == 0 {
+                table.per_source.remove(&self.source);
+            }
+        }
+    }
+}
+
+/// The permit of a connection among those that have not authenticated. The connection drops it when it has.
+#[derive(Debug)]
+pub struct Unauthenticated {
+    admission: Arc<Admission>,
+    source: Source,
+    number: u64,
+    is_client: bool,
+    placed: CancellationToken,
+    displaced: CancellationToken,
+    requester: Requester,
+}
+
+impl Unauthenticated {
+    /// The source of the connection.
+    #[must_use]
+    pub fn source(&self) -> Source {
+        self.source
+    }
+
+    /// Waits until the connection may begin to authenticate. Cancel-safe.
+    pub async fn placed(&self) {
+        let _paused = self.requester.stopwatch.pause();
+        self.placed.cancelled().await;
+    }
+
+    /// Waits until another source needs the permit. The connection must end then. Cancel-safe.
+    pub async fn displaced(&self) {
+        self.displaced.cancelled().await;
+    }
+
+    /// Waits until the serving thread may answer what a client has sent. [`STEPS`] clients pass at a time, and then all
+    /// other tasks that are ready run.
+    pub(crate) async fn step(&self) {
+        if self.is_client {
+            let _step = self.admission.steps.acquire().await;
+            yield_now().await;
+        }
+    }
+
+    /// What a stream keeps of its peer after this permit is given back.
+    pub(crate) fn peer(&self) -> (Source, Requester) {
+        (self.source, self.requester.clone())
+    }
+
+    pub(crate) fn requester(&self) -> &Requester {
+        &self.requester
+    }
+}
+
+impl Drop for Unauthenticated {
+    fn drop(&mut self) {
+        let mut table = self.admission.table();
+        if self.is_client {
+            table.clients.remove(self.source, self.number);
+        } else if table.bridges.remove(self.source, self.number).is_some() {
+            self.admission.freed.notify_one();
+        }
+    }
+}
+
+/// Steps of log-ins between two turns of consensus. Each takes some tens of microseconds.
+const STEPS: usize = 64;
+
+#[cfg(test)]
+mod tests;
