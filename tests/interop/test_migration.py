@@ -170,7 +170,7 @@ async def test_nothing_changes_until_the_source_is_whole_and_the_cluster_ready(h
     cut.write_bytes(dump.read_bytes()[:-40])
     async with harness.node(clients="users = 3") as node:
         code, error = data(node, "import", cut)
-        assert code == 2 and f"{cut}, line " in error["message"] and "cut off" in error["message"]
+        assert code == 2 and f"{cut}, line " in error["message"] and "truncated" in error["message"]
         node.xmpp("cluster", "limits", "--budget", "roster=64KiB")
         advised = []
         while len((steps := data(node, "import", "--dry-run", dump, more)[1]["steps"])) > 1:

@@ -167,7 +167,7 @@ async def restored_is_equal(cluster: StoreCluster, server: Postgres | None, user
             await aside(host.start)
         cut = cluster.directory / "cut"
         cut.write_bytes(file.read_bytes()[:-100])
-        with pytest.raises(ValueError, match="cut off"):
+        with pytest.raises(ValueError, match="truncated"):
             await aside(first.printed, f"restore {cut} --identity {key}")
         assert not list((first.directory / "data").rglob("store.sqlite"))
         await aside(first.printed, f"restore {file} --identity {key}")

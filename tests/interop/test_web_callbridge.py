@@ -53,7 +53,7 @@ async def test_a_form_with_faults_and_then_without_makes_the_bridge_register(clu
         async with browser(cluster) as visit:
             at = await visit(base)
             page = await at.log_in()
-            await expect(page.locator("#headline")).to_have_text("The bridge waits for its settings.")
+            await expect(page.locator("#headline")).to_have_text("The bridge is not configured yet.")
             await expect(page.locator("#general")).to_contain_text("no authentication components found")
             await expect(page.locator("#faults")).to_contain_text("--name is missing")
             await page.get_by_role("link", name="Configuration").click()
@@ -62,11 +62,11 @@ async def test_a_form_with_faults_and_then_without_makes_the_bridge_register(clu
             # Faults: each at its field, and nothing is kept.
             await fill(page, name="cb.1", domain="no domain", server="a:b", secret="one", confirm="two")
             for field, fault in (
-                ("name", "no dot"),
-                ("domain", "This is no domain"),
-                ("server", "is no server"),
-                ("secret", "Give it again"),
-                ("confirm", "not the same as the shared secret"),
+                ("name", "Do not include dots"),
+                ("domain", "Invalid domain"),
+                ("server", "is not a valid server"),
+                ("secret", "Enter the secret again"),
+                ("confirm", "The two secrets do not match"),
             ):
                 box = page.locator(f"input#{field}")
                 await expect(box).to_have_attribute("aria-invalid", "true")
@@ -78,12 +78,12 @@ async def test_a_form_with_faults_and_then_without_makes_the_bridge_register(clu
 
             # A wrong secret: kept, tried at once, and the page says what is wrong and what mends it.
             await fill(page, name=bridge.name, domain=cluster.domain, server="", secret="not its secret", confirm="not its secret")
-            await expect(page.get_by_text("Saved. The bridge starts anew")).to_be_visible()
+            await expect(page.get_by_text("Saved. The bridge is restarting")).to_be_visible()
             await page.get_by_role("link", name="Status").click()
             general = page.locator("#general")
             await expect(general).to_contain_text(re.compile(r"failed to connect to \S+ due to authentication failure \(\d+ seconds? ago\)"))
             await expect(general).to_contain_text("no authentication components found")
-            await expect(page.locator("#faults")).to_contain_text(re.compile("XMPP connection to .* failed: .*Fix: give the shared secret"))
+            await expect(page.locator("#faults")).to_contain_text(re.compile("XMPP connection to .* failed: .*Fix: enter the shared secret"))
             await at.live()
             await at.shot("callbridge-wrong-secret")
 
@@ -148,7 +148,7 @@ async def test_an_error_of_dns_is_told_with_the_record_that_mends_it(cluster, tm
             await at.to("/status")
             await expect(page.locator("#general")).to_contain_text(re.compile(r"failed to connect to nowhere.test due to DNS error \(\d+ seconds? ago\)"))
             await expect(page.locator("#faults")).to_contain_text("XMPP connection to nowhere.test failed")
-            await expect(page.locator("#faults")).to_contain_text("publish SRV records of _xmpp-component._tcp.nowhere.test")
+            await expect(page.locator("#faults")).to_contain_text("publish SRV records at _xmpp-component._tcp.nowhere.test")
 
 
 @pytest.mark.judge("axe-core")

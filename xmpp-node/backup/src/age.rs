@@ -122,7 +122,7 @@ impl Header {
             }
             (Kind::Recipients, Key::Identities(all)) => {
                 let content = file.and_then(|file| file.decrypt(all.iter().map(|it| &it.0 as _)));
-                (content, "the backup was sealed for another key")
+                (content, "the backup was encrypted for another key")
             }
             (Kind::Passphrase, Key::Identities(_)) => {
                 return Err(Fault::Closed("the backup needs a passphrase, not a key"));

@@ -28,19 +28,19 @@ const MAX_FIRST_BYTES: u64 = 64;
 #[derive(Debug, thiserror::Error)]
 pub enum Fault {
     /// It begins with something else.
-    #[error("this is no backup")]
+    #[error("the file is not a backup")]
     NotOne,
     /// It begins as a text in UTF-16 does.
-    #[error("this is no backup: it was saved as text, which destroys a backup")]
+    #[error("the file is not a valid backup: it was corrupted by being saved as text")]
     Text,
     /// The version is higher than [`VERSION`].
-    #[error("the backup was written by a newer release: start that one")]
+    #[error("the backup was written by a newer release: use that release to read it")]
     Newer,
     /// The file ends too early.
-    #[error("the backup is incomplete: it was cut off")]
+    #[error("the backup is incomplete: the file is truncated")]
     Cut,
     /// A part is not as it was written.
-    #[error("the backup is damaged, or was cut off")]
+    #[error("the backup is damaged or truncated")]
     Damaged,
     /// Neither the passphrase nor a key opens it.
     #[error("{0}")]

@@ -46,9 +46,9 @@ fn what_is_no_backup_is_told_from_one_that_suffered() {
         .expect("text")
         .replace('\n', "\r\n");
     for (file, says) in [
-        (&b""[..], "no backup"),
-        (b"Dear diary", "no backup"),
-        (b"xmpp-backups 1\n", "no backup"),
+        (&b""[..], "not a backup"),
+        (b"Dear diary", "not a backup"),
+        (b"xmpp-backups 1\n", "not a backup"),
         (b"xmpp-backup 2\nanything", "newer release"),
         (b"xmpp-backup one\n", "damaged"),
         (b"xmpp-backup 1\n{}\n", "damaged"),

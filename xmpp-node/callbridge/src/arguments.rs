@@ -12,12 +12,12 @@ use xmpp_web::{Certificate, CertificateFiles};
 
 use crate::saved_settings::SavedSettings;
 
-/// Keeps one Call Bridge registered with an XMPP cluster.
+/// Connects a Call Bridge to an XMPP cluster, with automatic failover.
 #[derive(Debug, Parser)]
 #[command(version = xmpp_node_api::version::VERSION)]
 pub(crate) struct Arguments {
-    /// Directory with the files name, domain, secret, ca.crt, srv and server of a service binding; other flags override
-    /// it
+    /// Service binding directory that contains the files name, domain, secret, ca.crt, srv and server; other flags
+    /// override these files
     #[arg(long, env = "CALLBRIDGE_BINDING", value_name = "DIR")]
     binding: Option<PathBuf>,
     /// Unique name of the bridge
@@ -26,13 +26,13 @@ pub(crate) struct Arguments {
     /// XMPP domain
     #[arg(long, env = "CALLBRIDGE_DOMAIN")]
     domain: Option<String>,
-    /// File that holds the secret
+    /// File that contains the bridge's shared secret
     #[arg(long, env = "CALLBRIDGE_SECRET_FILE", value_name = "FILE")]
     secret_file: Option<PathBuf>,
     /// PEM file of trusted CAs
     #[arg(long, env = "CALLBRIDGE_CA", value_name = "FILE")]
     ca: Option<PathBuf>,
-    /// PEM file with the bridge's certificate, for servers that ask for one
+    /// PEM file with the bridge's client certificate, if the server requires one
     #[arg(
         long,
         env = "CALLBRIDGE_CERTIFICATE",
@@ -40,7 +40,7 @@ pub(crate) struct Arguments {
         requires = "key"
     )]
     certificate: Option<PathBuf>,
-    /// PEM file with its private key
+    /// PEM file with the certificate's private key
     #[arg(
         long,
         env = "CALLBRIDGE_KEY",
@@ -48,7 +48,7 @@ pub(crate) struct Arguments {
         requires = "certificate"
     )]
     key: Option<PathBuf>,
-    /// Owner name of the SRV records [default: _xmpp-component._tcp.<domain>]
+    /// DNS name of the SRV records [default: _xmpp-component._tcp.<domain>]
     #[arg(
         long,
         env = "CALLBRIDGE_SRV",
@@ -56,7 +56,7 @@ pub(crate) struct Arguments {
         conflicts_with = "server"
     )]
     srv: Option<String>,
-    /// Server to use instead of SRV records; may be given several times
+    /// Server to use instead of SRV records; can be repeated
     #[arg(
         long,
         env = "CALLBRIDGE_SERVER",
@@ -64,13 +64,13 @@ pub(crate) struct Arguments {
         value_delimiter = ','
     )]
     server: Vec<HostPort>,
-    /// DNS server [default: those of the system]
+    /// DNS server [default: the system's DNS servers]
     #[arg(long, env = "CALLBRIDGE_DNS", value_name = "IP:PORT")]
     dns: Option<SocketAddr>,
-    /// Serve an unmodified component at this loopback address
+    /// Run as a sidecar proxy: listen on this loopback address for an unmodified XMPP component
     #[arg(long, env = "CALLBRIDGE_SIDECAR", value_name = "IP:PORT")]
     sidecar: Option<SocketAddr>,
-    /// File that holds the secret of that component [default: the bridge's]
+    /// File that contains the local component's secret [default: the bridge's secret]
     #[arg(
         long,
         env = "CALLBRIDGE_SIDECAR_SECRET_FILE",
@@ -78,11 +78,11 @@ pub(crate) struct Arguments {
         requires = "sidecar"
     )]
     sidecar_secret_file: Option<PathBuf>,
-    /// Directory for the settings of the web page: name, domain, secret and server; other flags and --binding override
-    /// them
+    /// Directory in which the web page saves the name, domain, secret and server; other flags and --binding
+    /// override the saved values
     #[arg(long, env = "CALLBRIDGE_STATE_DIR", value_name = "DIR")]
     pub(crate) state_dir: Option<PathBuf>,
-    /// Serve the web page at this address, by TLS; an address that is not loopback needs a certificate
+    /// Serve the web page over HTTPS at this address; a non-loopback address requires --web-certificate
     #[arg(long, env = "CALLBRIDGE_WEB", value_name = "IP:PORT")]
     web: Option<SocketAddr>,
     /// PEM file with the certificate of the web page [default: a self-signed one for loopback]
@@ -93,7 +93,7 @@ pub(crate) struct Arguments {
         requires_all = ["web", "web_key"]
     )]
     web_certificate: Option<PathBuf>,
-    /// PEM file with its private key
+    /// PEM file with the certificate's private key
     #[arg(
         long,
         env = "CALLBRIDGE_WEB_KEY",
@@ -112,7 +112,8 @@ pub(crate) struct Arguments {
     /// Connect without TLS, to loopback addresses only
     #[arg(long, conflicts_with = "ca")]
     plain_loopback: bool,
-    /// Register, send one message to itself, and exit; fails if the message does not come back within two minutes
+    /// Connect, send a test message to the bridge's own address, and exit; fails if the message is not received
+    /// within two minutes
     #[arg(long, conflicts_with_all = ["sidecar", "web"])]
     pub(crate) probe: bool,
     /// Print the state as JSON lines
@@ -132,9 +133,9 @@ pub(crate) struct Arguments {
 /// Format of the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum LogFormat {
-    /// Lines for people
+    /// Human-readable text
     Text,
-    /// One JSON object a line
+    /// One JSON object per line
     Json,
 }
 

@@ -335,7 +335,7 @@ pub enum ConfigError {
     #[error("domain {0}: {1}")]
     Domain(String, &'static str),
     /// Name and domain form no valid address.
-    #[error("name and domain make no XMPP address: {0}")]
+    #[error("the name and domain do not form a valid XMPP address: {0}")]
     Address(#[from] JidError),
     /// An empty address list.
     #[error("the list of servers is empty")]
@@ -347,13 +347,15 @@ pub enum ConfigError {
     #[error("{0} must not be zero")]
     Zero(&'static str),
     /// `silence` is not longer than `ask_when_idle`.
-    #[error("a server must be asked before it can be called silent")]
+    #[error("timing.ask_when_idle must be shorter than timing.silence")]
     SilenceTooShort,
     /// The domain cannot be the name in a certificate.
-    #[error("domain {0:?} cannot be the name in a certificate")]
+    #[error("domain {0:?} is not a valid server name for TLS")]
     CertificateName(String),
     /// The side-car would listen on an address that other machines can reach.
-    #[error("{0} is not a loopback address: the side-car speaks without TLS")]
+    #[error(
+        "{0} is not a loopback address, which the sidecar requires because it does not use TLS"
+    )]
     NotLoopback(SocketAddr),
 }
 

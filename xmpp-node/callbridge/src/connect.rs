@@ -127,7 +127,7 @@ async fn greet(mut io: Box<dyn Io>, hello: Hello<'_>) -> Result<Connection, Fail
         Frame::Element(_) | Frame::Close => return Err(Failure::Unexpected("no stream header")),
     };
     if header.content_ns != ns::COMPONENT_ACCEPT {
-        return Err(Failure::Unexpected("not a stream for components"));
+        return Err(Failure::Unexpected("not a component stream"));
     }
     // An error in our header is reported right after the server's header, which may then lack an id (RFC 6120,
     // 4.9.1.2).
@@ -186,7 +186,7 @@ pub(crate) async fn bind(
         send(io, &resume).await?;
         let answer = expect_element(io, framer).await?;
         if answer.is("resumed", ns::SM) {
-            let h = count(&answer).ok_or(Failure::Unexpected("resumed without h"))?;
+            let h = count(&answer).ok_or(Failure::Unexpected("<resumed/> has no h attribute"))?;
             session.resumed(h, now())?;
             return Ok(Bound {
                 resumed: true,
@@ -194,7 +194,7 @@ pub(crate) async fn bind(
             });
         }
         if !answer.is("failed", ns::SM) {
-            return Err(Failure::Unexpected("neither resumed nor failed"));
+            return Err(Failure::Unexpected("expected <resumed/> or <failed/>"));
         }
         let h = count(&answer);
         session.resume_failed(h);
@@ -210,7 +210,7 @@ pub(crate) async fn bind(
     .await?;
     let answer = expect_element(io, framer).await?;
     if !answer.is("enabled", ns::SM) {
-        return Err(Failure::Unexpected("not enabled"));
+        return Err(Failure::Unexpected("expected <enabled/>"));
     }
     let resumable = matches!(answer.attribute("resume").as_deref(), Some("true" | "1"));
     let id = answer.attribute("id").filter(|_| resumable);

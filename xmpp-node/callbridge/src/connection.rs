@@ -204,8 +204,9 @@ fn receive_element(
     closing: bool,
 ) -> Result<(), Failure> {
     if element.is("a", ns::SM) {
-        let h =
-            acknowledged_count(&element).ok_or(Failure::Unexpected("acknowledgement without h"))?;
+        let h = acknowledged_count(&element).ok_or(Failure::Unexpected(
+            "the acknowledgement has no h attribute",
+        ))?;
         return state
             .accepting(|session| session.acknowledged(h))
             .map(|_| ())

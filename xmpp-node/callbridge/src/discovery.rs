@@ -175,7 +175,7 @@ pub enum DiscoveryError {
         owner: String,
     },
     /// The only record has the target `.`, so there is no such service (RFC 2782).
-    #[error("DNS says that there is no service at {owner}")]
+    #[error("the SRV record at {owner} marks the service as unavailable")]
     NoService {
         /// The requested name.
         owner: String,

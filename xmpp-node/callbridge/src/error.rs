@@ -19,13 +19,13 @@ pub enum Failure {
     #[error("cannot connect: {0}")]
     Connect(Arc<io::Error>),
     /// Without TLS only loopback addresses are connected to.
-    #[error("address is not on loopback and TLS is off")]
+    #[error("TLS is disabled, but the address is not a loopback address")]
     NotLoopback,
     /// The file of trusted CAs cannot be used.
     #[error("trusted CA file: {0}")]
     TrustedCa(Arc<io::Error>),
     /// The bridge's own certificate or its key cannot be used.
-    #[error("own certificate: {0}")]
+    #[error("client certificate: {0}")]
     OwnCertificate(Arc<io::Error>),
     /// The file of the secret cannot be used.
     #[error("secret file: {0}")]
@@ -34,7 +34,7 @@ pub enum Failure {
     #[error("TLS: {0}")]
     Tls(Arc<io::Error>),
     /// The server refused name and secret.
-    #[error("the server did not accept name and secret")]
+    #[error("the server rejected the bridge's name or secret")]
     Authentication,
     /// A step of the negotiation took too long.
     #[error("no answer while {0}")]
@@ -49,10 +49,10 @@ pub enum Failure {
     #[error("connection lost: {0}")]
     Broken(Arc<io::Error>),
     /// The server was silent, though it was asked.
-    #[error("the server fell silent")]
+    #[error("the server stopped responding")]
     Silent,
     /// The server sent invalid XMPP.
-    #[error("the server sent no valid stream: {0}")]
+    #[error("the server sent an invalid stream: {0}")]
     Frame(#[from] FrameError),
     /// The server sent an unexpected element.
     #[error("unexpected answer from the server: {0}")]
@@ -156,7 +156,7 @@ pub struct Stopped;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum TrySendError {
     /// The window is full. The stanza is returned.
-    #[error("the window of unaccepted stanzas is full")]
+    #[error("too many stanzas are waiting for the server's acknowledgement")]
     Full(bytes::Bytes),
     /// The bridge is stopped.
     #[error("the bridge is stopped")]

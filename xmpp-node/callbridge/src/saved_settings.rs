@@ -36,7 +36,9 @@ impl SavedSettings {
         serde_json::from_str(&text).map_err(|error| {
             let (line, column) = (error.line(), error.column());
             if error.to_string().starts_with("unknown field") {
-                return anyhow::anyhow!("{shown} was written by a newer release: start that one");
+                return anyhow::anyhow!(
+                    "{shown} was written by a newer release: use that release to read it"
+                );
             }
             anyhow::anyhow!("{shown} is damaged at line {line}, column {column}")
         })

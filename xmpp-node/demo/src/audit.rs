@@ -79,7 +79,7 @@ pub fn disagreements(expected: &Expected, statuses: &[NodeStatus]) -> Vec<String
             if !agrees {
                 let name = &status.name;
                 found.push(format!(
-                    "{name}: its ledger has {says} {what}, the bridges {bridges}"
+                    "{name}: its ledger has {says} {what}, but the bridges counted {bridges}"
                 ));
             }
         };

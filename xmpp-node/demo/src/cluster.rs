@@ -99,7 +99,7 @@ impl Cluster {
             .map(|index| Site::new(index, &ports, &dir))
             .collect();
         check_free(ports.dns_address(), &sites)?;
-        progress("making certificates");
+        progress("creating certificates");
         let pki = Pki::create(&dir.join("pki"))?;
         files::issue(&pki, &sites)?;
         let dns = DnsServer::start(ports.dns_address(), &sites, &plan.bridges, &ports).await?;
@@ -142,7 +142,7 @@ impl Cluster {
             self.sites[0].name
         ));
         self.whole(FORM).await?;
-        progress("all nodes are members and hold the log");
+        progress("all nodes have joined and caught up");
         for name in self.plan.bridges.iter().chain(&self.plan.spares) {
             let name = name.clone();
             let secret = None;

@@ -13,36 +13,37 @@ use xmpp_node_api::time::parse_duration;
 
 use crate::{DemoError, Fault, Options, Outcome, Plan, View, files, scenario};
 
-/// Exits with 0 if every message was received or answered exactly once and in order, and all nodes agree on that.
+/// Exits with status 0 if every message was delivered or bounced exactly once and in order, and the counts of all
+/// nodes match.
 #[derive(Debug, Args)]
 pub struct DemoCommand {
-    /// How long messages are sent, such as `30s` [default: until Ctrl-C].
+    /// How long to send messages, such as `30s` [default: until Ctrl-C].
     #[arg(long = "for", value_name = "TIME", value_parser = duration, overrides_with = "duration")]
     duration: Option<Duration>,
-    /// Messages per second in total; with 0 the bridges register and send nothing.
+    /// Total messages per second; with 0, the bridges connect but send nothing.
     #[arg(long, value_name = "N", default_value = "200", value_parser = clap::value_parser!(u32).range(..=100_000))]
     rate: u32,
     /// Which node is killed (SIGKILL) at intervals; it is restarted two seconds later.
     #[arg(long, value_enum, default_value = "none")]
     fault: Fault,
-    /// Start with the `xmpp-node` of another build in this directory. Under traffic, upgrade one node after the other to the
-    /// present build, go back, and upgrade again. The demo ends after that, and `--for` has no effect.
+    /// Test a rolling upgrade from the `xmpp-node` binary in this directory. The demo upgrades each node to the
+    /// current build under traffic, rolls back, upgrades again, and exits. `--for` is ignored.
     #[arg(long, value_name = "DIR", conflicts_with = "fault")]
     upgrade_from: Option<PathBuf>,
-    /// Serve your own chat client too: with two users, rooms, history, encryption and files.
+    /// Also set up chat for your own XMPP client, with two users, rooms, history, encryption and file uploads.
     #[arg(long, conflicts_with = "upgrade_from")]
     chat: bool,
-    /// Time between two faults; a fault waits until all nodes have recovered from the last one.
+    /// Interval between faults. The next fault is delayed until all nodes have recovered.
     #[arg(long, value_name = "TIME", default_value = "10s", value_parser = duration)]
     every: Duration,
-    /// Directory for configuration, certificates, state, logs and demo.json. It must be empty, and is kept [default: a
-    /// temporary one, kept only after a failure].
+    /// Directory for configuration, certificates, state, logs and demo.json. It must be empty, and is not deleted
+    /// afterwards [default: a temporary directory, kept only after a failure].
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
     /// Number added to every port, so that several demos can run at once.
     #[arg(long, value_name = "N", default_value = "0")]
     port_offset: u16,
-    /// The server's binary [default: `xmpp-node` beside this program].
+    /// Path to the server binary [default: `xmpp-node` in the same directory as this program].
     #[arg(long, value_name = "PATH", env = "XMPP_NODE_BIN")]
     xmpp_node: Option<PathBuf>,
 }
@@ -74,7 +75,7 @@ impl DemoCommand {
                 }
             });
         }
-        view.say(&format!("files go to {}", place.path().display()));
+        view.say(&format!("writing files to {}", place.path().display()));
         let options = Options {
             plan,
             duration: self.duration,
@@ -114,7 +115,8 @@ impl Place {
             return Ok(Self::Given(dir));
         }
         let made = tempfile::Builder::new().prefix("xmpp-demo-").tempdir();
-        let fault = |error| DemoError::System(format!("no temporary directory: {error}"));
+        let fault =
+            |error| DemoError::System(format!("cannot create a temporary directory: {error}"));
         made.map(Self::Temporary).map_err(fault)
     }
 
@@ -157,8 +159,9 @@ struct Signals {
 impl Signals {
     fn listen() -> Result<Self, DemoError> {
         let open = |kind| {
-            signal(kind)
-                .map_err(|error| DemoError::System(format!("no signals can be caught: {error}")))
+            signal(kind).map_err(|error| {
+                DemoError::System(format!("cannot install signal handlers: {error}"))
+            })
         };
         let mut interrupt = open(SignalKind::interrupt())?;
         let mut terminate = open(SignalKind::terminate())?;
@@ -195,7 +198,7 @@ fn log_bridges(dir: &Path) {
 
 fn duration(text: &str) -> Result<Duration, String> {
     match parse_duration(text) {
-        Ok(Duration::ZERO) => Err("must be more than nothing".to_owned()),
+        Ok(Duration::ZERO) => Err("must be greater than zero".to_owned()),
         Ok(duration) => Ok(duration),
         Err(error) => Err(error.to_string()),
     }

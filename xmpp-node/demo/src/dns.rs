@@ -123,8 +123,9 @@ fn zone(records: Vec<Record>) -> Result<Catalog, DemoError> {
 }
 
 fn absolute(name: &str) -> Result<Name, DemoError> {
-    let mut parsed = Name::from_utf8(name)
-        .map_err(|error| DemoError::System(format!("{name} is no domain name: {error}")))?;
+    let mut parsed = Name::from_utf8(name).map_err(|error| {
+        DemoError::System(format!("{name} is not a valid domain name: {error}"))
+    })?;
     parsed.set_fqdn(true);
     Ok(parsed)
 }

@@ -12,7 +12,8 @@ use xmpp_node_client::admin::ClientError;
 pub enum DemoError {
     /// A port cannot be opened, most likely because another program uses it.
     #[error(
-        "{address} ({what}) cannot be used: {source}; stop what uses it, or move every port with --port-offset N"
+        "{address} ({what}) cannot be used: {source}; stop the program that uses it, or shift all ports with \
+         --port-offset N"
     )]
     Port {
         /// Address and port.
@@ -33,7 +34,7 @@ pub enum DemoError {
         most: u16,
     },
     /// The server's binary is missing or cannot run.
-    #[error("{}: {reason}; build it with `cargo build --bin xmpp-node`, or name it with --xmpp-node PATH", path.display())]
+    #[error("{}: {reason}; build it with `cargo build --bin xmpp-node`, or specify its path with --xmpp-node PATH", path.display())]
     Binary {
         /// The expected path.
         path: PathBuf,
@@ -41,7 +42,7 @@ pub enum DemoError {
         reason: String,
     },
     /// The directory is not empty.
-    #[error("--dir {}: is not empty; name a directory that is, or that does not exist yet", .0.display())]
+    #[error("--dir {}: is not empty; specify an empty or new directory", .0.display())]
     NotEmpty(PathBuf),
     /// A file or directory cannot be read or written.
     #[error("{}: {source}", path.display())]
@@ -108,7 +109,7 @@ pub enum DemoError {
     #[error("stopped before the cluster was up")]
     Interrupted,
     /// The demo was interrupted twice.
-    #[error("stopped at once; the nodes were killed")]
+    #[error("stopped immediately; the nodes were killed")]
     Aborted,
     /// Another failure of the system, such as no free port.
     #[error("{0}")]

@@ -25,7 +25,7 @@ pub enum Fault {
     /// Every node in turn, [`ROUNDS`] times: each comes back with another build.
     #[value(skip)]
     Upgrade,
-    /// None.
+    /// No node is killed.
     #[default]
     None,
 }

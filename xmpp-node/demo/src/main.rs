@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use clap::Parser;
 use xmpp_demo::{DemoCommand, View};
 
-/// Run a cluster on this machine, with bridges that talk through it while nodes are killed.
+/// Run a local cluster in which bridges exchange messages while nodes are killed.
 #[derive(Debug, Parser)]
 #[command(name = "xmpp-demo", version)]
 struct Arguments {

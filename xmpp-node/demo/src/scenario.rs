@@ -219,7 +219,7 @@ impl Scenario {
                 let status = self.cluster.ended_from_outside(node)?;
                 let (name, away) = (name(node), AWAY.as_secs());
                 view.say(&format!(
-                    "[{at:>5.1} s] {name} was ended by someone else ({status}), back in {away} s"
+                    "[{at:>5.1} s] {name} was terminated externally ({status}), back in {away} s"
                 ));
             }
             Step::Restart(node) => {
@@ -234,7 +234,7 @@ impl Scenario {
                 let tail = self.cluster.process(node).map(|process| process.tail());
                 return Err(DemoError::Late {
                     what: format!(
-                        "the cluster was not whole after the restart of {}",
+                        "the cluster did not become healthy after the restart of {}",
                         name(node)
                     ),
                     seconds: RECOVERY.as_secs(),

@@ -20,17 +20,17 @@ pub fn settled(statuses: &[Option<NodeStatus>]) -> Result<usize, String> {
             return Err(format!("{}: {}", status.name, status.ready.reason));
         }
         if status.role == NodeRole::Leader && leader.replace((index, status)).is_some() {
-            return Err("two nodes lead".to_owned());
+            return Err("two nodes claim to be the leader".to_owned());
         }
     }
-    let (index, status) = leader.ok_or("no node leads")?;
+    let (index, status) = leader.ok_or("there is no leader")?;
     let peers = status.peers.iter().filter(|peer| peer.id != status.id);
     let mut others = 0;
     for peer in peers {
         others += 1;
         let missing = match peer {
             _ if !peer.reachable => "is not reachable",
-            _ if peer.role != MemberRole::Voter => "does not vote yet",
+            _ if peer.role != MemberRole::Voter => "is not a voter yet",
             _ if peer.caught_up != Some(true) => "has not caught up",
             _ => continue,
         };
@@ -48,7 +48,7 @@ pub fn settled(statuses: &[Option<NodeStatus>]) -> Result<usize, String> {
         .iter()
         .any(|other| follows(other) != Some(status.id))
     {
-        return Err(format!("not everyone follows {} yet", status.name));
+        return Err(format!("not all nodes follow {} yet", status.name));
     }
     Ok(index)
 }
@@ -122,19 +122,19 @@ mod tests {
                     reason: "no leader".to_owned(),
                 };
             }),
-            ("no node leads", |nodes| {
+            ("there is no leader", |nodes| {
                 at(nodes, 0).role = NodeRole::Candidate
             }),
             ("xmpp2 has not caught up", |nodes| {
                 at(nodes, 0).peers[0].caught_up = Some(false);
             }),
-            ("xmpp3 does not vote yet", |nodes| {
+            ("xmpp3 is not a voter yet", |nodes| {
                 at(nodes, 0).peers[1].role = MemberRole::Learner;
             }),
             ("2 of 3 nodes are members", |nodes| {
                 at(nodes, 0).peers.pop();
             }),
-            ("not everyone follows xmpp1 yet", |nodes| {
+            ("not all nodes follow xmpp1 yet", |nodes| {
                 at(nodes, 1).leader = None
             }),
         ];

@@ -22,8 +22,9 @@ pub use self::reading::{Reading, either, warnings};
 use crate::text;
 
 /// Why a key that was read cannot be used, for messages.
-pub const UNUSABLE_KEY: &str = "the key cannot be used: a node takes ECDSA on P-256 or P-384, Ed25519, and RSA of 2048, 3072 or 4096 bits with the exponent 65537. \
-     If it is one of ECDSA, it may lack its public half, which `openssl ec -in FILE -param_enc named_curve -out NEW` adds";
+pub const UNUSABLE_KEY: &str = "the key cannot be used: the supported types are ECDSA (P-256 or P-384), Ed25519, and RSA (2048, 3072 or \
+ 4096 bits, exponent 65537). An ECDSA key must include its public key; to add it, run `openssl ec -in FILE \
+ -param_enc named_curve -out NEW`";
 
 /// The blocks of a file.
 #[derive(Debug, Default)]

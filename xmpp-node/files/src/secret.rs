@@ -76,17 +76,19 @@ impl Readings {
 
 impl Display for Doubt {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let counts = "which other programs may leave out, and which counts here";
+        let counts =
+            "which is treated as part of the secret, although other programs may ignore it";
         match self {
             Self::Encoding => f.write_str(
-                "has a byte order mark or is in UTF-16, so release 0.1.0 and other programs read another secret from it",
+                "has a byte order mark or is in UTF-16, so release 0.1.0 and other programs read a different \
+                 secret from it",
             ),
-            Self::Lines(lines) => write!(f, "has {lines} lines, and so a line break, {counts}"),
+            Self::Lines(lines) => write!(f, "has {lines} lines, so it contains a line break, {counts}"),
             Self::Unseen(unseen) => write!(
                 f,
-                "has a character that cannot be seen (U+{unseen:04X}), {counts}"
+                "has an invisible character (U+{unseen:04X}), {counts}"
             ),
-            Self::Blank => write!(f, "begins or ends with a blank, {counts}"),
+            Self::Blank => write!(f, "begins or ends with whitespace, {counts}"),
         }
     }
 }

@@ -17,14 +17,14 @@ pub enum TextFault {
     )]
     Encoding(usize),
     /// UTF-16 with half a character, or binary data.
-    #[error("is neither UTF-8 nor UTF-16 text, or has parts of both: save it as UTF-8")]
+    #[error("is neither UTF-8 nor UTF-16 text, or mixes both encodings: save it as UTF-8")]
     Binary,
     /// A value has more than one line.
-    #[error("has {0} lines, and must have one: a line break cannot belong to the value")]
+    #[error("has {0} lines, but the value must be a single line")]
     Lines(usize),
     /// A value has a character that cannot be seen, such as one that a terminal or a web page added.
     #[error(
-        "has a character that cannot be seen (U+{0:04X}): type the value anew, or copy only its text"
+        "has an invisible character (U+{0:04X}): retype the value, or copy only the visible text"
     )]
     Unseen(u32),
     /// There is nothing in it.

@@ -18,7 +18,8 @@ use crate::tables::{Visit, mysql, postgresql, sqlite};
 use crate::{Error, prosody, sorter};
 
 const PIE: &str = "XEP-0227";
-const KNOWN: &str = "XEP-0227, Prosody's data folder or file of groups, ejabberd's dump, and its database as a file of SQLite or as the text of pg_dump or mysqldump";
+const KNOWN: &str = "XEP-0227, a Prosody data directory or groups file, an ejabberd dump, and an ejabberd database (SQLite file, \
+ or plain-text output of pg_dump or mysqldump)";
 
 /// Reads a source, and returns the name of its format.
 pub(crate) fn read(path: &Path, out: &mut Collector) -> Result<&'static str, Error> {
@@ -62,7 +63,7 @@ fn packed(reader: &mut dyn Read, name: &str, out: &mut Collector) -> Result<&'st
     let path = temporary.path().join("source");
     let unpacked = unpack(reader, &path).map_err(|it| {
         Error::from(format!(
-            "it cannot be unpacked into {}: {it}",
+            "cannot unpack the file into {}: {it}",
             tempfile::env::temp_dir().display()
         ))
     });
@@ -122,7 +123,7 @@ fn folder(path: &Path, out: &mut Collector) -> Result<&'static str, Error> {
     if !documents.is_empty() {
         for other in &others {
             out.note(
-                "entries of the folder that are read only if a document includes them",
+                "directory entries that are read only if an XML document includes them",
                 &name_of(other),
             );
         }
@@ -141,9 +142,12 @@ fn folder(path: &Path, out: &mut Collector) -> Result<&'static str, Error> {
         (None, [only]) if is_real(&only) && only.is_dir() => folder(only, out),
         (None, [only]) if is_real(&only) => file(only, out),
         _ if others.iter().any(|it| it.ends_with("schema.DAT")) => Err(
-            "these are the files of Mnesia: give the file that `ejabberdctl dump` writes".into(),
+            "Mnesia database files are not supported: use the file that `ejabberdctl dump` writes"
+                .into(),
         ),
-        _ => Err(format!("this folder has no known format, which are {KNOWN}").into()),
+        _ => Err(
+            format!("this directory has no known format; the supported formats are {KNOWN}").into(),
+        ),
     }
 }
 
@@ -173,11 +177,11 @@ fn file(path: &Path, out: &mut Collector) -> Result<&'static str, Error> {
         [b'{' | b'%', ..] if has("{tables,") => Input::with(path, |it| ejabberd::read_dump(it, out)).map(|()| "ejabberd's dump"),
         [b'[', ..] => Input::with(path, |it| prosody::read_groups(it, out)).map(|()| "Prosody's file of groups"),
         text if text.starts_with(b"SQLite format 3\0") => database(out, |visit| sqlite::read(path, visit)),
-        text if text.starts_with(b"PGDMP") => Err("it is in the custom format of pg_dump: give the text that `pg_restore --file=FILE` makes of it".into()),
+        text if text.starts_with(b"PGDMP") => Err("the custom format of pg_dump is not supported: convert it to plain text with `pg_restore --file=FILE`".into()),
         _ if has("-- PostgreSQL database dump") => database(out, |visit| Input::with(path, |it| postgresql::read(it, visit))),
         _ if has("-- MySQL dump") || has("-- MariaDB dump") => database(out, |visit| Input::with(path, |it| mysql::read(it, visit))),
-        _ if has("mnesia_log") || has("backup_log") => Err("it is a binary backup of Mnesia: give the file that `ejabberdctl dump` writes".into()),
-        _ => Err(format!("it begins as no known format does, which are {KNOWN}").into()),
+        _ if has("mnesia_log") || has("backup_log") => Err("binary Mnesia backups are not supported: use the file that `ejabberdctl dump` writes".into()),
+        _ => Err(format!("this file has no known format; the supported formats are {KNOWN}").into()),
     }
 }
 

@@ -7,7 +7,7 @@ use std::io::BufRead;
 use crate::Error;
 use crate::input::{DEPTH, Input, NOT_UTF8, TOO_DEEP, TRUNCATED, utf8};
 
-const UNKNOWN: &str = "this is not a term as ejabberd writes it";
+const UNKNOWN: &str = "invalid or unsupported Erlang term";
 
 #[derive(Debug, PartialEq)]
 pub(crate) enum Term {
@@ -25,7 +25,7 @@ impl Term {
     /// The term in a column of a database.
     pub(crate) fn parse(text: &str) -> Result<Self, Error> {
         term(&mut Input::new(text.as_bytes()), 0)
-            .map_err(|_| "a column does not have a whole term of Erlang".into())
+            .map_err(|_| "a column does not contain a complete Erlang term".into())
     }
 
     pub(crate) fn items(&self) -> &[Self] {

@@ -10,9 +10,9 @@ const UNIT_BYTES: u64 = 16 << 20;
 const UNIT_MEMORY: usize = 64 << 20;
 pub(crate) const DEPTH: usize = 200;
 
-pub(crate) const TRUNCATED: &str = "the file ends too early, so it was cut off";
-pub(crate) const TOO_DEEP: &str = "it is nested more than 200 levels deep";
-pub(crate) const NOT_UTF8: &str = "a text is not UTF-8";
+pub(crate) const TRUNCATED: &str = "unexpected end of file: the file is truncated";
+pub(crate) const TOO_DEEP: &str = "the data is nested more than 200 levels deep";
+pub(crate) const NOT_UTF8: &str = "a string is not UTF-8";
 pub(crate) const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
 pub(crate) struct Input<R = BufReader<File>> {
@@ -44,13 +44,13 @@ impl Input {
     fn open(path: &Path) -> Result<Self, Error> {
         // A named pipe would never end.
         if !path.metadata()?.is_file() {
-            return Err("it is no ordinary file".into());
+            return Err("not a regular file".into());
         }
         let mut input = Self::new(BufReader::with_capacity(64 << 10, File::open(path)?));
         match input.fill_buf()? {
             start if start.starts_with(BYTE_ORDER_MARK) => input.consume(BYTE_ORDER_MARK.len()),
             [0xff, 0xfe, ..] | [0xfe, 0xff, ..] | [0, 1..=255, ..] | [1..=255, 0, ..] => {
-                return Err("it is encoded as UTF-16 or is no text, and must be UTF-8".into());
+                return Err("the file is UTF-16 or binary, but must be UTF-8".into());
             }
             _ => {}
         }
@@ -79,7 +79,7 @@ impl<R: BufRead> Input<R> {
         self.allocated += bytes;
         match self.allocated {
             ..=UNIT_MEMORY => Ok(()),
-            _ => Err("one element, table or row has so many parts that it needs more than 64 MiB of memory".into()),
+            _ => Err("a single element, table or row needs more than 64 MiB of memory".into()),
         }
     }
 
@@ -190,7 +190,7 @@ impl<R: BufRead> BufRead for Input<R> {
     fn fill_buf(&mut self) -> io::Result<&[u8]> {
         if self.offset - self.unit_start > UNIT_BYTES {
             return Err(io::Error::other(
-                "one element, table or row has more than 16 MiB",
+                "a single element, table or row is larger than 16 MiB",
             ));
         }
         self.reader.fill_buf()
@@ -223,7 +223,7 @@ pub(crate) fn confined(folder: &Path, path: &Path) -> Result<PathBuf, Error> {
     match real.starts_with(folder.canonicalize()?) {
         true => Ok(real),
         false => Err(format!(
-            "{} leads out of the folder {}",
+            "{} points outside the directory {}",
             path.display(),
             folder.display()
         )

@@ -7,7 +7,7 @@ use std::io::BufRead;
 use crate::Error;
 use crate::input::{DEPTH, Input, NOT_UTF8, TOO_DEEP, TRUNCATED};
 
-const CODE: &str = "this is not data as Prosody writes it, and Lua is never run here";
+const CODE: &str = "the file is not in Prosody's data format (Lua code is never executed)";
 
 #[derive(Debug, PartialEq)]
 pub(crate) enum Value {
@@ -88,7 +88,7 @@ impl Value {
 
 /// The value of a file `.dat`: `return VALUE;`
 pub(crate) fn returned(input: &mut Input<impl BufRead>) -> Result<Value, Error> {
-    space(input)?.ok_or("the file is empty, so it was cut off")?;
+    space(input)?.ok_or("the file is empty, probably because it was truncated")?;
     keyword(input, "return")?;
     let value = value(input, 0)?;
     space(input)?;
@@ -221,7 +221,7 @@ fn string(input: &mut Input<impl BufRead>) -> Result<Value, Error> {
         };
         bytes.push(
             code.try_into()
-                .map_err(|_| "a string has an escape that Lua does not know")?,
+                .map_err(|_| "a string contains an invalid Lua escape sequence")?,
         );
     }
 }

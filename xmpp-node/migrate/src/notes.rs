@@ -48,14 +48,7 @@ impl Notes {
         let has_space = self.0.len() < REASONS || self.0.contains_key(text);
         let note = self
             .0
-            .entry(
-                if has_space {
-                    text
-                } else {
-                    "things of further kinds"
-                }
-                .to_owned(),
-            )
+            .entry(if has_space { text } else { "other items" }.to_owned())
             .or_default();
         note.count += count;
         for example in examples.iter().map(AsRef::as_ref) {

@@ -103,7 +103,7 @@ impl<'a> Documents<'a> {
             || include.attribute("parse").is_some_and(|it| it != "xml")
         {
             return Err(
-                "an include may only name a whole XML file in the folder of the export".into(),
+                "an include must refer to a whole XML file inside the export directory".into(),
             );
         }
         let beside = self
@@ -139,7 +139,8 @@ impl<'a> Documents<'a> {
             }
             (Parent::None, "server-data", PIE) => self.children(reader, Parent::ServerData),
             (Parent::None | Parent::ServerData, "host", PIE) => self.children(reader, Parent::Host(&start.required("jid")?.to_lowercase())),
-            (Parent::None, name, _) => Err(format!("it is no export of XEP-0227, which begins with <server-data xmlns='{PIE}'>, but <{name} xmlns='{namespace}'>").into()),
+            (Parent::None, name, _) => Err(format!("not a XEP-0227 export: expected the root element <server-data xmlns='{PIE}'>, found <{name} \
+             xmlns='{namespace}'>").into()),
             (Parent::Host(host), "user", PIE) => {
                 let owner = format!("{}@{host}", start.required("name")?);
                 user::account(&owner, &start, self.out)?;

@@ -155,7 +155,7 @@ impl Read for Run<'_> {
 
 pub(crate) fn failed(error: io::Error) -> Error {
     Error::from(format!(
-        "{error}: let --temp-dir name a folder that has as much space as the source takes"
+        "{error}: set --temp-dir to a directory with at least as much free space as the size of the source"
     ))
     .at(format_args!(
         "a temporary file in {}",

@@ -57,7 +57,7 @@ fn visit_row(
 ) -> Result<(), Error> {
     if columns.len() != values.len() {
         return Err(format!(
-            "a row of `{table}` has {} values for {} columns, so it is cut off or damaged",
+            "a row of `{table}` has {} values for {} columns, so it is truncated or damaged",
             values.len(),
             columns.len()
         )

@@ -43,7 +43,9 @@ pub trait Database: Send + Sync {
 
     /// Replaces the rows in the range of a batch by those of the batch. Only a database that reports [`Error::Row`] can do that.
     fn replace(&self, _batch: &Batch) -> Result<(), Error> {
-        Err(Error::Failed("this database replaces no rows".to_owned()))
+        Err(Error::Failed(
+            "this database does not support replacing rows".to_owned(),
+        ))
     }
 
     /// Makes all that was written survive a power cut, and returns the cursor that does.
@@ -64,7 +66,7 @@ pub trait Database: Send + Sync {
     /// The collections that have rows, without those that are erased as a whole. It takes a step for each of them.
     fn collections(&self) -> Result<Vec<Collection>, Error> {
         Err(Error::Failed(
-            "this database lists no collections".to_owned(),
+            "this database does not support listing collections".to_owned(),
         ))
     }
 
@@ -106,7 +108,7 @@ pub enum Error {
     #[error("the store belongs to another cluster, {0}")]
     Foreign(String),
     /// The schema has this version, which a later release has written.
-    #[error("the store has version {0} of the schema, which only a later release can read")]
+    #[error("the store has schema version {0}, which requires a later release")]
     TooNew(u32),
     /// The content is not what was written.
     #[error("the store is damaged: {0}")]

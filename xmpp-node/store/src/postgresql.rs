@@ -172,7 +172,7 @@ async fn lock(client: &Client) -> Result<Owner, Fault> {
     {
         client.batch_execute(END_ABANDONED).await?;
         if client.query_typed_opt(AWAITS_STANDBY, &[]).await?.is_some() {
-            let why = "a commit waits for a synchronous standby; start the standby, or correct synchronous_standby_names";
+            let why = "a commit is waiting for a synchronous standby; start the standby, or correct synchronous_standby_names";
             return Err(Error::Failed(why.to_owned()).into());
         }
     }

@@ -77,7 +77,7 @@ pub fn postgresql(
     {
         let _ = (url, ca, cluster, epochs);
         Err(Error::Failed(
-            "the build of `make demo` has no driver for PostgreSQL; that of `cargo build` has"
+            "this binary was built by `make demo` without the PostgreSQL driver; rebuild it with `cargo build`"
                 .to_owned(),
         ))
     }

@@ -258,7 +258,7 @@ fn collection_of(key: i64) -> Result<Collection, Error> {
     let content = [Content::Messages, Content::Items, Content::Files]
         .into_iter()
         .find(|it| content_key(*it) == key - number)
-        .ok_or_else(|| Error::Damaged(format!("{key} is no collection")))?;
+        .ok_or_else(|| Error::Damaged(format!("{key} is not a valid collection")))?;
     Ok(Collection {
         content,
         number: number.cast_unsigned(),

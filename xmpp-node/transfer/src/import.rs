@@ -89,7 +89,7 @@ impl Omissions<'_> {
             .map_err(|_| {
                 self.note(
                     None,
-                    format!("only {what} is left out, whose address is not valid (RFC 7622)"),
+                    format!("only {what} is skipped, because its address is not valid (RFC 7622)"),
                 )
             })
             .ok()
@@ -164,11 +164,12 @@ impl Converter {
         }
         let domain = owner.domain();
         let service = self.services.get(domain).ok_or_else(|| {
-            format!("the cluster does not serve {domain}: `xmpp domain add` adds a domain of users, and `xmpp room service add` one of rooms")
+            format!("the cluster does not serve {domain}: add it with `xmpp domain add` (for users) or `xmpp room \
+             service add` (for rooms)")
         })?;
         let off = |what: &str| {
             Err(format!(
-                "{what} switched off here: `xmpp chat enable`, and import again"
+                "{what} disabled in this cluster: run `xmpp chat enable`, and import again"
             ))
         };
         let part = match (data, service) {
@@ -188,9 +189,15 @@ impl Converter {
                 Part::Room(room::convert(&room, defaults, omissions)?.into())
             }
             (RecordData::Room(_), Service::Users) => {
-                return Err(format!("{domain} has users here, and no rooms"));
+                return Err(format!(
+                    "{domain} is a user domain in this cluster, not a room service"
+                ));
             }
-            (_, Service::Rooms(_)) => return Err(format!("{domain} has rooms here, and no users")),
+            (_, Service::Rooms(_)) => {
+                return Err(format!(
+                    "{domain} is a room service in this cluster, not a user domain"
+                ));
+            }
             (RecordData::User(user), _) => return self.user(owner, user, omissions),
             (RecordData::Contacts(contacts), _) => {
                 let mut tally = Tally::default();
@@ -224,7 +231,7 @@ impl Converter {
         fault.map_or(Ok(()), Err)?;
         let command = Command::Add(owner, part);
         if router::Command::from(command.clone()).encode().len() > COMMAND_BYTES {
-            return Err("it has more than 1 MiB".to_owned());
+            return Err("the item is larger than 1 MiB".to_owned());
         }
         Ok(vec![command])
     }
@@ -238,7 +245,7 @@ impl Converter {
         let credentials = self.credentials(&user).unwrap_or_else(|reason| {
             omissions.note(
                 None,
-                format!("only the password is left out, so give the user a new one: {reason}"),
+                format!("only the password is skipped, so set a new one for the user: {reason}"),
             );
             None
         });
@@ -253,7 +260,7 @@ impl Converter {
         let membership = membership.map_err(|reason| {
             omissions.note(
                 None,
-                format!("only the shared groups are left out: {reason}"),
+                format!("only the shared groups are skipped: {reason}"),
             )
         });
         let groups = membership
@@ -271,7 +278,7 @@ impl Converter {
             let decode = |text: &str| {
                 BASE64_STANDARD
                     .decode(text)
-                    .map_err(|_| "a salt or a key of SCRAM is not Base64")
+                    .map_err(|_| "a SCRAM salt or key is not Base64")
             };
             let read = |it: &api::ScramKeys| {
                 Keys::imported(
@@ -358,7 +365,7 @@ impl Converter {
             {
                 omissions.note(
                     None,
-                    format!("only the setting {field} is left out, which this server lacks"),
+                    format!("only the setting {field} is skipped, because this server does not support it"),
                 );
             }
         }

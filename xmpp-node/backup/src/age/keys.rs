@@ -18,24 +18,28 @@ const IDENTITY: &str = "age-secret-key-";
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum KeyFault {
     /// Of a recipient.
-    #[error("is no public key: `age-keygen` writes one, which begins with age1")]
+    #[error(
+        "is not a public key: expected a key that begins with age1, as created by `age-keygen`"
+    )]
     Recipient,
     /// It is a private key, where a public one belongs.
     #[error(
-        "is a private key, which belongs to whoever restores backups: give the public one, which begins with age1"
+        "is a private key, which is needed only to restore backups: specify the public key, which begins with age1"
     )]
     Private,
     /// Of an identity.
-    #[error("holds no private key: `age-keygen` writes one, which begins with AGE-SECRET-KEY-1")]
+    #[error(
+        "contains no private key: expected a key that begins with AGE-SECRET-KEY-1, as created by `age-keygen`"
+    )]
     Identity,
     /// It is of a kind that is not supported.
     #[error(
-        "is a key of a plug-in, of SSH, or a post-quantum one: only keys of X25519 are supported, as `xmpp backup key` makes them"
+        "is a plugin, SSH or post-quantum key, but only X25519 keys are supported: create one with `xmpp backup key`"
     )]
     Unsupported,
     /// It is a point of low order.
     #[error(
-        "is a public key for which everybody could open the backup: `xmpp backup key` makes a good one"
+        "is an insecure public key that would let anyone decrypt the backup: create a new key with `xmpp backup key`"
     )]
     Weak,
 }

@@ -40,7 +40,7 @@ impl Secret {
         let bytes = Zeroizing::new(tokio::fs::read(path).await?);
         let readings = Readings::of(&bytes).map_err(|fault| {
             let what = match fault {
-                TextFault::Empty => "holds no secret".to_owned(),
+                TextFault::Empty => "contains no secret".to_owned(),
                 fault => fault.to_string(),
             };
             std::io::Error::new(

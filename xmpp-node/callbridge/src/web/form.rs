@@ -76,7 +76,7 @@ pub(super) async fn take(
     let Some(dir) = arguments.state_dir.as_deref() else {
         let faults = [(
             "form",
-            "Settings can be changed here only with --state-dir.".to_owned(),
+            "To change settings on this page, start callbridge with --state-dir.".to_owned(),
         )];
         return (
             StatusCode::CONFLICT,
@@ -105,7 +105,7 @@ pub(super) async fn take(
         // Without this fault, an empty second attempt would silently keep the old secret.
         faults.push((
             "secret",
-            "Give it again: a page never holds a secret.".to_owned(),
+            "Enter the secret again. For security, the form does not keep it.".to_owned(),
         ));
     }
     (
@@ -139,11 +139,11 @@ fn check(fields: &Fields, has_secret: bool, fixed: impl Fn(&str) -> bool) -> Vec
         match with(name, "example.test") {
             _ if name.is_empty() => faults.push((
                 "name",
-                text("Give the name that the servers know this bridge by, such as cb1."),
+                text("Enter the bridge name that is configured on the servers, such as cb1."),
             )),
             Err(_) => faults.push((
                 "name",
-                text("Use 1 to 63 letters, digits, '-' or '_'; no dot, no domain."),
+                text("Use 1 to 63 letters, digits, '-' or '_'. Do not include dots or the domain."),
             )),
             Ok(()) => {}
         }
@@ -152,16 +152,16 @@ fn check(fields: &Fields, has_secret: bool, fixed: impl Fn(&str) -> bool) -> Vec
         let certified = ServerName::try_from(domain).is_ok();
         match with("cb1", domain) {
             _ if domain.is_empty() => {
-                faults.push(("domain", text("Give the XMPP domain, such as example.com.")))
+                faults.push(("domain", text("Enter the XMPP domain, such as example.com.")))
             }
             Err(_) => faults.push((
                 "domain",
-                text("This is no domain: use a DNS name such as example.com."),
+                text("Invalid domain. Enter a DNS name such as example.com."),
             )),
             Ok(()) if !certified => faults.push((
                 "domain",
                 text(
-                    "This cannot be the name in a certificate: use a DNS name such as example.com.",
+                    "This name is not valid in a certificate. Enter a DNS name such as example.com.",
                 ),
             )),
             Ok(()) => {}
@@ -170,11 +170,12 @@ fn check(fields: &Fields, has_secret: bool, fixed: impl Fn(&str) -> bool) -> Vec
     if !fixed("server") {
         match addresses(&fields.server) {
             Ok(list) if list.len() > MAX_SERVERS => {
-                faults.push(("server", format!("Name at most {MAX_SERVERS} servers.")))
+                faults.push(("server", format!("Enter at most {MAX_SERVERS} servers.")))
             }
             Ok(_) => {}
             Err(ConfigError::HostPort(address)) => {
-                faults.push(("server", format!("{address:?} is no server: use HOST or HOST:PORT, several separated by commas.")));
+                faults.push(("server", format!("{address:?} is not a valid server address. Use HOST or HOST:PORT, and separate multiple \
+                 servers with commas.")));
             }
             Err(error) => faults.push(("server", error.to_string())),
         }
@@ -185,15 +186,12 @@ fn check(fields: &Fields, has_secret: bool, fixed: impl Fn(&str) -> bool) -> Vec
             || secret.chars().any(char::is_control)
             || secret.trim() != secret;
         match secret.is_empty() {
-            true if !has_secret => faults.push(("secret", text("Give the secret that the servers have for this bridge: `xmpp callbridge list --reveal`."))),
-            false if odd => faults.push(("secret", text("Use at most 1024 bytes without line ends, and no blanks around them."))),
+            true if !has_secret => faults.push(("secret", text("Enter this bridge's shared secret, as shown by `xmpp callbridge list --reveal`."))),
+            false if odd => faults.push(("secret", text("Use at most 1024 bytes, with no line breaks and no leading or trailing spaces."))),
             _ => {}
         }
         if *secret != fields.confirm {
-            faults.push((
-                "confirm",
-                text("This is not the same as the shared secret."),
-            ));
+            faults.push(("confirm", text("The two secrets do not match.")));
         }
     }
     faults
@@ -241,21 +239,22 @@ fn render(
     let one = addresses(&fields.server).is_ok_and(|list| list.len() == 1);
     let content = html! {
         @if let Some((_, fault)) = faults.iter().find(|(field, _)| *field == "form") { p.fault role="alert" { (fault) } }
-        @else if !faults.is_empty() { p.fault role="alert" { "Nothing was changed: see what is said below the fields." } }
-        @if saved && faults.is_empty() { p.done role="status" { "Saved. The bridge starts anew with these settings; how it fares is shown on this page." } }
+        @else if !faults.is_empty() { p.fault role="alert" { "Nothing was changed. Correct the errors below." } }
+        @if saved && faults.is_empty() { p.done role="status" { "Saved. The bridge is restarting with the new settings. This page shows its status." } }
         @if !writable { p.note { "These settings come from flags and files. Start callbridge with --state-dir to change them here." } }
         form.form method="post" action=(PATH) novalidate {
             (csrf(visitor))
-            (field(Field { name: "name", label: "Unique Call Bridge name", value: &fields.name, hint: "As on the servers: xmpp callbridge list.", kind: "text" }))
+            (field(Field { name: "name", label: "Unique Call Bridge name", value: &fields.name, hint: "The name shown by xmpp callbridge list on a server.", kind: "text" }))
             (field(Field { name: "domain", label: "Domain", value: &fields.domain, hint: "The XMPP domain. The server's certificate must be valid for it.", kind: "text" }))
             (field(Field {
                 name: "server", label: "Server address", value: &fields.server, kind: "text",
-                hint: "Blank: servers are found by DNS SRV, with failover. Else HOST or HOST:PORT, several separated by commas, tried in this order.",
+                hint: "Leave blank to discover servers through DNS SRV records, with failover. Otherwise, enter a \
+                 comma-separated list of HOST or HOST:PORT. The servers are tried in order.",
             }))
-            @if one { p.note id="single" { "One server address: there is no failover. Leave it blank, or name several." } }
+            @if one { p.note id="single" { "With one server address, there is no failover. Leave the field blank, or enter several addresses." } }
             (field(Field {
                 name: "secret", label: "Shared secret", value: "", kind: "password",
-                hint: if arguments.has_secret() { "Leave blank to keep the present one, which is not shown." } else { "As xmpp callbridge list --reveal shows it." },
+                hint: if arguments.has_secret() { "Leave blank to keep the current secret, which is not shown." } else { "The secret shown by xmpp callbridge list --reveal on a server." },
             }))
             (field(Field { name: "confirm", label: "Confirm shared secret", value: "", hint: "", kind: "password" }))
             @if writable { button type="submit" { "Submit" } }

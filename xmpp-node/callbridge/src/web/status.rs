@@ -37,7 +37,7 @@ pub(super) fn parts(view: &View) -> Markup {
                 (card("general", "General", general(view)))
                 (card("faults", "Fault conditions", faults(view)))
             }
-            (card("machine", "On its way to the cluster", picture(view.bridge.as_ref().map(|(status, ..)| status.state))))
+            (card("machine", "Connection progress", picture(view.bridge.as_ref().map(|(status, ..)| status.state))))
         }
         (card("warnings", "Recent errors and warnings", table(&warnings)))
     }
@@ -65,7 +65,7 @@ pub(super) fn first(view: &View) -> Markup {
 /// Whether the bridge is registered, without durations, which change every second.
 fn headline(view: &View) -> String {
     match &view.bridge {
-        None => "The bridge waits for its settings.".to_owned(),
+        None => "The bridge is not configured yet.".to_owned(),
         Some((status, _, told)) => match (status.state, &status.server) {
             (State::Registered, Some(server)) => {
                 format!("{} is registered at {}.", told.jid, server.target)
@@ -121,18 +121,18 @@ fn general(view: &View) -> Markup {
         html! {
             @match &told.servers {
                 Ok(1) => { (badge(Mood::Watch, "no failover")) "one server address" },
-                Ok(count) => { (count) " server addresses, in their order" },
+                Ok(count) => { (count) " server addresses, tried in order" },
                 Err(owner) => { "DNS SRV records of " code { (owner) } },
             }
         },
     ));
     known.push(("Stanzas", html! {
         (counters.submitted) " sent, " (counters.accepted) " accepted, " (counters.received) " received"
-        @if status.state == State::Registered && !status.managed { br; small { "the server acknowledges nothing (no XEP-0198)" } }
+        @if status.state == State::Registered && !status.managed { br; small { "the server does not acknowledge stanzas (no XEP-0198)" } }
     }));
     known.push(("Connections", html! {
         (counters.streams) " so far, " (counters.resumed) " resumed, " (counters.failures) " failures" br;
-        small { "longest time without: " (status.longest_gap.as_millis()) " ms" }
+        small { "longest outage: " (status.longest_gap.as_millis()) " ms" }
     }));
     rows(known)
 }
@@ -148,7 +148,7 @@ fn faults(view: &View) -> Markup {
     let found = found(view);
     html! {
         @if found.is_empty() {
-            p { (badge(Mood::Good, "none")) "Nothing is known to be wrong." }
+            p { (badge(Mood::Good, "none")) "No known problems." }
         } @else {
             ul.findings {
                 @for fault in &found {
@@ -173,7 +173,8 @@ fn found(view: &View) -> Vec<Fault> {
             mood: Mood::Bad,
             at: Some(*at),
             what: format!("The bridge is not configured: {fault}"),
-            fix: "fill in the form at Configuration; what is not in it is an option of `callbridge`. It is tried again every 5 seconds"
+            fix: "complete the form on the Configuration page, and pass any other settings as `callbridge` \
+             options. The bridge retries every 5 seconds"
                 .to_owned(),
         });
     }
@@ -200,15 +201,15 @@ fn found(view: &View) -> Vec<Fault> {
             mood: Mood::Watch,
             at: None,
             what: "One server address is set, so there is no failover".to_owned(),
-            fix: "leave the server address blank, or name several servers".to_owned(),
+            fix: "leave the server address blank, or enter several servers".to_owned(),
         });
     }
     if status.unconfirmed {
         found.push(Fault {
             mood: Mood::Watch,
             at: None,
-            what: "The local component answers no ping, so what it read cannot be known".to_owned(),
-            fix: "see that it reads, and answers pings (XEP-0199), or restart it".to_owned(),
+            what: "The local component does not answer pings, so delivery to it cannot be confirmed".to_owned(),
+            fix: "check that the component reads its stream and answers pings (XEP-0199), or restart it".to_owned(),
         });
     }
     found
@@ -217,14 +218,14 @@ fn found(view: &View) -> Vec<Fault> {
 fn fix(failure: &Failure, told: &Told) -> String {
     match failure.reason() {
         "DNS error" => match &told.servers {
-            Err(owner) => format!("publish SRV records of {owner}, and an address of each target"),
-            Ok(_) => "see that the names of the server addresses have A or AAAA records".to_owned(),
+            Err(owner) => format!("publish SRV records at {owner}, and an A or AAAA record for each target"),
+            Ok(_) => "check that each server's host name has an A or AAAA record".to_owned(),
         },
-        "authentication failure" => format!("give the shared secret that `xmpp callbridge list --reveal` shows for {} on any server", told.jid),
-        "TLS error" => "see that the trusted CA signed the server's certificate, and that it is valid for the domain".to_owned(),
+        "authentication failure" => format!("enter the shared secret that `xmpp callbridge list --reveal` shows for {} on any server", told.jid),
+        "TLS error" => "check that the server's certificate is signed by the trusted CA and is valid for the domain".to_owned(),
         "name in use" => format!("stop the other program that is connected as {}", told.jid),
-        "unusable CA file" | "unusable certificate file" | "unusable secret file" => "see that the file is there and can be read".to_owned(),
-        _ => "see that the server runs and that its component port can be reached from here".to_owned(),
+        "unusable CA file" | "unusable certificate file" | "unusable secret file" => "check that the file exists and is readable".to_owned(),
+        _ => "check that the server is running and that its component port is reachable from this machine".to_owned(),
     }
 }
 
@@ -248,7 +249,7 @@ fn picture(now: Option<State>) -> Markup {
             .map_or("", |(_, name)| name),
     };
     html! {
-        svg.picture viewBox="0 0 370 262" role="img" aria-label=(format!("State: {present}; the way is Resolving, Connecting, TLS, Authenticating, Registered")) {
+        svg.picture viewBox="0 0 370 262" role="img" aria-label=(format!("State: {present}; the steps are Resolving, Connecting, TLS, Authenticating, Registered")) {
             @for at in 0..4 { path.link d=(format!("M84 {}v20m-4 -6l4 6l4 -6", 38 + at * 54)) {} }
             @for at in 1..4 { path.link d=(format!("M160 {}C210 {} 200 150 228 150", 23 + at * 54, 23 + at * 54)) {} }
             path.link d="M160 239C260 239 290 210 290 168" {}
@@ -283,7 +284,7 @@ mod tests {
             "1 minute, 1 second",
             "--name is missing",
             "no authentication components found",
-            "fill in the form",
+            "complete the form",
         ] {
             assert!(page.contains(text), "{text} in {page}");
         }

@@ -53,7 +53,7 @@ async fn a_backup_for_a_key_shows_its_contents_to_the_owner_alone() {
     let closed = closed
         .expect_err("it is another key")
         .print(crate::Output::Text);
-    assert!(closed.contains("sealed for another key"), "{closed}");
+    assert!(closed.contains("encrypted for another key"), "{closed}");
 
     // Whoever changes the label is found out.
     let changed = String::from_utf8_lossy(&file[..100]).replace("\"level\":1", "\"level\":0");
@@ -106,7 +106,7 @@ async fn a_file_that_is_no_backup_and_a_node_with_data_are_refused() {
     fs::write(dir.path().join("text"), "Dear diary").expect("written");
     let refused = xmpp(&dir, &named("backup show AT/text")).await;
     let refused = refused.expect_err("is refused").print(crate::Output::Text);
-    assert!(refused.contains("this is no backup"), "{refused}");
+    assert!(refused.contains("the file is not a backup"), "{refused}");
     let key = xmpp_backup::age::Identity::generate().expect("random numbers");
     let line = format!("backup --recipient {} AT/text", key.recipient());
     xmpp(&dir, &named(&line)).await.expect_err("is refused");

@@ -116,7 +116,7 @@ impl Cluster {
             self.all_alive()?;
             if Instant::now() >= deadline {
                 return Err(DemoError::Late {
-                    what: "the cluster was not whole".to_owned(),
+                    what: "the cluster did not become healthy".to_owned(),
                     seconds: patience.as_secs(),
                     reason,
                     tail: String::new(),

@@ -37,7 +37,7 @@ impl Scenario {
                 "any node every {}",
                 duration_text::format(self.options.every)
             ),
-            Fault::Upgrade => "upgrade of one node after the other".to_owned(),
+            Fault::Upgrade => "rolling upgrade".to_owned(),
         };
         Picture {
             elapsed: self.begin.elapsed(),

@@ -80,8 +80,7 @@ fn of_files(files: &KeyFiles, now: Timestamp) -> Vec<Finding> {
             )
             .seen(format!("{}.certificate is {certificate}, {}.key is {}", files.section, files.section, files.key_file))
             .mended_by(format!(
-                "put the matching private key into {}, or request a certificate for this key: openssl req \
-                 -new -key {} -subj /CN={} -addext 'subjectAltName={}'",
+                "put the matching private key into {}, or request a certificate for this key: openssl req -new -key {} -subj /CN={} -addext 'subjectAltName={}'",
                 files.key_file,
                 files.key_file,
                 files.name,
@@ -91,8 +90,7 @@ fn of_files(files: &KeyFiles, now: Timestamp) -> Vec<Finding> {
         Err(reason) if reason.ends_with(MISPLACED) => found.push(
             Finding::new(Code::ChainOrder, Severity::Fault, format!("file {certificate}"), "the node's certificate is not the first one in the file")
                 .seen(reason)
-                .mended_by(format!("reorder {certificate}: put the node's certificate first, and follow each certificate with \
-                 its issuer")),
+                .mended_by(format!("reorder {certificate}: put the node's certificate first, and follow each certificate with its issuer")),
         ),
         Err(reason) => found.push(unreadable(&files.key_file, reason)),
     }
@@ -158,11 +156,7 @@ fn of_port(
     };
     let place = Place {
         object: format!("certificate {}", leaf.shown()),
-        seen: format!(
-            "presented at {}{of}, to {}",
-            port.address,
-            port.service.shown()
-        ),
+        seen: format!("seen at {}{of}, for {}", port.address, port.service.shown()),
         renewed: format!("into the files of the node{of}, then: xmpp reload"),
         chain_file: None,
         name,
@@ -223,8 +217,7 @@ fn dates(place: &Place<'_>, certificate: &Certificate, now: Timestamp) -> Option
             ),
         );
         return Some(finding.seen(dates).seen(&*place.seen).mended_by(format!(
-            "if a clock is wrong, synchronize it (`timedatectl set-ntp true`); otherwise put a currently \
-             valid certificate {renewed}"
+            "if a clock is wrong, synchronize it (`timedatectl set-ntp true`); otherwise put a currently valid certificate {renewed}"
         )));
     }
     let left = certificate
@@ -374,8 +367,7 @@ fn distrust(
                 .chain_file
                 .unwrap_or("the file set in `component.chain`");
             Some(evidence(finding).mended_by(format!(
-                "append the certificate of {issuer} to {file}, so that each certificate is followed by its \
-                 issuer, then run: xmpp reload; if it is a root CA, add it to the trusted CAs instead"
+                "append the certificate of {issuer} to {file}, so that each certificate is followed by its issuer, then run: xmpp reload; if it is a root CA, add it to the trusted CAs instead"
             )))
         }
         Some(Err(Distrust::UnknownIssuer)) => {
@@ -386,8 +378,7 @@ fn distrust(
                 format!("the chain ends at {}, which is not trusted", last.subject),
             );
             Some(evidence(finding).mended_by(format!(
-                "add the certificate of {} to your peers' trusted CAs (`callbridge --ca`), or use a \
-                 certificate from a CA that they already trust",
+                "add the certificate of {} to your peers' trusted CAs (`callbridge --ca`), or use a certificate from a CA that they already trust",
                 last.subject
             )))
         }
@@ -398,10 +389,10 @@ fn distrust(
                 &*place.object,
                 "the certificate is not accepted by the trusted CAs",
             );
-            Some(evidence(finding.seen(reason)).mended_by(format!(
-                "reissue the certificate, and put it {}",
-                place.renewed
-            )))
+            Some(
+                evidence(finding.seen(reason))
+                    .mended_by(format!("put a reissued certificate {}", place.renewed)),
+            )
         }
     }
 }

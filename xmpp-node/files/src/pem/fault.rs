@@ -74,33 +74,40 @@ impl Display for Fault {
         }
         f.write_str(match self.problem {
             Problem::Encrypted => {
-                "the key is encrypted, and a node cannot ask for a passphrase: `openssl pkey -in FILE -out NEW` takes it off"
+                "the key is encrypted, and a node cannot prompt for a passphrase: decrypt the key with \
+                 `openssl pkey -in FILE -out NEW`"
             }
             Problem::Pkcs7 => {
-                "the certificates are in PKCS #7: copy this block into a file BLOCK, and replace it by what `openssl pkcs7 -print_certs -in BLOCK` prints"
+                "the certificates are in PKCS #7 format: copy this block into a file BLOCK, and replace it \
+                 with the output of `openssl pkcs7 -print_certs -in BLOCK`"
             }
             Problem::TrustedCertificate => {
-                "the certificate has trust settings of OpenSSL: copy this block into a file BLOCK, and replace it by what `openssl x509 -in BLOCK` prints"
+                "the certificate has OpenSSL trust settings: copy this block into a file BLOCK, and replace \
+                 it with the output of `openssl x509 -in BLOCK`"
             }
             Problem::OtherKey => {
-                "the key is of a kind that TLS does not use: make one of RSA, ECDSA or Ed25519"
+                "this key type is not supported for TLS: create an RSA, ECDSA or Ed25519 key"
             }
-            Problem::Unfinished => "the block that begins here has no end: the file was cut off",
-            Problem::Damaged => "the content of the block that begins here is damaged",
+            Problem::Unfinished => "the PEM block that begins here has no END line: the file is truncated",
+            Problem::Damaged => "the PEM block that begins here is damaged",
             Problem::Spelled => {
-                "this line looks like the first one of a certificate or key, but is not written exactly so: -----BEGIN CERTIFICATE----- (or PRIVATE KEY), with five hyphens on each side"
+                "malformed PEM header: expected exactly -----BEGIN CERTIFICATE----- (or PRIVATE KEY), with \
+                 five hyphens on each side"
             }
             Problem::Encoded => {
-                "is PEM that was encoded as Base64, as Kubernetes shows Secrets: `base64 -d FILE >NEW` decodes the value"
+                "is Base64-encoded PEM, as in a Kubernetes Secret: decode it with `base64 -d FILE >NEW`"
             }
             Problem::Bare => {
-                "has no first and last line: put `-----BEGIN CERTIFICATE-----` before it and `-----END CERTIFICATE-----` after it, for a key with its kind in place of CERTIFICATE"
+                "has no PEM header or footer: add `-----BEGIN CERTIFICATE-----` before the data and \
+                 `-----END CERTIFICATE-----` after it; for a key, replace CERTIFICATE with the key type"
             }
             Problem::Java => {
-                "is a key store of Java, not PEM: `keytool -importkeystore -srckeystore FILE -destkeystore NEW.p12 -deststoretype pkcs12`, then `openssl pkcs12 -noenc -in NEW.p12 -out NEW`"
+                "is a Java keystore, not PEM: run `keytool -importkeystore -srckeystore FILE -destkeystore \
+                 NEW.p12 -deststoretype pkcs12`, then `openssl pkcs12 -noenc -in NEW.p12 -out NEW`"
             }
             Problem::Der => {
-                "is DER, not PEM: `openssl x509 -inform der -in FILE -out NEW` converts a certificate, and `openssl pkey` a key"
+                "is DER, not PEM: convert a certificate with `openssl x509 -inform der -in FILE -out NEW`, \
+                 or a key with `openssl pkey`"
             }
             Problem::Pkcs7Der => {
                 "is PKCS #7, not PEM: `openssl pkcs7 -inform der -print_certs -in FILE -out NEW` converts it"
@@ -109,7 +116,8 @@ impl Display for Fault {
                 "is PKCS #12, not PEM: `openssl pkcs12 -noenc -in FILE -out NEW` converts it"
             }
             Problem::Ambiguous => {
-                "has a block that some programs read and others skip, such as an indented one: write it like the other blocks, or delete it"
+                "has a nonstandard PEM block (for example, an indented one) that some programs skip: format \
+                 it like the other blocks, or delete it"
             }
             Problem::Absent(Wanted::Certificate) => "holds no certificate (PEM, BEGIN CERTIFICATE)",
             Problem::Absent(Wanted::Key) => "holds no private key in PEM",

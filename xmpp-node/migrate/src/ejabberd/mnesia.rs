@@ -45,7 +45,7 @@ pub(crate) fn read(input: &mut Input, out: &mut Collector) -> Result<(), Error> 
         let table = term.at(0).text()?;
         let names = fields
             .get(table)
-            .ok_or("a row belongs to no table that the first term lists")?;
+            .ok_or("a row belongs to a table that is not listed in the dump's header")?;
         rows.term(table, &Row(&term, names))?;
     }
     rows.finish()
@@ -226,15 +226,14 @@ fn micros(time: &Term) -> Result<u64, Error> {
         sum.checked_mul(1_000_000)?
             .checked_add(time.at(at).number()?)
     });
-    sum.ok_or_else(|| "a time is not three numbers".into())
+    sum.ok_or_else(|| "a timestamp is not a tuple of three numbers".into())
 }
 
 /// The element of a record `xmlel`. Its prefixes and their declarations stay as they are.
 fn element(record: &Term, parent: &str) -> Result<Element, Error> {
     if !record.at(0).is("xmlel") {
         return Err(
-            "a field has no record `xmlel`: let a later release of ejabberd convert its tables"
-                .into(),
+            "a field has no `xmlel` record: upgrade ejabberd so that it converts its tables".into(),
         );
     }
     let mut element = Element::new(record.at(1).text()?, parent);

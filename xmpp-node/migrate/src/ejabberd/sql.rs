@@ -135,9 +135,10 @@ impl Rows<'_> {
                     ),
                 )
             }
-            "prosody" | "prosodyarchive" => {
-                Err("it is Prosody's SQL storage: turn it into files with prosody-migrator".into())
-            }
+            "prosody" | "prosodyarchive" => Err(
+                "Prosody's SQL storage is not supported: convert it to files with prosody-migrator"
+                    .into(),
+            ),
             table => {
                 self.unknown_table(table);
                 return Ok(());
@@ -155,7 +156,7 @@ impl Rows<'_> {
             (Some(host), _) => Ok(host.to_owned()),
             (None, Some(host)) => Ok(host.clone()),
             (None, None) => Err(
-                "this database does not have the domain of its users: give it by --database-domain"
+                "this database does not record the domain of its users: specify it with --database-domain"
                     .into(),
             ),
         }
@@ -216,10 +217,10 @@ impl Rows<'_> {
         let id = row.text("timestamp")?;
         let time = id
             .parse()
-            .map_err(|_| "the column `timestamp` has no number")?;
+            .map_err(|_| "the value in the column `timestamp` is not a number")?;
         if row.bytes("xml").is_some_and(|it| it.first() == Some(&1)) {
             self.out.leave_out(
-                "archived messages in ejabberd's own compression (`compress_xml`)",
+                "archived messages compressed with ejabberd's `compress_xml` option",
                 &owner,
             );
             return Ok(());

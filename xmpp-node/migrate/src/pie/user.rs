@@ -124,7 +124,7 @@ fn structured(owner: &str, part: Element, out: &mut Collector) -> Result<(), Err
 pub(super) fn unknown(owner: &str, element: &Element, out: &mut Collector) {
     out.leave_out(
         &format!(
-            "elements <{} xmlns='{}'/>, which are not known here",
+            "unknown elements <{} xmlns='{}'/>",
             element.name, element.namespace
         ),
         owner,
@@ -197,7 +197,7 @@ fn node(owner: &str, part: &Element, out: &mut Collector) -> Result<(), Error> {
                     .or_else(|| it.attribute("subscribed"))
                 {
                     Some("subscribed") => node.subscribers.push(it.required("jid")?.to_owned()),
-                    _ => out.leave_out("subscriptions to PEP that were not approved", owner),
+                    _ => out.leave_out("unapproved PEP subscriptions", owner),
                 }
             }
         }
@@ -214,7 +214,7 @@ pub(super) fn item(
     out: &mut Collector,
 ) -> Result<(), Error> {
     if reader.inner_child()?.is_none() {
-        out.leave_out("items of PEP without a payload", owner);
+        out.leave_out("PEP items without a payload", owner);
         return Ok(());
     }
     let payload = reader.verbatim()?.payload();
@@ -266,8 +266,9 @@ pub(super) fn archived(
             }
         }
     }
-    let time =
-        time.ok_or("an archived message lacks a <delay/> whose stamp is as 2026-01-31T12:00:00Z")?;
+    let time = time.ok_or(
+        "an archived message lacks a <delay/> with a stamp in the format 2026-01-31T12:00:00Z",
+    )?;
     let text = text.ok_or("a <result/> of an archive lacks its <message/>")?;
     out.add_at(
         owner,

@@ -13,7 +13,7 @@ pub(crate) fn read(input: &mut Input, out: &mut Collector) -> Result<(), Error> 
             group = name.trim_start_matches('+').to_owned();
             if name.starts_with('+') {
                 out.remarks.left_out.add(
-                    "that everybody sees a public shared group: here only its members do",
+                    "public visibility of shared groups (after the import, only members see a group)",
                     &group,
                 );
             }
@@ -27,7 +27,7 @@ pub(crate) fn read(input: &mut Input, out: &mut Collector) -> Result<(), Error> 
         } else if !line.is_empty() {
             let (jid, name) = line.split_once('=').unwrap_or((line, ""));
             if group.is_empty() || !jid.contains('@') {
-                return Err("a file of Prosody's groups may only have lines `[GROUP]`, `JID` and `JID=NAME`".into());
+                return Err("a Prosody groups file may contain only lines of the form `[GROUP]`, `JID` or `JID=NAME`".into());
             }
             out.add(
                 &jid.trim().to_lowercase(),

@@ -8,7 +8,7 @@ use crate::xml::{Content, Element};
 pub(super) fn element(table: &Value, parent: &str) -> Result<Element, Error> {
     let (name, attributes) = (table.get("name").text()?, table.get("attr"));
     if name.is_empty() {
-        return Err("a table is no stanza as Prosody writes it".into());
+        return Err("a Lua table is not a valid Prosody stanza".into());
     }
     let namespace = if attributes.get("xmlns").is_true() {
         attributes.get("xmlns").text()?

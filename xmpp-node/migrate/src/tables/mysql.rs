@@ -6,7 +6,7 @@ use super::{Visit, unquoted, visit_row};
 use crate::input::{Input, TRUNCATED};
 use crate::{Error, keys};
 
-const UNKNOWN: &str = "this is not a row as mysqldump writes it";
+const UNKNOWN: &str = "the row is not in mysqldump format";
 
 pub(crate) fn read(input: &mut Input, visit: Visit<'_>) -> Result<(), Error> {
     let (mut created, mut columns, mut is_complete) = (String::new(), Vec::new(), false);
@@ -54,7 +54,11 @@ pub(crate) fn read(input: &mut Input, visit: Visit<'_>) -> Result<(), Error> {
             .split_once(" SET NAMES ")
             .is_some_and(|it| !it.1.starts_with("utf8mb4"))
         {
-            return Err("the dump cannot have all characters: run mysqldump with --default-character-set=utf8mb4".into());
+            return Err(
+                "the dump's character set cannot represent all characters: run mysqldump with \
+             --default-character-set=utf8mb4"
+                    .into(),
+            );
         }
     }
     if is_complete {

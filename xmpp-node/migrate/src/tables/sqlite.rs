@@ -68,5 +68,5 @@ fn read_table(
 }
 
 fn failed(error: rusqlite::Error) -> Error {
-    format!("SQLite cannot read it: {error}").into()
+    format!("SQLite cannot read the file: {error}").into()
 }

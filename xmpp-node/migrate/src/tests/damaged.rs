@@ -31,7 +31,7 @@ fn a_file_is_refused_wherever_it_is_cut_off() {
         let folder = folder(&[("x/accounts/ann.dat", &value[..cut])]);
         assert!(
             read(folder.path())
-                .is_err_and(|it| it.contains("ann.dat, line 1, byte ") && it.contains("cut off")),
+                .is_err_and(|it| it.contains("ann.dat, line 1, byte ") && it.contains("truncated")),
             "{cut}"
         );
     }
@@ -52,8 +52,8 @@ fn a_foreign_or_oddly_encoded_file_gets_its_place_and_its_cause() {
         (&b""[..], "sample: ", "empty"),
         (b"name,password\nann,hunter2", "sample: ", "no known format"),
         (b"PGDMP\x01\x0e", "sample: ", "pg_restore"),
-        (b"SQLite format 3\0 and no more", "sample: ", "SQLite cannot read it"),
-        (b"\n<html><body/></html>", "sample, line 2", "no export of XEP-0227"),
+        (b"SQLite format 3\0 and no more", "sample: ", "SQLite cannot read the file"),
+        (b"\n<html><body/></html>", "sample, line 2", "not a XEP-0227 export"),
         (b"<!DOCTYPE a [<!ENTITY b 'c'>]><a/>", "line 1", "DTD"),
         (b"<?xml version='1.0' encoding='ISO-8859-1'?><a/>", "line 1", "encoded as ISO-8859-1"),
         (&utf_16, "sample: ", "UTF-16"),
@@ -62,7 +62,7 @@ fn a_foreign_or_oddly_encoded_file_gets_its_place_and_its_cause() {
         (document("<user name='a'><a>&own;</a></user>").as_bytes(), "line 1", "entity"),
         (document("<user name='a' password='&hunter2;'/>").as_bytes(), "line 1", "entity"),
         (document("<user/>").as_bytes(), "line 1", "lacks the attribute `name`"),
-        ((document("") + "\n<more/>").as_bytes(), "line 2", "follows the end"),
+        ((document("") + "\n<more/>").as_bytes(), "line 2", "after the end"),
         (b"{tables,[{passwd,[{attributes,[us,password]}]}]}.\n{passwd,{<<228>>,<<\"x\">>},<<\"hunter2\">>}.", "line 2", "not UTF-8"),
         (b"{tables,[]}.\nos:cmd(\"hunter2\").", "line 2", "is expected"),
         (b"-- PostgreSQL database dump\nCOPY users (id, name) FROM stdin;\n1\thunter2\n", "line 3", "lacks ejabberd's column `username`"),
@@ -85,7 +85,7 @@ fn lua_is_never_run() {
     ] {
         let error = read(folder(&[("x/accounts/ann.dat", text)]).path()).expect_err(text);
         assert!(
-            error.contains("never run") || error.contains("nested"),
+            error.contains("never executed") || error.contains("nested"),
             "{error}"
         );
     }
@@ -128,11 +128,11 @@ fn no_include_and_no_link_leaves_the_folder() {
     ] {
         assert!(
             including(&[href])
-                .is_err_and(|it| it.contains("main.xml, line 1") && it.contains("leads out")),
+                .is_err_and(|it| it.contains("main.xml, line 1") && it.contains("points outside")),
             "{href}"
         );
     }
-    assert!(including(&["file:///outside.xml"]).is_err_and(|it| it.contains("only name")));
+    assert!(including(&["file:///outside.xml"]).is_err_and(|it| it.contains("must refer to")));
     assert!(including(&["below/user.xml"; 2]).is_err_and(|it| it.contains("twice")));
     assert!(including(&["missing.xml"]).is_err_and(|it| it.contains("missing.xml")));
     symlink(
@@ -140,7 +140,7 @@ fn no_include_and_no_link_leaves_the_folder() {
         root.path().join("data/x/accounts/b.dat"),
     )
     .expect("a link");
-    assert!(read(&root.path().join("data")).is_err_and(|it| it.contains("leads out")));
+    assert!(read(&root.path().join("data")).is_err_and(|it| it.contains("points outside")));
 }
 
 #[test]
@@ -164,7 +164,7 @@ fn tar_and_gzip_are_unpacked_only_if_they_are_whole() {
         assert_eq!(read_text(whole).expect("read").records.len(), 1);
         assert!(
             read_text(&whole[..whole.len() - end])
-                .is_err_and(|it| it.contains("sample: it cannot be unpacked"))
+                .is_err_and(|it| it.contains("sample: cannot unpack the file"))
         );
     }
 }

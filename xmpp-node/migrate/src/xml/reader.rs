@@ -18,7 +18,7 @@ use crate::input::{DEPTH, Input, NOT_UTF8, TOO_DEEP, TRUNCATED};
 
 /// The maximum number of attributes of a tag, and of declarations in scope. No stream accepts nearly so many.
 const ATTRIBUTES: usize = 4096;
-const UNDECLARED: &str = "it uses a prefix that it does not declare";
+const UNDECLARED: &str = "the XML uses an undeclared namespace prefix";
 
 pub(crate) struct Reader<'a, R> {
     events: quick_xml::Reader<&'a mut Input<R>>,
@@ -122,7 +122,7 @@ impl<'a, R: BufRead> Reader<'a, R> {
             match self.token()? {
                 Token::Eof => return Ok(()),
                 token @ (Token::Text(_) | Token::Ignored) if token.text()?.trim().is_empty() => {}
-                _ => return Err("something follows the end of the document".into()),
+                _ => return Err("unexpected data after the end of the document".into()),
             }
         }
     }
@@ -281,14 +281,16 @@ impl<'a, R: BufRead> Reader<'a, R> {
             Event::Text(text) => Token::Text(text),
             Event::CData(text) => Token::CData(text),
             Event::GeneralRef(name) => Token::Reference(name),
-            Event::DocType(_) => return Err("it has a DTD, which an export may not have".into()),
+            Event::DocType(_) => {
+                return Err("the XML contains a DTD, which is not allowed in an export".into());
+            }
             Event::Decl(declaration) => match declaration.encoding().and_then(Result::ok) {
                 Some(name)
                     if !["utf-8", "utf8", "us-ascii"]
                         .iter()
                         .any(|it| name.eq_ignore_ascii_case(it)) =>
                 {
-                    return Err(format!("it is encoded as {name}, and must be UTF-8").into());
+                    return Err(format!("the file is encoded as {name}, but must be UTF-8").into());
                 }
                 _ => Token::Ignored,
             },
@@ -372,7 +374,7 @@ fn resolve(name: &BytesRef<'_>) -> Result<Cow<'static, str>, Error> {
     Ok(match name.resolve_char_ref().map_err(malformed)? {
         Some(it) => it.to_string().into(),
         None => resolve_xml_entity(name)
-            .ok_or("it uses an entity that XML does not predefine")?
+            .ok_or("the XML uses an entity that is not predefined")?
             .into(),
     })
 }
@@ -381,10 +383,12 @@ fn malformed(error: quick_xml::Error) -> Error {
     match error {
         quick_xml::Error::Encoding(_) => NOT_UTF8.into(),
         quick_xml::Error::Io(error) => error.to_string().into(),
-        quick_xml::Error::Syntax(error) => format!("the XML is cut off or damaged: {error}").into(),
+        quick_xml::Error::Syntax(error) => {
+            format!("the XML is truncated or damaged: {error}").into()
+        }
         // Its message would repeat a part of the value, which may be a password.
         quick_xml::Error::Escape(_) => {
-            "an attribute has an `&` that begins no entity of XML".into()
+            "an attribute contains an `&` that is not part of a valid XML entity".into()
         }
         error => format!("the XML is not well-formed: {error}").into(),
     }

@@ -110,7 +110,10 @@ async fn resolve(
                     match timeout(limit, lookup_host((name.as_str(), host.port))).await {
                         Ok(Ok(all)) => Ok(all.map(|it| Some(it.ip())).collect()),
                         Ok(Err(error)) => Err(error.to_string()),
-                        Err(_) => Err(format!("no address within {} s", limit.as_secs())),
+                        Err(_) => Err(format!(
+                            "the host name was not resolved within {} s",
+                            limit.as_secs()
+                        )),
                     }
                 }
                 Host::Tcp(_) | Host::Unix(_) => Ok(vec![host.address]),

@@ -62,7 +62,8 @@ pub(super) async fn begin(client: &Client, statements: &str) -> Result<bool, Fau
 /// The error for what a restore leaves until it has ended, or if it has failed.
 pub(super) fn incomplete() -> Error {
     Error::Failed(
-        "the tables of the store are incomplete: wait until the restore has ended, or restore the whole dump into an empty database".to_owned(),
+        "the tables of the store are incomplete: wait until the restore has finished, or restore the whole \
+         dump into an empty database".to_owned(),
     )
 }
 
@@ -143,5 +144,5 @@ pub(super) fn erasure(row: &tokio_postgres::Row) -> Result<Record, Fault> {
 }
 
 fn damaged(column: &str) -> Error {
-    Error::Damaged(format!("a row in PostgreSQL has an impossible {column}"))
+    Error::Damaged(format!("a row in PostgreSQL has an invalid {column}"))
 }

@@ -19,7 +19,8 @@ use rustls::{
 use tokio_postgres_rustls::MakeRustlsConnect;
 use xmpp_node_client::tls::{Leaf, Shown, provider};
 
-const REISSUE: &str = "issue one with the extensions subjectAltName=DNS:HOST and basicConstraints=CA:FALSE, or give the server's own certificate as the CA";
+const REISSUE: &str = "issue a certificate with the extensions subjectAltName=DNS:HOST and basicConstraints=CA:FALSE, or use the \
+ server's own certificate as the CA";
 
 /// What the URL says about TLS.
 pub(super) struct Wanted {
@@ -103,7 +104,7 @@ impl ServerCertVerifier for Verifier {
         match leaf.only_name().filter(|_| !self.given.is_empty()) {
             _ if !self.checks_name => {}
             Some(name) if name.eq_ignore_ascii_case(&host.to_str()) => {}
-            Some(name) => return Err(unfit(&format!("is only for {name:?}"))),
+            Some(name) => return Err(unfit(&format!("is valid only for {name:?}"))),
             None => verify_server_name(&ParsedCertificate::try_from(certificate)?, host)?,
         }
         Ok(ServerCertVerified::assertion())

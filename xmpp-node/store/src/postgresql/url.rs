@@ -106,19 +106,19 @@ impl<'a> Parameters<'a> {
                 _,
             ) => {}
             ("target_session_attrs", _) => {
-                return refused("must be primary or read-write, since nodes write");
+                return refused(
+                    "must be primary or read-write, because nodes write to the database",
+                );
             }
             ("gssencmode" | "sslcertmode", _) => {
-                return refused("must be disable, since nodes log in with a password");
+                return refused("must be disable, because nodes log in with a password");
             }
             ("ssl_min_protocol_version" | "ssl_max_protocol_version", _) => {
                 return refused("must be TLSv1.2 or TLSv1.3");
             }
             ("sslsni", _) => return refused("must be 0 or 1"),
             ("require_auth", _) => {
-                return refused(
-                    "nodes cannot enforce it; channel_binding=require allows only SCRAM",
-                );
+                return refused("not supported; to allow only SCRAM, use channel_binding=require");
             }
             (
                 "sslrootcert" | "sslcert" | "sslkey" | "sslpassword" | "sslcrl" | "sslcrldir"
@@ -126,7 +126,8 @@ impl<'a> Parameters<'a> {
                 _,
             ) => {
                 return refused(
-                    "nodes read no files for PostgreSQL: give the CA beside the URL, and log in with a password",
+                    "file parameters are not supported: specify the CA separately from the URL, and log in \
+                     with a password",
                 );
             }
             _ => self.others.push(pair.to_owned()),
@@ -139,7 +140,10 @@ impl Server {
     pub(super) fn new(url: &str, ca: Option<&str>) -> Result<Self, String> {
         // Else a part of the password would be taken for the host, and be shown.
         if url.matches('@').count() > 1 {
-            return Err("the URL has several `@`: write those of the password as %40".to_owned());
+            return Err(
+                "the URL contains more than one `@`: encode each `@` in the password as %40"
+                    .to_owned(),
+            );
         }
         let host = url.find('@').unwrap_or(0);
         let (base, query) = match url[host..].split_once('?') {
@@ -151,7 +155,7 @@ impl Server {
             .parse()
             .map_err(|error| described(&error))?;
         if parsed.get_user().is_none() || parsed.get_hosts().is_empty() {
-            return Err("the URL must name a user and a host".to_owned());
+            return Err("the URL must include a user and a host".to_owned());
         }
         let default = ca.map_or("prefer", |_| "verify-full");
         let mode = parameters.mode.unwrap_or(default);
@@ -200,10 +204,10 @@ fn hosts(parsed: &Config, overriding: usize) -> Result<Vec<Endpoint>, String> {
         ports = &ports[ports.len().saturating_sub(overriding)..];
     }
     if ports.len() > 1 && ports.len() != hosts.len() {
-        return Err("port: name one port, or one for each host".to_owned());
+        return Err("port: specify one port, or one for each host".to_owned());
     }
     if !addresses.is_empty() && addresses.len() != hosts.len() {
-        return Err("hostaddr: name one address for each host".to_owned());
+        return Err("hostaddr: specify one address for each host".to_owned());
     }
     let endpoint = |(at, host): (usize, &Host)| Endpoint {
         host: host.clone(),
@@ -280,14 +284,22 @@ mod tests {
             ("@/chat", None, "a host"),
             ("@db.test/chat?sslmode=on", None, "sslmode: must be"),
             ("@db.test/chat?sslmode=verify-ca", None, "needs a CA"),
-            ("@db.test/chat?sslrootcert=/ca.crt", None, "beside the URL"),
+            (
+                "@db.test/chat?sslrootcert=/ca.crt",
+                None,
+                "separately from the URL",
+            ),
             ("@db.test/chat?gssencmode=require", None, "must be disable"),
             (
                 "@db.test/chat?target_session_attrs=standby",
                 None,
                 "primary",
             ),
-            ("@db.test/chat?require_auth=md5", None, "cannot enforce"),
+            (
+                "@db.test/chat?require_auth=md5",
+                None,
+                "to allow only SCRAM",
+            ),
             ("@a.test,b.test/chat?port=1,2,3", None, "one for each host"),
             ("@db.test/chat?colour=red", None, "colour"),
             ("@db.test/chat", Some("nothing"), "the CA"),

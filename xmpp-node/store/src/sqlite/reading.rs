@@ -291,7 +291,7 @@ fn erasure(columns: &rusqlite::Row<'_>) -> Result<Record, Error> {
         TIME if key == content_key(collection.content) => Change::Expire(collection.content, time),
         _ => {
             return Err(Error::Damaged(format!(
-                "erasure {number} has no known kind"
+                "erasure {number} has an unknown kind"
             )));
         }
     };

@@ -207,7 +207,11 @@ fn erase(connection: &Connection, record: &Record) -> Result<[i64; 6], Error> {
     };
     let number = signed(record.number);
     Ok(match record.change {
-        Change::Put(..) => return Err(Error::Failed("a row is no erasure".to_owned())),
+        Change::Put(..) => {
+            return Err(Error::Failed(
+                "expected an erasure record, found a row".to_owned(),
+            ));
+        }
         Change::Erase(collection, id, last) => {
             let (key, time, first, last) = (
                 key(collection),
