@@ -3,7 +3,7 @@
 //! [`Dns::look`] reads the records, [`compare`] compares them with the members and is pure. The name servers are those of the operator's
 //! own pod. A bridge outside the Kubernetes cluster may use other name servers, whose answers the operator cannot see.
 //!
-//! Bounds: at most [`MOST_TARGETS`] targets of an answer are looked up, and all queries together may take [`PATIENCE`].
+//! Bounds: at most [`MOST_TARGETS`] targets of an answer are looked up, and all queries together may take [`LOOKUP_TIMEOUT`].
 
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
@@ -21,7 +21,7 @@ use crate::names::COMPONENT_PORT_NAME;
 /// Most targets of an answer that are looked up: more than any cluster has members.
 const MOST_TARGETS: usize = 16;
 /// Time for all queries together.
-const PATIENCE: Duration = Duration::from_secs(5);
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The address at which bridges outside the Kubernetes network reach a member.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -216,7 +216,7 @@ impl Dns {
         let Some(resolver) = &self.resolver else {
             return Err("no name server is configured".to_owned());
         };
-        let all = timeout(PATIENCE, look(resolver, owner)).await;
+        let all = timeout(LOOKUP_TIMEOUT, look(resolver, owner)).await;
         // The exact error differs between attempts, and would change the status each time.
         all.unwrap_or(Err(()))
             .map_err(|()| "the DNS lookup timed out".to_owned())

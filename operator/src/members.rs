@@ -19,7 +19,7 @@ use crate::names::ADMIN_PORT;
 pub type Answers = BTreeMap<String, Result<NodeStatus, String>>;
 
 /// Time for a member to report its status.
-const PATIENCE: Duration = Duration::from_secs(3);
+const STATUS_TIMEOUT: Duration = Duration::from_secs(3);
 /// Time after which members without a leader count as leaderless: several times the length of an election.
 const ELECTION: Duration = Duration::from_secs(2);
 /// Time between two questions to members that elect a leader.
@@ -41,7 +41,7 @@ impl Members {
 
     /// *Reads.* Asks all members for their status at the same time.
     ///
-    /// Members that answer during an election are asked again. If a machine is lost, its member takes the whole of [`PATIENCE`]; by
+    /// Members that answer during an election are asked again. If a machine is lost, its member takes the whole of [`STATUS_TIMEOUT`]; by
     /// then the others have a new leader, and their first answers would look like an outage.
     pub async fn statuses(&self) -> Answers {
         let mut answers = self.ask(&self.addresses).await;
@@ -61,8 +61,8 @@ impl Members {
             let (pod, address) = (pod.clone(), address.clone());
             async move {
                 let answer = match self.client(&pod, &address) {
-                    Some(client) => timeout(PATIENCE, client.status()).await.map_or_else(
-                        |_| Err(format!("no answer within {} s", PATIENCE.as_secs())),
+                    Some(client) => timeout(STATUS_TIMEOUT, client.status()).await.map_or_else(
+                        |_| Err(format!("no answer within {} s", STATUS_TIMEOUT.as_secs())),
                         |answer| answer.map_err(|error| error.to_string()),
                     ),
                     None => Err(format!("{address} is not a valid address")),

@@ -161,7 +161,7 @@ mod tests {
     use super::*;
 
     /// Less than [`server::HEADER_TIMEOUT`], after which an idle connection is closed in any case.
-    const PATIENCE: Duration = Duration::from_secs(3);
+    const TIMEOUT: Duration = Duration::from_secs(3);
 
     #[tokio::test]
     async fn who_keeps_connections_open_takes_no_place_from_a_probe() {
@@ -179,7 +179,7 @@ mod tests {
             resting.push(stream);
         }
         let mut rest = Vec::new();
-        let ended = timeout(PATIENCE, resting[0].read_to_end(&mut rest)).await;
+        let ended = timeout(TIMEOUT, resting[0].read_to_end(&mut rest)).await;
         ended.expect("the first one gave way").expect("in order");
     }
 }

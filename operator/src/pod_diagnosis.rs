@@ -16,7 +16,7 @@ use crate::observe;
 /// Longest message of Kubernetes or of a container that is passed on, in characters.
 const LONGEST: usize = 500;
 /// Time that a node has to answer after its container has started.
-const PATIENCE: SignedDuration = SignedDuration::from_secs(30);
+const STARTUP_TIMEOUT: SignedDuration = SignedDuration::from_secs(30);
 /// A pod that still exists so long after the end of its grace period does not terminate by itself.
 const OVERDUE: SignedDuration = SignedDuration::from_secs(60);
 /// A crash counts for this long. The kubelet waits at most five minutes between restarts; this is twice that.
@@ -232,7 +232,7 @@ fn crash(ended: &ContainerStateTerminated) -> Diagnosis {
 fn silent(pod: &KubePod, now: Timestamp) -> Option<Diagnosis> {
     let running = observe::container(pod)?.state.as_ref()?.running.as_ref()?;
     let since = running.started_at.as_ref()?.0;
-    (now.duration_since(since) >= PATIENCE).then(|| {
+    (now.duration_since(since) >= STARTUP_TIMEOUT).then(|| {
         diagnosis(
             "NotAnswering",
             format!(

@@ -32,7 +32,7 @@ pub async fn audit(
     totals: &Totals,
     mut shared: impl FnMut(&[Option<NodeStatus>]) -> bool,
 ) -> Vec<String> {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     loop {
         let statuses = cluster.statuses().await;
         let counters = run.counters();
@@ -128,7 +128,7 @@ const fn settled_sums(ledger: &Ledger) -> [u64; 5] {
 }
 
 /// How long the last confirmations may take to reach every node.
-const PATIENCE: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_secs(5);
 
 const POLL: Duration = Duration::from_millis(100);
 

@@ -230,7 +230,7 @@ impl Cluster {
 
     /// The status of every node; `None` where it does not answer within a second.
     pub async fn statuses(&self) -> Vec<Option<NodeStatus>> {
-        let ask = |node| async move { timeout(PATIENCE, self.client(node).status()).await };
+        let ask = |node| async move { timeout(STATUS_TIMEOUT, self.client(node).status()).await };
         let answers = join_all((0..self.sites.len()).map(ask)).await;
         let answer = |answer: Result<Result<_, ClientError>, _>| answer.ok()?.ok();
         answers.into_iter().map(answer).collect()
@@ -301,4 +301,4 @@ const FORM: Duration = Duration::from_secs(60);
 const POLL: Duration = Duration::from_millis(50);
 
 /// A node that does not answer for this long counts as silent.
-const PATIENCE: Duration = Duration::from_secs(1);
+const STATUS_TIMEOUT: Duration = Duration::from_secs(1);

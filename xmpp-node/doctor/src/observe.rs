@@ -42,7 +42,7 @@ pub const MAX_RESOLVERS: usize = 8;
 /// The most ports that are tested at once.
 const AT_ONCE: usize = 64;
 /// The longest wait for the status of a node.
-const PATIENCE: Duration = Duration::from_secs(5);
+const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
 /// Time after which an election or a pause of a busy machine should be over, so that the state counts as a fault.
 const SETTLING: Duration = Duration::from_secs(2);
 /// Time between two requests meanwhile.
@@ -213,12 +213,15 @@ async fn ask(endpoint: Endpoint, named: bool) -> Node {
 async fn ask_once(endpoint: Endpoint, named: bool) -> Node {
     let at = name(&endpoint);
     let (began, clock) = (Instant::now(), now());
-    let answer = timeout(PATIENCE, AdminClient::new(endpoint).status()).await;
+    let answer = timeout(STATUS_TIMEOUT, AdminClient::new(endpoint).status()).await;
     let took_ms = u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX);
     let said = match answer {
         Ok(Ok(status)) => Ok(status),
         Ok(Err(error)) => Err(error.to_string()),
-        Err(_) => Err(format!("{at}: no answer within {} s", PATIENCE.as_secs())),
+        Err(_) => Err(format!(
+            "{at}: no answer within {} s",
+            STATUS_TIMEOUT.as_secs()
+        )),
     };
     Node {
         at,

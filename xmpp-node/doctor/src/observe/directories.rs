@@ -11,7 +11,7 @@ use super::Scope;
 use crate::facts::{Facts, TriedDirectory};
 
 /// Longer than a node waits for a directory.
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A node that refuses is left out: the certificate of another node may only read its status, which has its last fault.
 pub(super) async fn try_all(scope: &Scope, facts: &Facts) -> Vec<TriedDirectory> {
@@ -28,7 +28,7 @@ pub(super) async fn try_all(scope: &Scope, facts: &Facts) -> Vec<TriedDirectory>
             domain: domain.clone(),
             directory: None,
         }));
-        match timeout(PATIENCE, AdminClient::new(endpoint).call(&request)).await {
+        match timeout(TIMEOUT, AdminClient::new(endpoint).call(&request)).await {
             Ok(Ok(Response::DirectoryReport(report))) => Some(TriedDirectory {
                 node,
                 domain,

@@ -14,7 +14,7 @@ use xmpp_node_client::dns::resolver;
 use crate::facts::{Found, Host, Lookup, Resolver, Service, Srv};
 
 /// The longest wait for one answer.
-const PATIENCE: Duration = Duration::from_secs(5);
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
 /// The longest wait of one attempt. A server that has to ask others may take longer; the next attempt then finds the answer there.
 const ATTEMPT: Duration = Duration::from_millis(1_500);
 /// The most records and targets; a cluster has at most 32 members.
@@ -209,10 +209,10 @@ async fn look_up(resolver: &TokioResolver, name: &str, kind: RecordType) -> Foun
         return Found::Failed(format!("{name:?} is not a domain name"));
     };
     name.set_fqdn(true);
-    match timeout(PATIENCE, resolver.lookup(name, kind)).await {
+    match timeout(LOOKUP_TIMEOUT, resolver.lookup(name, kind)).await {
         Ok(Ok(answer)) => Found::Some(answer.answers().to_vec()),
         Ok(Err(error)) if error.is_nx_domain() || error.is_no_records_found() => Found::None,
         Ok(Err(error)) => Found::Failed(error.to_string()),
-        Err(_) => Found::Failed(format!("no answer within {} s", PATIENCE.as_secs())),
+        Err(_) => Found::Failed(format!("no answer within {} s", LOOKUP_TIMEOUT.as_secs())),
     }
 }

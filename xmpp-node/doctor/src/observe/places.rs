@@ -24,7 +24,7 @@ pub(super) struct Place {
 }
 
 /// The longest wait for the address of a host.
-const PATIENCE: Duration = Duration::from_secs(3);
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Admin ports of the members that the nodes name, and of the hosts in DNS, except for nodes that have answered.
 pub(super) fn admin_ports(facts: &Facts) -> Vec<HostPort> {
@@ -209,7 +209,7 @@ pub(crate) fn listening(status: &NodeStatus) -> Vec<(Service, SocketAddr)> {
 
 /// Some addresses of a host from the system's resolver, without those that have no route from this machine.
 async fn look_up(host: &str) -> Vec<IpAddr> {
-    let found = timeout(PATIENCE, lookup_host((host, 0))).await;
+    let found = timeout(LOOKUP_TIMEOUT, lookup_host((host, 0))).await;
     let found = found.ok().and_then(Result::ok).into_iter().flatten();
     let mut found: Vec<IpAddr> = found.map(|at| at.ip()).take(4).collect();
     with_a_way(&mut found);

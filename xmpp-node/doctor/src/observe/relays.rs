@@ -1,7 +1,7 @@
 //! Sends a request to each STUN and TURN server that nodes announce to clients (RFC 8489, 6). Both
 //! kinds answer it without a password.
 //!
-//! Bounds: [`MAX_RELAYS`] servers, [`PATIENCE`] for each.
+//! Bounds: [`MAX_RELAYS`] servers, [`TIMEOUT`] for each.
 
 use std::io;
 use std::net::Ipv6Addr;
@@ -17,7 +17,7 @@ use crate::facts::{Facts, Relay};
 /// The most relays that are asked.
 const MAX_RELAYS: usize = 32;
 /// The longest wait for an answer.
-const PATIENCE: Duration = Duration::from_secs(2);
+const TIMEOUT: Duration = Duration::from_secs(2);
 /// A request is sent so often, as UDP may lose it.
 const TRIES: usize = 2;
 /// A binding request: its type, no attributes, the magic cookie, and an id.
@@ -62,7 +62,7 @@ async fn ask(relay: &RelayStatus) -> Result<(), String> {
             }
         }
     };
-    match timeout(PATIENCE * 2, asking).await {
+    match timeout(TIMEOUT * 2, asking).await {
         Ok(answer) => answer.map_err(|error| error.to_string()),
         Err(_) => Err("no answer".to_owned()),
     }
@@ -72,7 +72,7 @@ async fn bind(socket: &UdpSocket) -> io::Result<()> {
     let mut answer = [0; 512];
     for _ in 0..TRIES {
         socket.send(&REQUEST).await?;
-        match timeout(PATIENCE, socket.recv(&mut answer)).await {
+        match timeout(TIMEOUT, socket.recv(&mut answer)).await {
             Ok(Ok(length)) if is_answer(&answer[..length]) => return Ok(()),
             Ok(Ok(_)) => return Err(io::Error::other("the response is not a STUN message")),
             Ok(Err(error)) => return Err(error),
