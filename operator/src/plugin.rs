@@ -51,7 +51,7 @@ use self::picture::Picture;
 use self::remote::{Import, Passed, Remote};
 use self::web::WebCommand;
 
-/// Shows and examines XMPP clusters, with the permissions of kubectl.
+/// Inspect and administer XMPP clusters on Kubernetes.
 #[derive(Debug, Parser)]
 #[command(
     name = "kubectl-xmpp",
@@ -62,7 +62,7 @@ use self::web::WebCommand;
 struct Cli {
     #[command(flatten)]
     target: Target,
-    /// How to print the answer.
+    /// Output format.
     #[arg(short, long, global = true, value_enum, default_value = "text")]
     output: Output,
     #[command(subcommand)]
@@ -72,13 +72,13 @@ struct Cli {
 /// Selects API server and namespace with kubectl's own options.
 #[derive(Args, Debug, Default)]
 struct Target {
-    /// Namespace of the cluster. Default: that of the context.
+    /// Namespace of the cluster. Default: the namespace of the current context.
     #[arg(short, long, global = true, value_name = "NAMESPACE")]
     namespace: Option<String>,
-    /// Context of the kubeconfig. Default: its current one.
+    /// The kubeconfig context. Default: the current context.
     #[arg(long, global = true, value_name = "CONTEXT")]
     context: Option<String>,
-    /// The kubeconfig file. Default: $KUBECONFIG, else ~/.kube/config, else the pod's service account.
+    /// The kubeconfig file. Default: $KUBECONFIG, then ~/.kube/config, then the pod's service account.
     #[arg(long, global = true, value_name = "FILE")]
     kubeconfig: Option<PathBuf>,
     /// Name of the XmppCluster. Default: the only one in the namespace.
@@ -106,37 +106,37 @@ impl Output {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Show the status of the resource, and the one that each member reports.
+    /// Show the status of the cluster and of each member.
     Status {
-        /// Name of the XmppCluster; it may be left out where there is one.
+        /// Name of the XmppCluster. Optional if the namespace has only one.
         name: Option<String>,
     },
-    /// Show the operator's next step, and why it is due.
+    /// Show the operator's next step and the reason for it.
     Plan {
-        /// Name of the XmppCluster; it may be left out where there is one.
+        /// Name of the XmppCluster. Optional if the namespace has only one.
         name: Option<String>,
     },
     /// Transfer leadership to another member.
     TransferLeader {
         /// Name of the XmppCluster.
         name: String,
-        /// The pod that is to lead. Default: the one with the longest log.
+        /// Pod of the new leader. Default: the most up-to-date member.
         #[arg(long, value_name = "POD")]
         to: Option<String>,
     },
-    /// List all faults, each with its remedy.
+    /// List problems and how to fix them.
     Doctor {
-        /// Name of the XmppCluster; it may be left out where there is one.
+        /// Name of the XmppCluster. Optional if the namespace has only one.
         name: Option<String>,
     },
-    /// Show what a bridge needs to connect.
+    /// Show the connection settings of a bridge.
     #[command(subcommand)]
     Bridge(BridgeCommand),
-    /// Write a report for support: resource, events, pods, members' status and the ends of their logs, but no Secrets.
+    /// Write a support report with status, Events and recent logs, but no Secrets.
     Report {
-        /// Name of the XmppCluster; it may be left out where there is one.
+        /// Name of the XmppCluster. Optional if the namespace has only one.
         name: Option<String>,
-        /// Name of the new archive (.tar.gz, .tgz) or folder. Default: `<name>-report.tar.gz`.
+        /// Name of the new archive (.tar.gz, .tgz) or directory. Default: `<name>-report.tar.gz`.
         #[arg(long, value_name = "FILE")]
         file: Option<PathBuf>,
     },
@@ -185,7 +185,10 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         .build();
     let outcome = match runtime {
         Ok(runtime) => runtime.block_on(cli.execute()),
-        Err(error) => Err(Failure::refused(format!("no runtime: {error}"), "")),
+        Err(error) => Err(Failure::refused(
+            format!("cannot start the async runtime: {error}"),
+            "",
+        )),
     };
     match outcome {
         Ok(code) => ExitCode::from(code),
@@ -207,7 +210,7 @@ fn finish(answer: &Answer) -> u8 {
 fn unparsed(error: &clap::Error, arguments: &[OsString]) -> ExitCode {
     match (arguments::output(arguments), arguments::fault(error)) {
         (Some(output @ (Output::Json | Output::Yaml)), Some(fault)) => fail(
-            &Failure::usage(fault, "--help after the command lists its arguments"),
+            &Failure::usage(fault, "run the command with --help to list its arguments"),
             output,
         ),
         _ => {
@@ -263,7 +266,7 @@ impl Cli {
             Command::Doctor { name } => Ok(doctor::answer(&look(name).await?, output)),
             Command::TransferLeader { name, to } => {
                 let handed = leader::transfer(&access, &name, to.as_deref(), output);
-                told("waiting for another member to lead", handed).await
+                told("waiting for the new leader", handed).await
             }
             Command::Bridge(command) => command.execute(&access, output).await,
             Command::Report { name, file } => {

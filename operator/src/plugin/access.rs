@@ -94,8 +94,8 @@ impl Access {
         }
         let mut config = config.map_err(|error| {
             Failure::usage(
-                format!("no way to the API server is configured: {error}"),
-                "name a file with --kubeconfig or $KUBECONFIG, and a context of it with --context",
+                format!("cannot load the kubeconfig: {error}"),
+                "specify the file with --kubeconfig or $KUBECONFIG, and the context with --context",
             )
         })?;
         config.connect_timeout = Some(CONNECT);
@@ -141,7 +141,7 @@ impl Access {
             (Some(only), 1) => Ok(only),
             (None, _) => Err(Failure::refused(
                 format!("there is no XmppCluster in namespace {}", self.namespace),
-                "`kubectl get xmc --all-namespaces` lists all of them; -n selects a namespace",
+                "`kubectl get xmc --all-namespaces` lists all clusters; -n selects a namespace",
             )),
             (Some(_), _) => Err(Failure::usage(
                 format!(
@@ -276,10 +276,7 @@ impl Access {
                 false => err,
             };
             let message = format!("pod {pod}: xmpp {}: {why}", arguments.join(" "));
-            Failure::refused(
-                message,
-                "use the version of the plugin that belongs to the members",
-            )
+            Failure::refused(message, "use the same version of the plugin as the members")
         })
     }
 

@@ -19,7 +19,7 @@ pub(super) enum BridgeCommand {
         name: String,
         /// Name of the bridge.
         bridge: String,
-        /// Show the secret itself, too.
+        /// Also print the secret value.
         #[arg(long)]
         reveal: bool,
     },
@@ -68,10 +68,7 @@ impl BridgeCommand {
             let text = String::from_utf8(value.0.clone());
             let text = text.map_err(|_| {
                 let message = format!("{at}: {} is not UTF-8", place.key);
-                Failure::refused(
-                    message,
-                    "store a secret there that has 1 to 1024 bytes of text",
-                )
+                Failure::refused(message, "set the key to 1 to 1024 bytes of UTF-8 text")
             })?;
             place.secret = Some(text);
         }
@@ -85,8 +82,11 @@ fn place(cluster: &Cluster, bridge: &str) -> Result<Place, Failure> {
         let names = cluster.spec.bridges.iter().map(|spec| spec.name.as_str());
         let names: Vec<&str> = names.collect();
         let fix = match names.is_empty() {
-            true => "add it there".to_owned(),
-            false => format!("add it there, or name one of {}", names.join(", ")),
+            true => "add the bridge to spec.bridges".to_owned(),
+            false => format!(
+                "add the bridge to spec.bridges, or specify one of {}",
+                names.join(", ")
+            ),
         };
         Failure::refused(
             format!(
@@ -123,9 +123,9 @@ fn render(place: &Place) -> String {
     }
     if !place.whole {
         return text
-            + "That Secret is yours, and contains only the secret: name and domain are above.\n";
+            + "You manage this Secret. It contains only the secret, so configure the bridge's name and domain separately.\n";
     }
-    text += "A pod of the same namespace mounts it, and `callbridge --binding /bindings/xmpp` reads it:\n";
+    text += "Mount the Secret in a pod of the same namespace, and run `callbridge --binding /bindings/xmpp`:\n";
     text += "  volumeMounts:\n  - {name: binding, mountPath: /bindings/xmpp, readOnly: true}\n";
     text += &format!(
         "  volumes:\n  - {{name: binding, secret: {{secretName: {}, defaultMode: 0440}}}}\n",
@@ -161,7 +161,7 @@ mod tests {
             (own.secret_name.as_str(), own.key.as_str()),
             ("legacy-bridge", "password")
         );
-        assert!(render(&own).contains("is yours"));
+        assert!(render(&own).contains("You manage this Secret"));
         let failure = place(&cluster("full"), "cb9").expect_err("not there");
         assert!(failure.message.contains("spec.bridges has no bridge cb9"));
         assert!(failure.fix.contains("cb1, cb2"));

@@ -95,7 +95,7 @@ fn conditions(picture: &Picture) -> impl Iterator<Item = Finding> {
         what: "no operator has observed the resource yet".to_owned(),
         object: object.clone(),
         evidence: Vec::new(),
-        fix: "check that the operator runs, and that its watchNamespaces contains this namespace"
+        fix: "check that the operator is running and that watchNamespaces includes this namespace"
             .to_owned(),
         since: None,
     });
@@ -116,32 +116,32 @@ fn conditions(picture: &Picture) -> impl Iterator<Item = Finding> {
     unhandled.into_iter().chain(wrong)
 }
 
-const FOLLOW: &str = "correct what the message names; the operator tries again by itself";
+const FOLLOW: &str = "fix the problem described in the message; the operator retries automatically";
 /// For each condition: the status that means a fault, its severity, and the remedy beside the one in the message.
 const FIXES: [(&str, &str, Severity, &str); 16] = [
     (
         "Available",
         "False",
         Severity::Fault,
-        "follow the message, or bring a majority of the members back: `kubectl xmpp status NAME` shows which ones are missing",
+        "follow the advice in the message, or restore a majority of the members: `kubectl xmpp status NAME` shows which ones are missing",
     ),
     (
         "CertificatesReady",
         "False",
         Severity::Fault,
-        "correct the object that spec.tls or spec.clients.clientCA names, as the message says; it takes effect at once",
+        "fix the object referenced by spec.tls or spec.clients.clientCA; the change takes effect immediately",
     ),
     (
         "BridgesReady",
         "False",
         Severity::Fault,
-        "correct the bridge or its Secret, as the message says: kubectl xmpp bridge secret NAME <bridge>",
+        "fix the bridge or its Secret; to find the Secret, run kubectl xmpp bridge secret NAME <bridge>",
     ),
     (
         "UsersReady",
         "False",
         Severity::Fault,
-        "correct the Secret of users, as the message says; it takes effect at once",
+        "fix the usersFrom Secret; the change takes effect immediately",
     ),
     ("WebReady", "False", Severity::Warning, FOLLOW),
     ("ChatReady", "False", Severity::Fault, FOLLOW),
@@ -153,37 +153,37 @@ const FIXES: [(&str, &str, Severity, &str); 16] = [
         "RouteReady",
         "False",
         Severity::Fault,
-        "correct spec.clients.webSocket or the Gateway, as the message says",
+        "fix spec.clients.webSocket or the Gateway",
     ),
     (
         "Conflict",
         "True",
         Severity::Warning,
-        "let the program that the message names leave the object alone",
+        "stop the program named in the message from modifying the object",
     ),
     (
         "VolumesReady",
         "False",
         Severity::Warning,
-        "correct the claim or its storage class, as the message says",
+        "fix the PersistentVolumeClaim or its StorageClass",
     ),
     (
         "MembersSpread",
         "False",
         Severity::Warning,
-        "move a member to another machine, as the message says",
+        "move a member to another Kubernetes node",
     ),
     (
         "DnsPublished",
         "False",
         Severity::Warning,
-        "add the lines of status.dns.zone to the zone: kubectl get xmc NAME -o jsonpath='{.status.dns.zone}'",
+        "add the records in status.dns.zone to your DNS zone: kubectl get xmc NAME -o jsonpath='{.status.dns.zone}'",
     ),
     (
         "Reconciled",
         "False",
         Severity::Fault,
-        "correct the object that the message names; the operator tries again by itself",
+        "fix the object named in the message; the operator retries automatically",
     ),
 ];
 
@@ -199,7 +199,7 @@ fn pods(view: &View) -> impl Iterator<Item = Finding> {
         object: format!("pod {}", pod.name),
         evidence: Vec::new(),
         fix: format!(
-            "follow the message; `kubectl describe pod {0}` and `kubectl logs {0}` have more details",
+            "follow the advice in the message; `kubectl describe pod {0}` and `kubectl logs {0}` have more details",
             pod.name
         ),
         since: None,
@@ -210,7 +210,7 @@ fn pods(view: &View) -> impl Iterator<Item = Finding> {
         what: format!("pods cannot be created: {}", trouble.message),
         object: "StatefulSet".to_owned(),
         evidence: Vec::new(),
-        fix: "correct the cause that the message names, such as a quota".to_owned(),
+        fix: "fix the cause given in the message, such as an exceeded quota".to_owned(),
         since: None,
     });
     of_pods.chain(unmade)
@@ -244,8 +244,11 @@ fn render(picture: &Picture, found: &[Finding]) -> String {
     let mut text = xmpp_doctor::report::text(found);
     if found.is_empty() {
         text += &match picture.unseen.is_empty() {
-            true => format!("{}: nothing is wrong\n", picture.title()),
-            false => format!("{}: nothing is wrong with what was seen\n", picture.title()),
+            true => format!("{}: no problems found\n", picture.title()),
+            false => format!(
+                "{}: no problems found in the readable objects\n",
+                picture.title()
+            ),
         };
     }
     text + &unseen(picture)

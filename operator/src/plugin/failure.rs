@@ -56,7 +56,7 @@ impl Failure {
     /// The API server's answer to the request `what`, such as `get XmppCluster xmpp in namespace calls`.
     pub(super) fn of(what: &str, error: &kube::Error) -> Self {
         use kube::Error;
-        const ROLE: &str = "ask for a binding to the ClusterRole of the chart's `plugin.role`, or go on without it";
+        const ROLE: &str = "ask an administrator for this permission; the Helm value `plugin.role` creates a ClusterRole for the plugin";
         let code = match error {
             Error::Api(status) => Some(status.code),
             Error::UpgradeConnection(UpgradeConnectionError::ProtocolSwitch(code)) => {
@@ -71,8 +71,8 @@ impl Failure {
         match code {
             Some(401) => Self::new(
                 Kind::Failed,
-                format!("{what}: the API server does not know you: {said}"),
-                "log in again, or name another --context",
+                format!("{what}: authentication failed: {said}"),
+                "log in again, or select another context with --context",
             ),
             Some(403) => Self::new(Kind::Forbidden, format!("{what}: forbidden: {said}"), ROLE),
             Some(404) => Self::new(
@@ -82,7 +82,7 @@ impl Failure {
             ),
             Some(_) => Self::new(Kind::Failed, format!("{what}: {said}"), ""),
             None => Self::unreachable(
-                format!("{what}: the API server does not answer: {}", chain(error)),
+                format!("{what}: the API server is unreachable: {}", chain(error)),
                 "check that `kubectl get xmc` works with the same --context and --kubeconfig",
             ),
         }
@@ -103,7 +103,9 @@ impl Failure {
 
     /// Replaces the remedy by one for a pod, if the pod may be the cause.
     pub(super) fn of_pod(self, pod: &str) -> Self {
-        let fix = format!("see `kubectl describe pod {pod}`, and check that its machine is up");
+        let fix = format!(
+            "see `kubectl describe pod {pod}`, and check that the pod's Kubernetes node is running"
+        );
         match self.kind {
             Kind::Failed => Self { fix, ..self },
             _ => self,

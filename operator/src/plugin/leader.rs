@@ -28,8 +28,8 @@ pub(super) async fn transfer(
     let members: Vec<&str> = members.map(|member| member.name.as_str()).collect();
     if let Some(to) = to.filter(|to| !members.contains(to)) {
         return Err(Failure::usage(
-            format!("--to: {to} is no member of XmppCluster {name}"),
-            format!("name one of {}", members.join(", ")),
+            format!("--to: {to} is not a member of XmppCluster {name}"),
+            format!("specify one of {}", members.join(", ")),
         ));
     }
     let before = resource.status.as_ref().and_then(|one| one.leader.clone());
@@ -45,7 +45,7 @@ pub(super) async fn transfer(
     let leader = status.leader.map(|leader| leader.name);
     let outcome = Transferred { before, leader };
     Ok(Answer::of(output, &outcome, || match &outcome.leader {
-        Some(leader) => format!("Success: {leader} leads\n"),
+        Some(leader) => format!("Success: {leader} is now the leader\n"),
         None => "Success: leadership was transferred; the new leader is not known yet\n".to_owned(),
     }))
 }

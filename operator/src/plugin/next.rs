@@ -65,12 +65,12 @@ fn render(picture: &Picture, next: &Next<'_>) -> String {
         None => "Reported by operator: nothing yet\n".to_owned(),
     };
     if !next.up_to_date {
-        text += "                      It has not observed the latest change of the resource yet: check that it runs\n";
+        text += "                      The operator has not processed the latest change yet: check that the operator is running\n";
     }
     match (&next.now, &next.unknown) {
         (Some(now), _) => {
             text += &format!("Due now             : {}: {}\n", now.step, now.message);
-            text += &format!("Pods                : {} wanted\n", now.replicas);
+            text += &format!("Pods                : {} desired\n", now.replicas);
         }
         (None, _) => {
             text += "Due now             : not known, since some objects could not be read\n"

@@ -54,12 +54,12 @@ pub(super) async fn write(
     };
     Ok(Answer::of(output, &written, || {
         let mut text = format!(
-            "Success: {} files are in {}\n",
+            "Success: wrote {} files to {}\n",
             written.files.len(),
             written.file.display()
         );
         for failure in &written.unseen {
-            text += &format!("Not seen: {}\n", failure.message);
+            text += &format!("Could not read: {}\n", failure.message);
         }
         text
     }))

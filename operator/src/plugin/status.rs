@@ -88,7 +88,9 @@ fn render(picture: &Picture, view: &View) -> String {
     );
     match &picture.resource.status {
         Some(status) => overview(picture, status, &mut text),
-        None => text += "No operator has observed it yet: check that one serves this namespace\n",
+        None => {
+            text += "No operator has processed this cluster yet: check that an operator watches this namespace\n"
+        }
     }
     text.push('\n');
     text += &members_table(picture, view);
@@ -212,7 +214,7 @@ fn members_table(picture: &Picture, view: &View) -> String {
 pub(super) fn unseen(picture: &Picture) -> String {
     let mut text = String::new();
     for failure in &picture.unseen {
-        let _ = write!(text, "\nNot seen: {}", failure.message);
+        let _ = write!(text, "\nCould not read: {}", failure.message);
         if !failure.fix.is_empty() {
             let _ = write!(text, "; {}", failure.fix);
         }

@@ -136,11 +136,11 @@ fn who_may_not_ask_members_sees_the_rest_and_is_told_so() {
     picture.unseen.push(forbidden());
     let text = status::answer(&picture, Output::Text).text;
     assert!(text.contains("Ready      : yes"), "{text}");
-    assert_eq!(text.matches("Not seen: ").count(), 1);
+    assert_eq!(text.matches("Could not read: ").count(), 1);
     assert!(text.contains("plugin.role"), "{text}");
     let found = doctor::answer(&picture, Output::Text);
     assert!(
-        !found.found && found.text.contains("with what was seen"),
+        !found.found && found.text.contains("in the readable objects"),
         "{}",
         found.text
     );

@@ -1,10 +1,13 @@
 """`make cluster`: its checks, and all that it does once Kubernetes has the images."""
 
+import json
+import os
 import re
 import shutil
 import ssl
+import subprocess
 from collections.abc import Iterator
-from contextlib import closing
+from contextlib import closing, contextmanager
 from http.client import HTTPSConnection
 from pathlib import Path
 
@@ -12,7 +15,7 @@ import pytest
 from client import Client
 from clusters import CHANGE, Cluster
 
-from bed import ROOT, Bed, run
+from bed import ROOT, Bed, eventually, run
 
 
 @pytest.fixture(scope="module")
@@ -67,6 +70,70 @@ def test_a_second_call_replaces_no_member(bed: Bed, namespace: str, folder: Path
     before = Cluster(bed, namespace).uids()
     install(folder, namespace)
     assert Cluster(bed, namespace).uids() == before
+
+
+def plugin(namespace: str, *arguments: str | Path) -> list[str | Path]:
+    return [Path(os.environ["XMPP_BIN"]) / "kubectl-xmpp", *arguments, "--namespace", namespace]
+
+
+@contextmanager
+def forwarded(namespace: str) -> Iterator[int]:
+    """The local port of `kubectl xmpp web`."""
+    with subprocess.Popen(plugin(namespace, "web", "--port", "0", "--no-browser"), stdout=subprocess.PIPE, text=True) as process:
+        try:
+            yield int(re.search(r"https://127.0.0.1:(\d+)/", process.stdout.readline())[1])
+        finally:
+            process.terminate()
+
+
+@pytest.mark.usefixtures("printed")
+def test_the_plugin_opens_the_pages_whose_accounts_follow_the_secret(bed: Bed, namespace: str, folder: Path) -> None:
+    cluster = Cluster(bed, namespace)
+    before = cluster.uids()
+    context = ssl.create_default_context(cafile=folder / "ca.crt")
+    context.check_hostname = False
+
+    def ask(path: str, form: str | None = None, cookie: str = "") -> tuple[int, str, str]:
+        with closing(HTTPSConnection("127.0.0.1", port, context=context, timeout=CHANGE)) as web:
+            web.request("POST" if form else "GET", path, form, {"Content-Type": "application/x-www-form-urlencoded", "Cookie": cookie})
+            answer = web.getresponse()
+            return answer.status, answer.headers.get("Set-Cookie", "").partition(";")[0], answer.read().decode()
+
+    def edit(**fields: object) -> None:
+        bed.kubectl("patch", "secret", "web-admins", "--namespace", namespace, "--type=merge", "-p", json.dumps(fields))
+
+    edit(stringData={"ann": "dummy-password", "bob": "tiny"})
+    eventually(lambda: "key bob" in cluster.condition("WebReady")["message"], "the invalid key is named", within=CHANGE)
+    eventually(lambda: cluster.condition("Ready")["status"] == "True", "the cluster is ready", within=CHANGE)
+    with forwarded(namespace) as port:
+        cookie = eventually(lambda: ask("/login", "name=ann&password=dummy-password")[1], "ann logs in", within=CHANGE)
+        assert f"XmppCluster {namespace}/xmpp manages" in ask("/user/remove?name=juliet", cookie=cookie)[2]
+        edit(data={"ann": None, "bob": None})
+        eventually(lambda: ask("/users", cookie=cookie)[0] == 303, "the session ends", within=CHANGE)
+    assert cluster.uids() == before
+
+
+@pytest.mark.usefixtures("printed")
+def test_the_plugin_reaches_users_rooms_imports_and_backups(namespace: str, tmp_path: Path) -> None:
+    def call(*arguments: str | Path) -> str:
+        return run(*plugin(namespace, *arguments), given="")
+
+    (tmp_path / "password").write_text("dummy-password")
+    call("user", "add", "nurse", "--password-file", tmp_path / "password")
+    call("room", "add", "hall")
+    assert "hall" in call("room", "list")
+    accounts = tmp_path / "prosody/example%2etest/accounts"
+    accounts.mkdir(parents=True)
+    (accounts / "tybalt.dat").write_text('return { ["password"] = "dummy-password"; };')
+    call("import", tmp_path / "prosody")
+    assert {"nurse", "tybalt"} <= {user["name"] for user in json.loads(call("user", "list", "-o", "json"))}
+
+    xmpp, key, backup = Path(os.environ["XMPP_BIN"]) / "xmpp", tmp_path / "key", tmp_path / "backup"
+    with pytest.raises(ValueError, match="recipient"):
+        call("backup", "add", backup, "--recipient", "invalid")
+    assert not backup.exists()
+    call("backup", "add", backup, "--recipient", re.search(r"age1\w{58}", run(xmpp, "backup", "key", key))[0])
+    assert '"users": 4' in run(xmpp, "-o", "json", "backup", "show", backup, "--identity", key)
 
 
 def test_all_missing_tools_are_named_before_anything_is_built(tmp_path: Path) -> None:

@@ -91,10 +91,10 @@ def test_the_plan_of_a_cluster_at_rest_is_to_rest_and_nothing_is_wrong(plugin, c
 def test_leadership_goes_to_the_pod_that_is_named(plugin, cluster):
     to = next(name for name, member in cluster.members().items() if member["role"] == "Follower")
     done = plugin("transfer-leader", cluster.name, "--to", to)
-    assert done.returncode == 0 and f"{to} leads" in done.stdout, done.stdout + done.stderr
+    assert done.returncode == 0 and f"{to} is now the leader" in done.stdout, done.stdout + done.stderr
     eventually(lambda: cluster.status()["leader"] == to, "the status says so", within=CHANGE)
     stranger = plugin("transfer-leader", cluster.name, "--to", "nobody")
-    assert stranger.returncode == 2 and "nobody is no member" in stranger.stderr
+    assert stranger.returncode == 2 and "nobody is not a member" in stranger.stderr
 
 
 def test_a_secret_is_shown_to_who_asks_for_it(plugin, cluster):
@@ -119,7 +119,7 @@ def test_a_report_has_all_but_secrets(plugin, cluster, tmp_path):
     secrets = [cluster.binding(name)["secret"] for name in ("cb1", "cb2")]
     assert not any(secret in text for text in held.values() for secret in secrets)
     again = plugin("report", "--file", path)
-    assert again.returncode == 2 and "is there already" in again.stderr
+    assert again.returncode == 2 and "already exists" in again.stderr
 
 
 def test_what_is_wrong_is_found_with_its_fix(bed, plugin, cluster):
@@ -142,6 +142,7 @@ def test_the_role_of_the_chart_is_enough(operator, plugin, cluster, person, tmp_
     assert not done["unseen"] and Path(done["file"]).is_dir()
     to = next(name for name, member in cluster.members().items() if member["role"] == "Follower")
     assert plugin("transfer-leader", cluster.name, "--to", to, kubeconfig=kubeconfig).returncode == 0
+    assert answer(plugin("user", "list", "-o", "json", kubeconfig=kubeconfig)) == []
     revealed = plugin("bridge", "secret", cluster.name, "cb1", "--reveal", kubeconfig=kubeconfig)
     assert revealed.returncode == 1 and "forbidden" in revealed.stderr and "Secret xmpp-bridge-cb1" in revealed.stderr
 
@@ -159,12 +160,15 @@ def test_who_has_less_sees_less_and_is_told(bed, plugin, cluster, person):
 def test_failures_have_their_code_object_and_next_step(plugin, tmp_path):
     missing = plugin("status", "nothing")
     assert missing.returncode == 1 and "XmppCluster nothing" in missing.stderr and "Fix: " in missing.stderr
+    for command, field in (("web", "spec.web"), ("backup list", "spec.backup")):
+        disabled = plugin(*command.split())
+        assert disabled.returncode == 1 and field in disabled.stderr, disabled.stderr
     nowhere = tmp_path / "nowhere"
     server = {"name": "nowhere", "cluster": {"server": "https://127.0.0.1:1"}}
     context = {"name": "nowhere", "context": {"cluster": "nowhere", "user": "nowhere"}}
     config = {"apiVersion": "v1", "kind": "Config", "clusters": [server], "contexts": [context], "users": []}
     nowhere.write_text(json.dumps(config | {"current-context": "nowhere"}))
     away = plugin("status", kubeconfig=nowhere)
-    assert away.returncode == 3 and "does not answer" in away.stderr, away.stderr
+    assert away.returncode == 3 and "is unreachable" in away.stderr, away.stderr
     unread = plugin("status", "--kubeconfig", tmp_path / "none")
     assert unread.returncode == 2 and str(tmp_path / "none") in unread.stderr

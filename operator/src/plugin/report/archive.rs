@@ -32,8 +32,8 @@ impl File {
 pub(super) fn is_free(path: &Path) -> Result<(), Failure> {
     match path.symlink_metadata() {
         Ok(_) => Err(Failure::usage(
-            format!("{} is there already", path.display()),
-            "name another file with --file",
+            format!("{} already exists", path.display()),
+            "specify another file with --file",
         )),
         Err(_) => Ok(()),
     }
@@ -51,7 +51,7 @@ pub(super) fn write(path: &Path, files: &[File]) -> Result<(), Failure> {
     written.map_err(|error| {
         Failure::usage(
             format!("{}: {error}", path.display()),
-            "name a file in a folder that you may write with --file",
+            "use --file to specify a path in a writable directory",
         )
     })
 }
