@@ -65,24 +65,24 @@ async def test_a_user_from_its_addition_to_its_removal(cluster: Cluster) -> None
         page = await at.log_in("boss")
         await follow(page, "Users")
         await follow(page, "Add a user")
-        await send(page, "Add the user", {"Name or address": MARKUP, "Password": PASSWORD, "The same again": "another"})
-        await faulty(page, "The same again", "not the same password")
+        await send(page, "Add the user", {"Name or address": MARKUP, "Password": PASSWORD, "Confirm password": "another"})
+        await faulty(page, "Confirm password", "passwords do not match")
         await expect(page.get_by_label("Name or address")).to_have_value(MARKUP)
         assert PASSWORD not in await page.content()
-        await send(page, "Add the user", {"Password": PASSWORD, "The same again": PASSWORD})
+        await send(page, "Add the user", {"Password": PASSWORD, "Confirm password": PASSWORD})
         await faulty(page, "Name or address", "RFC 7622")
         await at.shot("user-add-fault")
-        await send(page, "Add the user", {"Name or address": ODD, "Password": "a first password", "The same again": "a first password"})
-        await reported(page, "The user is added.")
+        await send(page, "Add the user", {"Name or address": ODD, "Password": "a first password", "Confirm password": "a first password"})
+        await reported(page, "The user was added.")
         await follow(page, "Set a password")
-        await send(page, "Set the password", {"New password": PASSWORD, "The same again": PASSWORD})
-        await reported(page, "The user has the new password.")
+        await send(page, "Set the password", {"New password": PASSWORD, "Confirm password": PASSWORD})
+        await reported(page, "The password was changed.")
 
         await follow(page, "Change name and groups")
         await send(page, "Save", {"Display name": MARKUP, "Shared groups": "\n".join(map(str, range(17)))})
         await faulty(page, "Shared groups", "16 shared groups")
         await send(page, "Save", {"Shared groups": f"Sales\n\n {MARKUP} "})
-        await reported(page, "Name and groups are saved.")
+        await reported(page, "The display name and groups were saved.")
         user = third.xmpp("user", "show", jid)
         assert (user["display_name"], user["groups"]) == (MARKUP, [MARKUP, "Sales"])
 
@@ -106,10 +106,10 @@ async def test_a_user_from_its_addition_to_its_removal(cluster: Cluster) -> None
         await desk.error()
         await follow(page, "Enable")
         await send(page, "Enable the user")
-        await reported(page, "The user may log in again.")
+        await reported(page, "The user can log in again.")
         await follow(page, "Remove")
         await send(page, "Remove the user")
-        await reported(page, "The user is removed.")
+        await reported(page, "The user was removed.")
         assert second.xmpp("user", "list", ODD) == []
 
     log = first.log.read_text()
@@ -130,16 +130,16 @@ async def test_rooms_and_domains(harness: Harness) -> None:
         await send(page, "Create the room", {"Name or address": "hall", "Title": MARKUP, "Owner": "bob"})
         await faulty(page, "Owner", "write bob@example.test")
         await send(page, "Create the room", {"Owner": "bob@example.test"})
-        await reported(page, "The room is created.")
+        await reported(page, "The room was created.")
         await follow(page, "Change settings")
         # What somebody else changes while the form is open stays.
         call(node, "set_room", name="hall", settings={"moderated": True})
         before = call(node, "show_room", name="hall")["settings"]
-        await page.get_by_label("Is in the list of rooms").uncheck()
-        await send(page, "Save", {"Most occupants": "1001", "Description": "one\ntwo"})
-        await faulty(page, "Most occupants", "1 to 1000")
-        await send(page, "Save", {"Most occupants": "7"})
-        await reported(page, "The settings are saved.")
+        await page.get_by_label("Publicly searchable").uncheck()
+        await send(page, "Save", {"Maximum occupants": "1001", "Description": "one\ntwo"})
+        await faulty(page, "Maximum occupants", "1 to 1000")
+        await send(page, "Save", {"Maximum occupants": "7"})
+        await reported(page, "The settings were saved.")
         assert call(node, "show_room", name="hall")["settings"] == {
             **before,
             "public": False,
@@ -151,13 +151,13 @@ async def test_rooms_and_domains(harness: Harness) -> None:
         await follow(page, "Add an affiliation")
         await page.get_by_label("Affiliation", exact=True).select_option("member")
         await send(page, "Save", {"Address": ann})
-        await reported(page, "The affiliation is saved.")
+        await reported(page, "The affiliation was saved.")
         await expect(page.locator("#occupants tbody tr")).to_contain_text(["<img src=x>"])
         await expect(page.locator("#affiliations tr", has_text=ann)).to_contain_text("member")
         await follow(page, "Change settings")
         await page.locator("[name='settings.persistent']").uncheck()
         await send(page, "Save")
-        await faulty(page, "Erase the room and its archive when it is empty", "ends as soon as it is empty")
+        await faulty(page, "Erase the room and its archive when it is empty", "destroyed as soon as it is empty")
         await expect(page.locator("form", has_text="This permanently erases 1 room.")).to_be_visible()
         assert call(node, "show_room", name="hall")["settings"]["persistent"]
         await follow(page, "Cancel")
@@ -166,20 +166,20 @@ async def test_rooms_and_domains(harness: Harness) -> None:
         await send(page, "Destroy the room")
         while (await occupant.next()).get("type") != "unavailable":
             pass
-        await reported(page, "The room is destroyed.")
+        await reported(page, "The room was destroyed.")
 
         await follow(page, "Domains")
         await follow(page, "Add a domain")
         await send(page, "Add the domain", {"Domain": node.domain})
-        await faulty(page, "Domain", "has this domain already")
+        await faulty(page, "Domain", "domain already exists")
         await send(page, "Add the domain", {"Domain": "Other.test"})
-        await reported(page, "The domain is added.")
+        await reported(page, "The domain was added.")
         node.xmpp("domain", "set", "other.test", "--token-key-file", "-", "--resources", "3", given="s" * 32)
         before = node.xmpp("domain", "list")[1]
         await follow(page, "Change other.test")
-        await page.get_by_label("Anybody, without a password").check()
+        await page.get_by_label("Anonymous login (no password required)").check()
         await send(page, "Save")
-        await reported(page, "The ways to log in are saved.")
+        await reported(page, "The login methods were saved.")
         assert node.xmpp("domain", "list")[1] == {**before, "anonymous": True}
         node.user("eve@other.test", PASSWORD)
         await follow(page, "Remove other.test")
@@ -189,7 +189,7 @@ async def test_rooms_and_domains(harness: Harness) -> None:
         await expect(page.get_by_text("This permanently erases 1 user.")).to_be_visible()
         await at.shot("domain-remove")
         await send(page, "Remove the domain", {confirm: "other.test"})
-        await reported(page, "The domain is removed.")
+        await reported(page, "The domain was removed.")
 
 
 @pytest.mark.slow
@@ -199,11 +199,11 @@ async def test_the_command_line_opens_a_backup_that_was_downloaded(harness: Harn
         node.user("ann", PASSWORD)
         page = await (await visit(site(node), scripts=False)).log_in()
         await follow(page, "Backups")
-        await expect(page.locator("#last")).to_contain_text("has not sent a backup")
-        await send(page, "Download a backup", {"Passphrase": "short", "The same again": "short"})
+        await expect(page.locator("#last")).to_contain_text("No reachable member has created a backup")
+        await send(page, "Download a backup", {"Passphrase": "short", "Confirm passphrase": "short"})
         await faulty(page, "Passphrase", "at least 8")
         async with page.expect_download(timeout=6 * CEILING * 1000) as download:
-            await send(page, "Download a backup", {"Passphrase": PASSWORD, "The same again": PASSWORD})
+            await send(page, "Download a backup", {"Passphrase": PASSWORD, "Confirm passphrase": PASSWORD})
         file = harness.directory / "backups" / (await download.value).suggested_filename
         await (await download.value).save_as(file)
         # It finds the file in the folder by its name, and opens it.
@@ -211,7 +211,7 @@ async def test_the_command_line_opens_a_backup_that_was_downloaded(harness: Harn
         checked = subprocess.run(command, input=PASSWORD, capture_output=True, text=True, timeout=6 * CEILING)
         assert '"users": 1' in checked.stdout and b"sealing_key" not in file.read_bytes(), checked.stderr
         await follow(page, "Backups")
-        await expect(page.locator("#last")).to_contain_text("last sent a backup on")
+        await expect(page.locator("#last")).to_contain_text("last backup was created on")
 
 
 async def test_the_server_refuses_read_only_accounts_and_forged_forms(harness: Harness) -> None:

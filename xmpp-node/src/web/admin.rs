@@ -8,6 +8,7 @@ mod abuse;
 mod backups;
 mod domains;
 mod form;
+mod managed;
 mod parts;
 mod rooms;
 mod storage;
@@ -127,6 +128,7 @@ impl Admin {
             section.card.form aria-labelledby="heading" {
                 h1 id="heading" { (dialog.heading) }
                 @if !dialog.object.is_empty() { p.object { (parts::text(dialog.object)) } }
+                (managed::warning(&std::env::var(managed::VARIABLE).unwrap_or_default(), form.path()))
                 (form.other_fault())
                 form method="post" action=(form.path()) {
                     (csrf(&self.visitor))
@@ -147,7 +149,7 @@ impl Admin {
 
     fn read_only(&self) -> AdminError {
         let fix = format!(
-            "`xmpp web role {} admin` on this node makes it an administrator",
+            "to make it an administrator, run `xmpp web role {} admin`, or move it to the Secret of `spec.web.adminsFrom` on Kubernetes",
             self.visitor.name()
         );
         AdminError::new(ErrorCode::Forbidden, "your account is read-only").with_fix(fix)
@@ -186,7 +188,11 @@ struct Trouble(Box<AdminError>);
 impl Trouble {
     /// An answer of the wrong kind.
     fn odd() -> Self {
-        AdminError::new(ErrorCode::Internal, "the node has answered another request").into()
+        AdminError::new(
+            ErrorCode::Internal,
+            "the node returned an unexpected response",
+        )
+        .into()
     }
 }
 

@@ -41,7 +41,7 @@ fn videobridges(status: &JitsiStatus) -> Markup {
                 @match (bridge.connected, bridge.seen_by_focus) {
                     (true, true) => (badge(Mood::Good, "connected")),
                     (true, false) => (badge(Mood::Watch, "not seen by jicofo")),
-                    (false, _) => (badge(Mood::Watch, "lost")),
+                    (false, _) => (badge(Mood::Watch, "disconnected")),
                 }
                 (chosen(&bridge.name))
                 span.sub { @for (name, value) in &bridge.stats { ", " (name) " " (chosen(value)) } }

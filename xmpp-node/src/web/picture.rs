@@ -88,10 +88,10 @@ fn members(status: &NodeStatus) -> Vec<Member<'_>> {
     let role = match status.role {
         NodeRole::Uninitialized => "no cluster",
         _ if !status.has_quorum() => "no quorum",
-        NodeRole::Leader => "leads",
-        NodeRole::Follower => "follows",
+        NodeRole::Leader => "leader",
+        NodeRole::Follower => "follower",
         NodeRole::Candidate => "candidate",
-        NodeRole::Learner => "learns",
+        NodeRole::Learner => "learner",
     };
     let own = Member {
         name: &status.name,
@@ -107,8 +107,8 @@ fn members(status: &NodeStatus) -> Vec<Member<'_>> {
         name: &peer.name,
         role: match (peer.reachable, peer.leader) {
             (false, _) => "unreachable",
-            (true, true) if status.has_quorum() => "leads",
-            (true, _) => "follows",
+            (true, true) if status.has_quorum() => "leader",
+            (true, _) => "follower",
         },
         leads: peer.leader && peer.reachable && status.has_quorum(),
         own: false,
@@ -140,7 +140,7 @@ fn with_bridges(member: &Member<'_>) -> Markup {
     let count = member.shown().count() as i32 + i32::from(member.hidden() > 0);
     let top = member.middle - count * STEP / 2;
     let state = if member.leads {
-        "leads"
+        "leader"
     } else if member.reachable {
         ""
     } else {

@@ -83,15 +83,15 @@ impl Traffic {
         );
         html! {
             p {
-                "Accepted in the whole cluster: " strong { (last) "/s" } " now, at most " (most) "/s in the last five minutes."
+                "Stanzas accepted by the cluster: " strong { (last) "/s" } " now, with a peak of " (most) "/s in the last five minutes."
             }
             (self.chart(most, now))
             p.axis aria-hidden="true" { span { "5 minutes ago" } span { "now" } }
             p {
                 @match self.longest(now) {
-                    None => "There was a leader all the time.",
+                    None => "The cluster had a leader for the whole period.",
                     Some((at, lasts)) => {
-                        "Longest stretch without a leader: " strong { (spoken(lasts)) } ", since " (at.shown()) "."
+                        "Longest period without a leader: " strong { (spoken(lasts)) } ", starting at " (at.shown()) "."
                     }
                 }
             }
@@ -112,7 +112,7 @@ impl Traffic {
         let line = points.join(" ");
         let area = format!("{:.1},{BASE} {line} {WIDTH},{BASE}", x(0));
         let label = format!(
-            "Stanzas accepted each second in the last five minutes, at most {most}; {} stretches without a leader",
+            "Stanzas accepted per second in the last five minutes, with a peak of {most}; {} periods without a leader",
             self.gaps.len()
         );
         html! {
@@ -185,7 +185,7 @@ mod tests {
         assert!(traffic.samples.iter().all(|sample| *sample == 7));
         let html = traffic.show(now).into_string();
         assert!(
-            html.contains("7/s") && html.contains("all the time"),
+            html.contains("7/s") && html.contains("the whole period"),
             "{html}"
         );
         // A snapshot of a younger state may replace what was applied.

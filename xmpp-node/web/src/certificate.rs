@@ -79,7 +79,7 @@ impl Certificate {
             let mut params = CertificateParams::new(names)?;
             params
                 .distinguished_name
-                .push(DnType::CommonName, "localhost, made for itself");
+                .push(DnType::CommonName, "localhost, self-signed");
             let pair = KeyPair::generate()?;
             let certificate = params.self_signed(&pair)?;
             let key = PrivatePkcs8KeyDer::from(pair.serialize_der());
@@ -89,7 +89,7 @@ impl Certificate {
                 &provider(),
             )?)
         };
-        let key = made().map_err(|error| format!("no certificate could be made: {error}"))?;
+        let key = made().map_err(|error| format!("cannot create a certificate: {error}"))?;
         let no_files = WatchedFile::new(None::<PathBuf>, Compare::Content);
         Ok(Self::new(no_files.holding(key), None))
     }
@@ -231,7 +231,7 @@ fn certified_as(
     let fits = |it| CertifiedKey::from_der(vec![it], private.clone_key(), &provider()).is_ok();
     if let Some(at @ 1..) = certificates.iter().cloned().position(fits) {
         let what = format!(
-            "the certificate of the key is number {}, and must be the first",
+            "the certificate that matches the key is number {}, and must be the first",
             at + 1
         );
         return Err(wrong(&files.certificate, &what));
@@ -239,7 +239,7 @@ fn certified_as(
     CertifiedKey::from_der(certificates, private, &provider()).map_err(|error| {
         wrong(
             &files.key,
-            &format_args!("does not fit the certificate: {error}"),
+            &format_args!("does not match the certificate: {error}"),
         )
     })
 }
@@ -285,7 +285,7 @@ mod tests {
             ("missing", "good.key", "missing"),
             ("empty", "good.key", "empty: holds no certificate"),
             ("good.crt", "empty", "empty: holds no private key"),
-            ("good.crt", "other.key", "other.key: does not fit"),
+            ("good.crt", "other.key", "other.key: does not match"),
         ] {
             let error = read(certificate, key).expect_err(named);
             assert!(error.contains(named), "{error}");

@@ -57,7 +57,7 @@ async fn page(
         h1 { "Logs" }
         form.filter method="get" action="/logs" role="search" {
             div.field {
-                label for="level" { "Logging level, at least" }
+                label for="level" { "Minimum logging level" }
                 select id="level" name="level" {
                     @for level in LEVELS {
                         option value=(level) selected[level == filter.level] { (level) }
@@ -65,7 +65,7 @@ async fn page(
                 }
             }
             div.field.grows {
-                label for="text" { "Message holds" }
+                label for="text" { "Message contains" }
                 input id="text" name="text" type="search" value=(filter.text) maxlength=(MAX_TEXT_CHARS);
             }
             button type="submit" { "Filter" }
@@ -80,8 +80,8 @@ async fn page(
         }
         table.log {
             caption {
-                "The newest " (MAX_SHOWN) " lines that the filter takes, the newest first. Times are UTC. The last "
-                (MAX_LINES) " lines are kept; exports hold all of them."
+                "This page shows up to " (MAX_SHOWN) " matching lines, newest first. Times are UTC. The last "
+                (MAX_LINES) " lines are kept, and an export includes all of them that match."
             }
             (head())
             (table_body(&lines))

@@ -44,7 +44,7 @@ impl Site {
         let main = html! {
             h1 { (status.canonical_reason().unwrap_or("Error")) }
             p { (what) }
-            p { a href="/status" { "To the status" } }
+            p { a href="/status" { "Go to the status page" } }
         };
         (status, frame(self.about(), "Error", None, html! {}, main)).into_response()
     }
@@ -89,11 +89,11 @@ pub fn verdict(state: Mood, headline: &str, wrong: &[&str], faults: &str) -> Mar
             p id="headline" role="status" { (headline) }
             p.more {
                 @match wrong {
-                    [] => "Nothing is known to be wrong.",
+                    [] => "No problems detected.",
                     [worst, others @ ..] => {
-                        "Wrong: " (with_commands(worst))
+                        "Problem: " (with_commands(worst))
                         @if !others.is_empty() { ", and " (others.len()) " more" }
-                        ". " a href=(faults) { "What mends it" }
+                        ". " a href=(faults) { "How to fix it" }
                     },
                 }
             }
@@ -179,7 +179,7 @@ pub(crate) fn frame(
                 script src="/assets/page.js" defer {}
             }
             body data-live=[live] {
-                a.skip href="#main" { "To the content" }
+                a.skip href="#main" { "Skip to content" }
                 header {
                     p.brand {
                         img src="/assets/icon.svg" alt="" width="28" height="28";

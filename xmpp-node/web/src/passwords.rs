@@ -168,7 +168,7 @@ fn load(path: &Path) -> Vec<Entry> {
         match Entry::parse(line) {
             Some(entry) if entries.len() < MAX_NAMES => entries.push(entry),
             _ => {
-                tracing::warn!(file = %path.display(), line = number, "not `name:hash` as `xmpp web passwd` writes it, or one too many")
+                tracing::warn!(file = %path.display(), line = number, "skipped a line of the password file: invalid format, or more than 100 accounts")
             }
         }
     }
@@ -234,19 +234,21 @@ pub fn remove(path: &Path, name: &str) -> Result<bool, PasswordError> {
 #[derive(Debug, thiserror::Error)]
 pub enum PasswordError {
     /// The name is invalid.
-    #[error("{0:?} is no name: use 1 to 64 letters, digits, '.', '-', '_' and '@'")]
+    #[error(
+        "{0:?} is not a valid account name: use 1 to 64 letters, digits, '.', '-', '_' and '@'"
+    )]
     Name(String),
     /// The password is too short or too long.
-    #[error("a password has 8 to 1024 bytes")]
+    #[error("the password must have 8 to 1024 bytes")]
     Length,
     /// The system gives no random numbers.
-    #[error("the system has no randomness")]
+    #[error("the system's random number generator failed")]
     Random,
     /// The file cannot be read or written.
     #[error("{0}")]
     File(String),
     /// The file has too many users.
-    #[error("the file holds 100 names already")]
+    #[error("the password file already has the maximum of 100 accounts")]
     Full,
 }
 

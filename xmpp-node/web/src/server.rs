@@ -134,7 +134,7 @@ pub async fn serve<L: Listener, W: Welcome<L::Io, L::Addr>>(
                     }
                 }
                 () = place.displaced() => {
-                    tracing::debug!("a resting HTTP connection gave its place to the next one");
+                    tracing::debug!("closed an idle HTTP connection to accept a new one");
                 }
             }
         });

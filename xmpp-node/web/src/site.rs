@@ -128,7 +128,7 @@ impl Site {
             .route("/", get(async || Redirect::to("/status")))
             .route("/logout", post(login::log_out))
             .fallback(async |Extension(site): Extension<Self>| {
-                site.trouble(StatusCode::NOT_FOUND, "There is no such page.")
+                site.trouble(StatusCode::NOT_FOUND, "This page does not exist.")
             })
             .layer(from_fn_with_state(self.clone(), guard));
         Router::new()
@@ -266,7 +266,7 @@ fn forged(site: &Site) -> Response {
     site.refuse(Refused::Forged);
     site.trouble(
         StatusCode::FORBIDDEN,
-        "This form did not come from a page of this site. Load the page again and repeat it.",
+        "The form has expired or was sent from another site. Reload the page and try again.",
     )
 }
 

@@ -31,11 +31,11 @@ async fn show(admin: Admin, form: Form) -> Page {
     let actions = html! {
         a.button href=(MESSAGES) { "Find a message" }
         a.button href="/abuse/file" { "Delete a file" }
-        a.button href="/abuse/rooms" { "Destroy the rooms of a creator" }
+        a.button href="/abuse/rooms" { "Destroy rooms by creator" }
     };
     let top = html! {
         p.sub { "CPU time decays with a half-life of five minutes." }
-        (table(["Resource", "User", "Used"], all.iter().flat_map(consumers), "Nobody uses anything yet."))
+        (table(["Resource", "User", "Used"], all.iter().flat_map(consumers), "No resource usage has been recorded yet."))
     };
     let main = html! {
         h1 { "Abuse" }
@@ -64,9 +64,9 @@ async fn messages(admin: Admin, mut form: Form) -> Page {
     let page = found.and_then(|it| it.map_err(|error| form.fail(error)).ok());
     let field = |name, label, hint| form.field(Kind::Name, name, label, form.get(name), hint);
     let fields = html! {
-        (field("owner", "User or room", "A room needs its whole address."))
-        (field("with", "Other party or nick", ""))
-        (field("text", "Words in the message", "The server cannot search encrypted messages by their words."))
+        (field("owner", "User or room", "For a room, enter the full address."))
+        (field("with", "Other party or nickname", ""))
+        (field("text", "Words in the message", "The text of encrypted messages cannot be searched."))
         (field("until", "Not later than", "A time such as 2026-03-01T12:00:00Z."))
     };
     let main = html! {

@@ -36,23 +36,23 @@ async fn show(admin: Admin, mut form: Form) -> Page {
     }
     let last = html! {
         @match storage(&admin).await?.last_backup {
-            Some(made) => p { "This node last sent a backup on " strong { (when(made)) " UTC" } "." },
-            None => p.note { "This node has not sent a backup of this cluster." },
+            Some(made) => p { "The last backup was created on " strong { (when(made)) " UTC" } "." },
+            None => p.note { "No reachable member has created a backup." },
         }
-        p.sub { (with_commands("A node knows neither whether its backups were kept, nor of those that other members have sent. For backups on a schedule, let a timer run `xmpp backup`.")) }
+        p.sub { (with_commands("The cluster does not check whether the backup file still exists. To schedule backups, run `xmpp backup` from a timer, or set `spec.backup` on Kubernetes.")) }
     };
     let fields = form.secret_twice(
         "passphrase",
         "Passphrase",
-        "At least 8 characters. Without it, nobody can restore the backup.",
+        "At least 8 characters. You need the passphrase to restore the backup.",
     );
     let new = html! {
-        p { (with_commands("The backup has all users, rooms, messages and secrets of the cluster. `xmpp restore` makes a new cluster of it.")) }
+        p { (with_commands("The backup contains all users, rooms, messages and secrets of the cluster. `xmpp restore` creates a new cluster from a backup.")) }
         @if admin.may_change() {
             (form.other_fault())
             form method="post" action=(SECTION) { (csrf(&admin.visitor)) (fields) button type="submit" { "Download a backup" } }
         } @else {
-            p.sub { "Only an administrator can download one." }
+            p.sub { "Only an administrator can download a backup." }
         }
     };
     let main = html! { h1 { "Backups" } div.form { (card("last", "Last backup", last)) (card("new", "New backup", new)) } };

@@ -16,9 +16,9 @@ use super::{Admin, Dialog, Page, Routes, Trouble};
 const SECTION: &str = "/domains";
 
 const REPORTS: [(&str, &str); 3] = [
-    ("added", "The domain is added."),
-    ("changed", "The ways to log in are saved."),
-    ("removed", "The domain is removed."),
+    ("added", "The domain was added."),
+    ("changed", "The login methods were saved."),
+    ("removed", "The domain was removed."),
 ];
 
 pub(super) fn routes() -> Routes {
@@ -51,7 +51,7 @@ async fn list(admin: Admin, form: Form) -> Page {
         [
             html! { (domain.name) @if domain.first { " " span.sub { "first domain" } } },
             log_ins(&domain),
-            html! { @match domain.certificate_expires { Some(end) => { "its own, until " (when(end)) }, None => "that of the node" } },
+            html! { @match domain.certificate_expires { Some(end) => { "domain certificate, expires " (when(end)) }, None => "node certificate" } },
             html! {
                 a href=(url("/users", &[("domain", &domain.name)])) { "Users" span.unseen { " of " (domain.name) } }
                 @if admin.may_change() {
@@ -68,8 +68,8 @@ async fn list(admin: Admin, form: Form) -> Page {
             (admin.actions(html! { a.button.primary href="/domains/add" { "Add a domain" } }))
         }
         (report(&form, &REPORTS))
-        div.card { (table(["Domain", "Log-in", "Certificate", ACTION], domains.into_iter().map(row), "This node belongs to no cluster yet.")) }
-        p.sub { (with_commands("`xmpp domain` sets directories, tokens, certificates and relays.")) }
+        div.card { (table(["Domain", "Login method", "Certificate", ACTION], domains.into_iter().map(row), "This node is not in a cluster yet.")) }
+        p.sub { (with_commands("To configure directories, tokens and certificates, use `xmpp domain`, or `spec.domains` on Kubernetes.")) }
     };
     Ok(admin.page(SECTION, "Domains", main))
 }
@@ -81,7 +81,7 @@ fn log_ins(domain: &DomainStatus) -> Markup {
             @if let Some(directory) = &domain.directory { li { (text(&directory.place)) (fault(directory.fault.as_ref().map(|it| it.what.as_str()))) } }
             @if domain.passwords { li { "passwords" } }
             @if let Some(tokens) = &domain.tokens { li { "tokens: " (text(tokens)) (fault(domain.keys_fault.as_deref())) } }
-            @if domain.anonymous { li { "anybody, without a password" } }
+            @if domain.anonymous { li { "anonymous" } }
         }
     }
 }
@@ -89,9 +89,9 @@ fn log_ins(domain: &DomainStatus) -> Markup {
 fn switches(form: &Form, passwords: bool, anonymous: bool) -> Markup {
     html! {
         fieldset {
-            legend { "Who may log in" }
-            (form.checkbox("passwords", "Users with their passwords", passwords))
-            (form.checkbox("anonymous", "Anybody, without a password", anonymous))
+            legend { "Login methods" }
+            (form.checkbox("passwords", "Password login", passwords))
+            (form.checkbox("anonymous", "Anonymous login (no password required)", anonymous))
         }
     }
 }
@@ -126,14 +126,14 @@ fn put(form: &Form, name: String, present: Option<&DomainStatus>) -> Request {
 async fn add(admin: Admin, mut form: Form) -> Page {
     let (known, name) = (all(&admin).await?, dns_name::normal(&form.trimmed("name")));
     let request = |form: &Form| match known.iter().any(|it| it.name == name) {
-        true => Err(invalid("name", "the cluster has this domain already")),
+        true => Err(invalid("name", "this domain already exists")),
         false => Ok(put(form, name, None)),
     };
     if admin.submit(&mut form, request).await {
         return done(SECTION, "", "added");
     }
     let fields = html! {
-        (form.field(Kind::Name, "name", "Domain", "", "Such as branch.example.test. Clients need DNS records and a certificate for it."))
+        (form.field(Kind::Name, "name", "Domain", "", "For example, branch.example.test. The domain needs DNS records and a certificate before clients can connect."))
         (switches(&form, true, false))
     };
     admin.dialog(
@@ -162,15 +162,15 @@ async fn change(admin: Admin, mut form: Form) -> Page {
     }
     let fields = html! {
         (form.hidden("name"))
-        @if domain.anonymous_from_file { p.note { "The files of the nodes say whether anybody may log in. If you change that here, it overrides them." } }
+        @if domain.anonymous_from_file { p.note { "Anonymous login is currently set in each node's configuration. A change here overrides that configuration." } }
         (switches(&form, domain.passwords, domain.anonymous))
-        p.sub { "A directory, tokens, a certificate and relays stay as they are." }
+        p.sub { "Directory, token, certificate and relay settings are not changed." }
     };
     admin.dialog(
         &form,
         Dialog {
             section: SECTION,
-            heading: "Change the ways to log in",
+            heading: "Change login methods",
             object: &domain.name,
             fields,
             button: "Save",
@@ -206,10 +206,10 @@ async fn remove(admin: Admin, mut form: Form) -> Page {
         .await?;
     let fields = html! {
         (form.hidden("name"))
-        @if page.users.is_empty() { p { "The domain has no users. Its settings are lost, and all sessions there end." } } @else {
+        @if page.users.is_empty() { p { "The domain has no users. Removing it deletes its settings and ends all of its sessions." } } @else {
             p {
                 "The domain has " strong { @if page.next.is_some() { "more than " } (count(page.users.len() as u64, "user")) }
-                ". They are removed too, and lose all that they have. This cannot be undone."
+                ". Removing the domain also erases its users and all their data. This cannot be undone."
             }
             (erased)
             (form.field(Kind::Name, "confirm", "Type the name of the domain to remove its users", "", ""))

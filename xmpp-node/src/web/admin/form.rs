@@ -70,7 +70,7 @@ impl Form {
     pub(super) fn typed_twice(&self, name: &str) -> Result<Secret, AdminError> {
         match self.get(name) == self.get("again") {
             true => Ok(Secret::new(self.get(name).to_owned())),
-            false => Err(invalid("again", &format!("this is not the same {name}"))),
+            false => Err(invalid("again", &format!("the {name}s do not match"))),
         }
     }
 
@@ -165,7 +165,7 @@ impl Form {
 
     /// The fields for [`Self::typed_twice`].
     pub(super) fn secret_twice(&self, name: &str, label: &str, hint: &str) -> Markup {
-        html! { (self.field(Kind::Secret, name, label, "", hint)) (self.field(Kind::Secret, "again", "The same again", "", "")) }
+        html! { (self.field(Kind::Secret, name, label, "", hint)) (self.field(Kind::Secret, "again", &format!("Confirm {name}"), "", "")) }
     }
 
     /// Passes a value of the query on to the POST.

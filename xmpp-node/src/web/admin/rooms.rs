@@ -36,18 +36,20 @@ async fn list(admin: Admin, form: Form) -> Page {
     };
     let is_served = !page.rooms.services.is_empty();
     let none = match page.total {
-        _ if !is_served => "The cluster offers no rooms. `xmpp room serve` switches them on.",
+        _ if !is_served => {
+            "Chat rooms are disabled. Enable them with `xmpp room serve`, or with `spec.rooms` on Kubernetes."
+        }
         0 => "There are no rooms yet.",
-        _ => "No room fits this search.",
+        _ => "No room matches this search.",
     };
     let main = html! {
         div.title {
-            h1 { "Rooms " span.sub { (count(page.total, "room")) " in all" } }
+            h1 { "Rooms " span.sub { (count(page.total, "room")) " in total" } }
             @if is_served { (admin.actions(html! { a.button.primary href="/rooms/add" { "Create a room" } })) }
         }
-        (report(&form, &[("destroyed", "The room is destroyed.")]))
+        (report(&form, &[("destroyed", "The room was destroyed.")]))
         (search_form(&form, "Address or title", &[("", "All"), ("online", "With occupants")]))
-        div.card { (table(["Address", "Title", "Occupants", "Kind"], page.rooms.rooms.iter().map(row), none)) }
+        div.card { (table(["Address", "Title", "Occupants", "Type"], page.rooms.rooms.iter().map(row), none)) }
         (pager(&form, page.next.as_deref()))
     };
     Ok(admin.page(SECTION, "Rooms", main))
@@ -63,8 +65,8 @@ fn kind(room: &Room) -> Markup {
                 "temporary"
             },
         ),
-        (room.members_only, "members only"),
-        (room.password, "with a password"),
+        (room.members_only, "members-only"),
+        (room.password, "password-protected"),
         (!room.public, "hidden"),
     ];
     let kinds: Vec<&str> = kinds
@@ -108,7 +110,7 @@ async fn show(admin: Admin, form: Form) -> Page {
         [
             text(&it.jid),
             html! { (it.affiliation) },
-            html! { @if admin.may_change() { a href=(change) { "Change" span.unseen { " that of " (text(&it.jid)) } } } },
+            html! { @if admin.may_change() { a href=(change) { "Change" span.unseen { " the affiliation of " (text(&it.jid)) } } } },
         ]
     });
     let main = html! {
@@ -118,8 +120,8 @@ async fn show(admin: Admin, form: Form) -> Page {
         (admin.actions(actions))
         div.columns {
             div {
-                (card("occupants", "Occupants", table(["Nick", "Address", "Role"], occupants, "Nobody is in the room.")))
-                (card("affiliations", "Affiliations", table(["Address", "Affiliation", ACTION], affiliations, "Nobody has an affiliation.")))
+                (card("occupants", "Occupants", table(["Nickname", "Address", "Role"], occupants, "The room has no occupants.")))
+                (card("affiliations", "Affiliations", table(["Address", "Affiliation", ACTION], affiliations, "The room has no affiliations.")))
             }
             div { (card("settings", "Settings", settings::shown(&details))) }
         }

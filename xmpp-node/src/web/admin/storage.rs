@@ -24,8 +24,8 @@ async fn show(admin: Admin) -> Page {
     let storage = storage(&admin).await?;
     let stores = storage.stores.iter().map(|(member, store)| {
         let state = match store.fault() {
-            Some(fault) => html! { (badge(Mood::Bad, "fault")) "It " (fault) },
-            None => badge(Mood::Good, "complete"),
+            Some(fault) => html! { (badge(Mood::Bad, "fault")) "The store " (fault) },
+            None => badge(Mood::Good, "healthy"),
         };
         [
             html! { (member) },
@@ -37,20 +37,20 @@ async fn show(admin: Admin) -> Page {
     let stores = table(
         ["Member", "Database", "Size", "State"],
         stores,
-        "The cluster has no store. `xmpp chat enable` begins one.",
+        "The cluster has no store. Enable chat to create one.",
     );
     let labels: Vec<String> = storage.budgets.keys().map(|it| label(it)).collect();
     let budgets = labels.iter().zip(storage.budgets.values());
     let budgets =
         budgets.map(|(label, it)| (label.as_str(), usage(label, it.used, it.limit, bytes)));
     let budgets = html! {
-        p.sub { (with_commands("Each node holds this in memory. `xmpp cluster limits --budget` raises a budget.")) }
+        p.sub { (with_commands("Each node keeps this data in memory. To raise a budget, run `xmpp cluster limits --budget`, or set `spec.limits.budgets` on Kubernetes.")) }
         (rows(budgets))
     };
     let main = html! {
         h1 { "Storage" }
         div.columns {
-            div { (card("totals", "Users, files and disk", totals(&storage))) (card("stores", "Store of messages and files", stores)) }
+            div { (card("totals", "Users, files and disk", totals(&storage))) (card("stores", "Message and file store", stores)) }
             div { (card("budgets", "Budgets", budgets)) }
         }
     };
@@ -60,11 +60,11 @@ async fn show(admin: Admin) -> Page {
 fn totals(storage: &Storage) -> Markup {
     let files = html! {
         @match storage.files {
-            None => "Users cannot upload files.",
+            None => "File uploads are disabled.",
             Some(files) => {
                 @let all = files.store_bytes + files.bucket_bytes;
-                @match files.limit { Some(limit) => (usage("files", all, limit, bytes)), None => { (bytes(all)) ", without a limit" } }
-                @if files.bucket_bytes > 0 { div.sub { (bytes(files.bucket_bytes)) " are in the bucket." } }
+                @match files.limit { Some(limit) => (usage("files", all, limit, bytes)), None => { (bytes(all)) ", no limit" } }
+                @if files.bucket_bytes > 0 { div.sub { (bytes(files.bucket_bytes)) " in the S3 bucket" } }
             },
         }
     };
@@ -76,7 +76,7 @@ fn totals(storage: &Storage) -> Markup {
         ("Uploaded files", files),
         (
             "Disk of this node",
-            html! { @match storage.free_bytes { Some(free) => { (bytes(free)) " are free" }, None => "Unknown" } },
+            html! { @match storage.free_bytes { Some(free) => { (bytes(free)) " free" }, None => "Unknown" } },
         ),
     ])
 }
@@ -86,13 +86,13 @@ fn label(module: &str) -> String {
     let stored = match module {
         "archive" => "Archive preferences",
         "blocking" => "Blocked addresses",
-        "caps" => "Features of clients",
+        "caps" => "Client capabilities",
         "jitsi" => "Conferences",
-        "last_activity" => "Last status",
+        "last_activity" => "Last activity",
         "muc" => "Rooms",
         "pep" => "Profiles and keys",
         "presence" => "Presence",
-        "private_xml" => "Data of clients",
+        "private_xml" => "Private XML storage",
         "push" => "Push registrations",
         "roster" => "Contacts",
         "shared_roster" => "Groups",
@@ -112,7 +112,7 @@ fn usage(name: &str, used: u64, limit: u64, shown: fn(u64) -> String) -> Markup 
     let high = limit - limit / 5;
     html! {
         div.usage {
-            meter value=(used) max=(limit) high=(high) aria-label=(format!("Use of {name}")) {}
+            meter value=(used) max=(limit) high=(high) aria-label=(format!("Usage of {name}")) {}
             span {
                 (shown(used)) " of " (shown(limit)) " "
                 @if used >= limit { (badge(Mood::Bad, "full")) } @else if used >= high { (badge(Mood::Watch, "nearly full")) }

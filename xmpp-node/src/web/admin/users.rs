@@ -44,22 +44,22 @@ async fn list(admin: Admin, form: Form) -> Page {
     let none = if page.total == 0 {
         "There are no users yet."
     } else {
-        "No user fits this search."
+        "No user matches this search."
     };
     let columns = [
         "Address",
         "Display name",
         "State",
         "Devices",
-        "Waiting messages",
+        "Offline messages",
     ];
     let main = html! {
         div.title {
-            h1 { "Users " span.sub { (count(page.total, "user")) " in all" } }
+            h1 { "Users " span.sub { (count(page.total, "user")) " in total" } }
             (admin.actions(html! { a.button.primary href="/users/add" { "Add a user" } }))
         }
-        (report(&form, &[("removed", "The user is removed.")]))
-        (search_form(&form, "Address, display name or group", &[("", "All"), ("online", "With a session"), ("disabled", "Disabled")]))
+        (report(&form, &[("removed", "The user was removed.")]))
+        (search_form(&form, "Address, display name or group", &[("", "All"), ("online", "Online"), ("disabled", "Disabled")]))
         div.card { (table(columns, page.users.iter().map(row), none)) }
         (pager(&form, page.next.as_deref()))
     };
@@ -86,8 +86,8 @@ async fn show(admin: Admin, form: Form) -> Page {
         (link("/user/password", "Set a password"))
         (link("/user/groups", "Change name and groups"))
         @if user.disabled.is_some() { (link("/user/enable", "Enable")) } @else { (link("/user/disable", "Disable")) }
-        (link("/user/lock-out", "Lock a device out"))
-        @if user.waiting > 0 { (link("/user/offline", "Delete waiting messages")) }
+        (link("/user/lock-out", "Lock out devices"))
+        @if user.waiting > 0 { (link("/user/offline", "Delete offline messages")) }
         a.button.danger href=(about("/user/remove", &user.jid)) { "Remove" }
     };
     let main = html! {
@@ -105,27 +105,27 @@ fn state(user: &UserDetails) -> Markup {
         Some(_) => badge(Mood::Bad, "disabled"),
         None if user.devices.iter().any(|it| it.node.is_some()) => badge(Mood::Good, "connected"),
         None if user.devices.is_empty() => badge(Mood::Plain, "offline"),
-        None => badge(Mood::Watch, "may resume"),
+        None => badge(Mood::Watch, "resumable"),
     }
 }
 
 fn account(user: &UserDetails) -> Markup {
     let erased = user.erasure_due.map(|due| {
         format!(
-            "until it is erased at {} UTC; enabling it cancels that",
+            "and scheduled for erasure at {} UTC. Enable the user to cancel the erasure.",
             due.shown()
         )
     });
     let by = match user.disabled {
         Some(_) if erased.is_some() => erased.as_deref().unwrap_or_default(),
         Some(DisabledBy::Administrator) => "by an administrator",
-        Some(DisabledBy::Directory) => "because the user has left the directory",
+        Some(DisabledBy::Directory) => "because the user is no longer in the directory",
         None => "",
     };
     let log_in = html! {
-        @if user.directory { "By the directory" }
+        @if user.directory { "Directory" }
         @else if user.keys.is_empty() { "No password" }
-        @else { "By a password " span.sub { "with keys for " (user.keys.join(" and ")) } }
+        @else { "Password " span.sub { "with keys for " (user.keys.join(" and ")) } }
     };
     let groups = html! {
         @if user.groups.is_empty() { "None" }
@@ -136,13 +136,13 @@ fn account(user: &UserDetails) -> Markup {
     };
     rows([
         ("State", html! { (state(user)) (by) }),
-        ("Log-in", log_in),
+        ("Login method", log_in),
         (
             "Display name",
             html! { @if user.display_name.is_empty() { "None" } @else { (text(&user.display_name)) } },
         ),
         ("Shared groups", groups),
-        ("Waiting messages", html! { (number(user.waiting)) }),
+        ("Offline messages", html! { (number(user.waiting)) }),
     ])
 }
 
@@ -151,7 +151,7 @@ fn devices(user: &UserDetails, may_change: bool) -> Markup {
         let end = url("/user/end", &[("name", &user.jid), ("resource", &device.resource)]);
         [
             text(&device.resource),
-            html! { @match &device.node { Some(node) => (node), None => (badge(Mood::Watch, "none, may resume")) } },
+            html! { @match &device.node { Some(node) => (node), None => (badge(Mood::Watch, "disconnected, resumable")) } },
             when(device.since),
             html! { (number(device.queued)) },
             html! { @if may_change { a href=(end) { "End the session" span.unseen { " of " (text(&device.resource)) } } } },
@@ -162,7 +162,7 @@ fn devices(user: &UserDetails, may_change: bool) -> Markup {
             "Resource",
             "Node",
             "Since (UTC)",
-            "Unconfirmed stanzas",
+            "Unacknowledged stanzas",
             ACTION,
         ],
         rows,

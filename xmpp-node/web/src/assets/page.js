@@ -35,7 +35,7 @@
 
   const lost = () => {
     const since = last.toISOString().slice(11, 19);
-    tell(false, `Not live: no answer since ${since} UTC, so what is shown is old.`);
+    tell(false, `Not live: no answer since ${since} UTC. This page may be out of date.`);
   };
   const heard = () => {
     if (told.className !== "is-live") tell(true, "Live");

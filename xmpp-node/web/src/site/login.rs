@@ -116,7 +116,7 @@ impl Site {
         let unavailable = || {
             (
                 StatusCode::SERVICE_UNAVAILABLE,
-                "The system has no randomness.".to_owned(),
+                "The system's random number generator failed.".to_owned(),
             )
         };
         self.throttle().failed(source, &form.name, Instant::now());
@@ -150,7 +150,7 @@ impl Site {
                 h1 id="log-in" { "Log in" }
                 @if self.0.passwords.is_empty() {
                     p.note role="alert" {
-                        "Nobody can log in yet. Whoever may write the file of passwords makes a name and a password by"
+                        "Nobody can log in yet because no account exists. On Kubernetes, check spec.web and the WebReady condition. Otherwise, create an account with this command:"
                     }
                     pre { code { "xmpp web passwd NAME --file " (file) } }
                 }

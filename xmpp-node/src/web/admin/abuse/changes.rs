@@ -12,9 +12,9 @@ use crate::web::admin::parts::{count, done, text};
 use crate::web::admin::{Admin, Dialog, Page, Routes};
 
 pub(super) const REPORTS: [(&str, &str); 3] = [
-    ("message", "The message is deleted."),
-    ("file", "The file is deleted."),
-    ("rooms", "The rooms are destroyed."),
+    ("message", "The message was deleted."),
+    ("file", "The file was deleted."),
+    ("rooms", "The rooms were destroyed."),
 ];
 /// The rooms that a dialog names.
 const NAMED_ROOMS: usize = 20;
@@ -39,11 +39,11 @@ async fn message(admin: Admin, mut form: Form) -> Page {
     let mut found = find(&admin, &form).await?.messages.into_iter();
     let message = found
         .find(|it| it.id == form.trimmed("id"))
-        .ok_or_else(|| invalid("id", "the link names no message"))?;
+        .ok_or_else(|| invalid("id", "the message was not found"))?;
     let fields = html! {
         (form.hidden("owner")) (form.hidden("id"))
         (rows([("Archive", text(form.get("owner"))), ("Time (UTC)", when(message.time)), ("From", text(&message.from)), ("Text", text(&message.text))]))
-        p { "This cannot be undone. Copies in other archives and on devices stay." }
+        p { "This cannot be undone. Copies in other archives and on devices are not deleted." }
     };
     dialog(
         &admin,
@@ -68,7 +68,7 @@ async fn file(admin: Admin, mut form: Form) -> Page {
             "url",
             "URL of the file",
             "",
-            "The next page shows who has uploaded it.",
+            "The next page shows who uploaded the file.",
         );
         return dialog(&admin, &form, "Delete a file", None, field);
     };
@@ -103,9 +103,9 @@ async fn rooms(admin: Admin, mut form: Form) -> Page {
             "creator",
             "Creator",
             "",
-            "A name of the top users. The next page shows the rooms.",
+            "Enter the name as it appears under Top users. The next page lists the rooms.",
         );
-        return dialog(&admin, &form, "Destroy the rooms of a creator", None, field);
+        return dialog(&admin, &form, "Destroy rooms by creator", None, field);
     };
     if is_confirmed {
         return done(SECTION, "", "rooms");
@@ -119,7 +119,7 @@ async fn rooms(admin: Admin, mut form: Form) -> Page {
                 })
                 .await?
         }
-        false => html! { p { "This permanently erases them with their archives." } },
+        false => html! { p { "This permanently erases the rooms and their archives." } },
     };
     let fields = html! {
         (form.hidden("creator"))

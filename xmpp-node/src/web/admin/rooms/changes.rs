@@ -12,16 +12,16 @@ use crate::web::admin::parts::{about, count, done};
 use crate::web::admin::{Admin, Dialog, Page, Routes};
 
 pub(super) const REPORTS: [(&str, &str); 3] = [
-    ("created", "The room is created."),
-    ("settings", "The settings are saved."),
-    ("affiliation", "The affiliation is saved."),
+    ("created", "The room was created."),
+    ("settings", "The settings were saved."),
+    ("affiliation", "The affiliation was saved."),
 ];
 
 const AFFILIATIONS: [(&str, &str); 5] = [
-    ("member", "Member: may enter"),
-    ("admin", "Admin: may also ban"),
-    ("owner", "Owner: may do everything"),
-    ("outcast", "Outcast: is banned"),
+    ("member", "Member: can enter a members-only room"),
+    ("admin", "Admin: can also ban users"),
+    ("owner", "Owner: has full control"),
+    ("outcast", "Outcast: banned"),
     ("none", "None"),
 ];
 
@@ -53,10 +53,10 @@ async fn create(admin: Admin, mut form: Form) -> Page {
         return done("/room", &name, "created");
     }
     let fields = html! {
-        (form.field(Kind::Name, "name", "Name or address", "", "A name such as board belongs to the default room service."))
+        (form.field(Kind::Name, "name", "Name or address", "", "A name without a domain, such as board, is created in the default room service."))
         (form.field(Kind::Text, "settings.title", "Title", "", ""))
         (form.field(Kind::Name, "affiliations", "Owner", "", "The address of a user. Without an owner, only administrators can change the room."))
-        (form.checkbox("settings.members_only", "Only members may enter", false))
+        (form.checkbox("settings.members_only", "Members-only", false))
     };
     admin.dialog(
         &form,
@@ -84,7 +84,7 @@ async fn configure(admin: Admin, mut form: Form) -> Page {
         if ends && !form.is_checked("confirm") {
             return Err(invalid(
                 "confirm",
-                "a room that is not persistent ends as soon as it is empty",
+                "a temporary room is destroyed as soon as it is empty",
             ));
         }
         Ok(Request::SetRoom {
@@ -119,7 +119,7 @@ async fn affiliate(admin: Admin, mut form: Form) -> Page {
     let room = room(&admin, &form).await?.room;
     let request = |form: &Form| {
         let affiliation = serde_json::from_value(form.get("affiliation").into())
-            .map_err(|_| invalid("affiliation", "must be one of the list"))?;
+            .map_err(|_| invalid("affiliation", "must be one of the listed values"))?;
         let affiliations = [(form.trimmed("affiliations"), affiliation)].into();
         Ok(Request::SetRoom {
             name: room.jid.clone(),
@@ -131,8 +131,8 @@ async fn affiliate(admin: Admin, mut form: Form) -> Page {
         return done("/room", &room.jid, "affiliation");
     }
     let fields = html! {
-        (form.field(Kind::Name, "affiliations", "Address", form.get("affiliations"), "That of a user, or a whole domain."))
-        (form.field(Kind::Choice(&AFFILIATIONS), "affiliation", "Affiliation", form.get("affiliation"), "An occupant who may no longer enter must leave at once."))
+        (form.field(Kind::Name, "affiliations", "Address", form.get("affiliations"), "A user's address, or a domain."))
+        (form.field(Kind::Choice(&AFFILIATIONS), "affiliation", "Affiliation", form.get("affiliation"), "An occupant who loses access is removed from the room immediately."))
     };
     dialog(
         &admin,
@@ -156,7 +156,7 @@ async fn destroy(admin: Admin, mut form: Form) -> Page {
         return done(SECTION, "", "destroyed");
     }
     let erased = admin.erased(ErasureScope::room(&room.jid)).await?;
-    let fields = html! { p { "The room ends for " (count(room.occupants, "occupant")) ", with its settings, affiliations and archive. This cannot be undone." } (erased) };
+    let fields = html! { p { "This removes " (count(room.occupants, "occupant")) " and erases the room's settings, affiliations and archive. This cannot be undone." } (erased) };
     dialog(
         &admin,
         &form,

@@ -15,30 +15,30 @@ type Switch = (
 );
 
 const SWITCHES: [Switch; 8] = [
-    ("settings.persistent", "Stays when it is empty", |it| {
-        &mut it.persistent
-    }),
-    ("settings.public", "Is in the list of rooms", |it| {
+    ("settings.persistent", "Persistent", |it| &mut it.persistent),
+    ("settings.public", "Publicly searchable", |it| {
         &mut it.public
     }),
-    ("settings.members_only", "Only members may enter", |it| {
+    ("settings.members_only", "Members-only", |it| {
         &mut it.members_only
     }),
-    ("settings.moderated", "Visitors may not speak", |it| {
-        &mut it.moderated
-    }),
-    ("settings.non_anonymous", "All see real addresses", |it| {
-        &mut it.non_anonymous
-    }),
-    ("settings.change_subject", "All may set the subject", |it| {
-        &mut it.change_subject
-    }),
-    ("settings.allow_invites", "Members may invite", |it| {
-        &mut it.allow_invites
-    }),
-    ("settings.logged", "Says that it is logged", |it| {
-        &mut it.logged
-    }),
+    ("settings.moderated", "Moderated", |it| &mut it.moderated),
+    (
+        "settings.non_anonymous",
+        "Non-anonymous (real addresses are visible)",
+        |it| &mut it.non_anonymous,
+    ),
+    (
+        "settings.change_subject",
+        "Allow occupants to change the subject",
+        |it| &mut it.change_subject,
+    ),
+    (
+        "settings.allow_invites",
+        "Allow occupants to invite others",
+        |it| &mut it.allow_invites,
+    ),
+    ("settings.logged", "Public logging", |it| &mut it.logged),
 ];
 
 /// The roles that occupants have, from the highest down.
@@ -50,7 +50,7 @@ const ROLES: [(RoleName, &str); 3] = [
 
 /// The lowest roles that may send private messages.
 const SENDERS: [(RoleName, (&str, &str)); 4] = [
-    (RoleName::Visitor, ("visitor", "Everybody")),
+    (RoleName::Visitor, ("visitor", "Anyone")),
     (
         RoleName::Participant,
         ("participant", "Participants and moderators"),
@@ -87,12 +87,18 @@ pub(super) fn shown(details: &RoomDetails) -> Markup {
         ("Title", some(settings.title.as_deref())),
         ("Description", some(settings.description.as_deref())),
         (
-            "Most occupants",
+            "Maximum occupants",
             html! { (settings.max_occupants.unwrap_or_default()) },
         ),
-        ("Private messages from", html! { (senders(&settings).1) }),
-        ("All see the presence of", some(Some(&seen.join(", ")))),
-        ("Needs a password", yes(details.room.password)),
+        (
+            "Roles that may send private messages",
+            html! { (senders(&settings).1) },
+        ),
+        (
+            "Roles for which presence is broadcast",
+            some(Some(&seen.join(", "))),
+        ),
+        ("Password-protected", yes(details.room.password)),
     ];
     let switches =
         SWITCHES.map(|(_, label, setting)| (label, yes(*setting(&mut settings) == Some(true))));
@@ -103,25 +109,25 @@ pub(super) fn fields(form: &Form, details: &RoomDetails) -> Markup {
     let mut settings = details.settings.clone();
     let most = settings.max_occupants.unwrap_or_default().to_string();
     let password = if details.room.password {
-        "Leave it empty to keep the present one."
+        "Leave empty to keep the current password."
     } else {
-        "The room has none. Leave it empty to keep it so."
+        "Leave empty for a room without a password."
     };
     let before = before(form).unwrap_or_else(|| settings.clone());
     html! {
         input type="hidden" name="before" value=(serde_json::to_string(&before).unwrap_or_default());
         (form.field(Kind::Text, "settings.title", "Title", settings.title.as_deref().unwrap_or_default(), ""))
         (form.field(Kind::Lines, "settings.description", "Description", settings.description.as_deref().unwrap_or_default(), ""))
-        (form.field(Kind::Number, "settings.max_occupants", "Most occupants", &most, "1 to 1000."))
-        (form.field(Kind::Choice(&SENDERS.map(|it| it.1)), "settings.private_messages", "Private messages from", senders(&settings).0, ""))
+        (form.field(Kind::Number, "settings.max_occupants", "Maximum occupants", &most, "1 to 1000."))
+        (form.field(Kind::Choice(&SENDERS.map(|it| it.1)), "settings.private_messages", "Roles that may send private messages", senders(&settings).0, ""))
         (form.field(Kind::Secret, "settings.password", "New password", "", password))
-        @if details.room.password { (form.checkbox("no_password", "Ask for no password any more", false)) }
+        @if details.room.password { (form.checkbox("no_password", "Remove the password", false)) }
         fieldset {
-            legend { "Rules" }
+            legend { "Options" }
             @for (name, label, setting) in SWITCHES { (form.checkbox(name, label, *setting(&mut settings) == Some(true))) }
         }
         fieldset {
-            legend { "All see the presence of" }
+            legend { "Roles for which presence is broadcast" }
             @for (role, name) in ROLES { (form.checkbox(name, name, is_seen(&settings, role))) }
         }
     }
@@ -145,8 +151,12 @@ pub(super) fn change(form: &Form) -> Result<RoomSettings, AdminError> {
     let senders = SENDERS
         .iter()
         .find(|(_, (value, _))| *value == form.get("settings.private_messages"));
-    let (senders, _) =
-        senders.ok_or_else(|| invalid("settings.private_messages", "must be one of the list"))?;
+    let (senders, _) = senders.ok_or_else(|| {
+        invalid(
+            "settings.private_messages",
+            "must be one of the listed values",
+        )
+    })?;
     let seen = ROLES
         .iter()
         .filter(|(_, name)| form.is_checked(name))
@@ -160,7 +170,7 @@ pub(super) fn change(form: &Form) -> Result<RoomSettings, AdminError> {
         (_, true) => {
             return Err(invalid(
                 "settings.password",
-                "must be empty if the room is to ask for none",
+                "must be empty if you remove the password",
             ));
         }
     };

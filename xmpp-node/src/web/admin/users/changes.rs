@@ -10,14 +10,14 @@ use crate::web::admin::parts::{about, count, done, text};
 use crate::web::admin::{Admin, Dialog, Page, Routes};
 
 pub(super) const REPORTS: [(&str, &str); 8] = [
-    ("added", "The user is added."),
-    ("password", "The user has the new password."),
-    ("groups", "Name and groups are saved."),
+    ("added", "The user was added."),
+    ("password", "The password was changed."),
+    ("groups", "The display name and groups were saved."),
     ("disabled", "The user is disabled."),
-    ("enabled", "The user may log in again."),
+    ("enabled", "The user can log in again."),
     ("ended", "The session has ended."),
     ("locked", "All devices of the user are locked out."),
-    ("offline", "The messages are deleted."),
+    ("offline", "The messages were deleted."),
 ];
 
 pub(super) fn routes() -> Routes {
@@ -39,7 +39,7 @@ async fn add(admin: Admin, mut form: Form) -> Page {
         return done("/user", &name, "added");
     }
     let fields = html! {
-        (form.field(Kind::Name, "name", "Name or address", "", "A name such as ann belongs to the first domain."))
+        (form.field(Kind::Name, "name", "Name or address", "", "A name without a domain, such as ann, is added to the first domain."))
         (form.secret_twice("password", "Password", ""))
     };
     admin.dialog(
@@ -70,8 +70,8 @@ async fn password(admin: Admin, mut form: Form) -> Page {
         return done("/user", &user.jid, "password");
     }
     let fields = html! {
-        @if user.directory { p.note { "This ends the tie to the directory until it next confirms the user. Only so long does the password work, and only if the domain allows passwords. For a lost device, use \"Lock a device out\"." } }
-        (form.secret_twice("password", "New password", "Devices that are connected stay connected. For a lost device, use \"Lock a device out\"."))
+        @if user.directory { p.note { "This user comes from a directory. A local password works only if the domain allows passwords, and only until the directory next confirms the user. For a lost device, use \"Lock out devices\"." } }
+        (form.secret_twice("password", "New password", "Connected devices stay connected. For a lost device, use \"Lock out devices\"."))
     };
     dialog(
         &admin,
@@ -100,9 +100,9 @@ async fn groups(admin: Admin, mut form: Form) -> Page {
         return done("/user", &user.jid, "groups");
     }
     let fields = html! {
-        @if user.directory { p.note { "This user belongs to the directory, which may replace what you set here." } }
+        @if user.directory { p.note { "This user comes from a directory, which may overwrite these values." } }
         (form.field(Kind::Text, "display_name", "Display name", &user.display_name, "The members of the user's groups see this name."))
-        (form.field(Kind::Lines, "groups", "Shared groups", &user.groups.join("\n"), "One on each line. The members of a group have each other as contacts."))
+        (form.field(Kind::Lines, "groups", "Shared groups", &user.groups.join("\n"), "Enter one group per line. The members of a group have each other as contacts."))
     };
     dialog(
         &admin,
@@ -125,7 +125,7 @@ async fn disable(admin: Admin, mut form: Form) -> Page {
     {
         return done("/user", &user.jid, "disabled");
     }
-    let fields = html! { p { "All sessions of the user end, and it cannot log in until you enable it. It keeps its contacts and messages." } };
+    let fields = html! { p { "This ends all of the user's sessions and blocks logins until you enable the user again. Contacts and messages are kept." } };
     dialog(
         &admin,
         &form,
@@ -148,8 +148,8 @@ async fn enable(admin: Admin, mut form: Form) -> Page {
         return done("/user", &user.jid, "enabled");
     }
     let fields = html! {
-        @if user.disabled == Some(DisabledBy::Directory) { p.note { "This user has left the directory. It cannot log in until it is there again, or has a password." } }
-        p { "The user may log in again, and then gets the messages that wait." }
+        @if user.disabled == Some(DisabledBy::Directory) { p.note { "This user is no longer in the directory. To allow logins, also restore the directory entry or set a password." } }
+        p { "The user will be able to log in again and receive any offline messages." }
     };
     dialog(
         &admin,
@@ -175,7 +175,7 @@ async fn end(admin: Admin, mut form: Form) -> Page {
     }
     let fields = html! {
         (form.hidden("resource"))
-        p { "The device " strong { (text(&resource)) } " loses its connection and leaves its rooms. It can log in again, unless its password is changed first, here or in the directory." }
+        p { "The device " strong { (text(&resource)) } " will be disconnected and removed from its rooms. To prevent it from logging in again, first change the user's password, here or in the directory." }
     };
     dialog(
         &admin,
@@ -202,9 +202,9 @@ async fn lock_out(admin: Admin, mut form: Form) -> Page {
         return done("/user", &user.jid, "locked");
     }
     let fields = html! {
-        p { "All devices of the user lose their sessions and push registrations. The user keeps its contacts and messages." }
+        p { "This ends all of the user's sessions and removes all push registrations. Contacts and messages are kept." }
         @if user.directory {
-            p.note { "This user belongs to the directory, so this disables it. Replace its credentials in the directory before you enable it." }
+            p.note { "This user comes from a directory and will be disabled. Change the credentials in the directory before you enable the user again." }
         } @else {
             (form.secret_twice("password", "New password", ""))
             (form.checkbox("disable", "Disable the user instead", false))
@@ -214,7 +214,7 @@ async fn lock_out(admin: Admin, mut form: Form) -> Page {
         &admin,
         &form,
         &user,
-        ("Lock all devices out?", "Lock the devices out", true),
+        ("Lock out all devices?", "Lock out the devices", true),
         fields,
     )
 }
@@ -232,14 +232,14 @@ async fn offline(admin: Admin, mut form: Form) -> Page {
         return done("/user", &user.jid, "offline");
     }
     let fields = html! {
-        p { "The user has " strong { (count(user.waiting, "waiting message")) } ". Their senders get errors. This cannot be undone." }
-        (form.field(Kind::Name, "from", "Only those from", "", "An address or a domain. Leave it empty to delete all."))
+        p { "The user has " strong { (count(user.waiting, "offline message")) } ". The sender of each deleted message receives an error. This cannot be undone." }
+        (form.field(Kind::Name, "from", "Sender", "", "An address or a domain. Leave empty to delete the messages from all senders."))
     };
     dialog(
         &admin,
         &form,
         &user,
-        ("Delete the waiting messages?", "Delete the messages", true),
+        ("Delete the offline messages?", "Delete the messages", true),
         fields,
     )
 }
@@ -259,9 +259,9 @@ async fn remove(admin: Admin, mut form: Form) -> Page {
     let name = user.jid.clone();
     let erased = admin.erased(ErasureTarget::User { name }.into()).await?;
     let fields = html! {
-        p { "The user loses all that it has: contacts, archive, files and waiting messages. This cannot be undone." }
+        p { "This erases the user's contacts, message archive, files and offline messages. This cannot be undone." }
         (erased)
-        p { "To keep all that, " a href=(about("/user/disable", &user.jid)) { "disable the user" } "." }
+        p { "To keep the data, " a href=(about("/user/disable", &user.jid)) { "disable the user" } "." }
     };
     dialog(
         &admin,

@@ -1,0 +1,38 @@
+//! Warns before a change that a Kubernetes operator may revert.
+
+use maud::{Markup, html};
+use xmpp_web::page::with_commands;
+
+/// The operator sets this variable to the kind and name of its resource, such as `XmppCluster chat/xmpp`.
+pub(super) const VARIABLE: &str = "XMPP_MANAGED_BY";
+
+/// The warning for the dialog at `path`. `resource` is empty on a node without an operator.
+pub(super) fn warning(resource: &str, path: &str) -> Markup {
+    let text = match path {
+        _ if resource.is_empty() => return Markup::default(),
+        "/user/remove" => {
+            "If a Secret of the manifest lists this user, the operator creates the user again, without the erased data. Delete the key from that Secret instead."
+        }
+        "/user/password" | "/user/lock-out" => {
+            "If a Secret of the manifest lists this user, also change the password in that Secret. Otherwise the operator may set the old password again, for example after a restore."
+        }
+        "/domain/login" | "/domain/remove" => {
+            "If `spec.domains` or `spec.jitsi` defines this domain, the operator reverts this change. Edit the manifest instead."
+        }
+        _ => return Markup::default(),
+    };
+    html! { p.note { strong { (resource) " manages this cluster. " } (with_commands(text)) } }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_changes_that_an_operator_may_revert_have_a_warning() {
+        let resource = "XmppCluster chat/xmpp";
+        assert!(warning(resource, "/domain/login").0.contains(resource));
+        assert_eq!(warning("", "/domain/login").0, "");
+        assert_eq!(warning(resource, "/room/destroy").0, "");
+    }
+}
