@@ -89,7 +89,7 @@ impl Omissions<'_> {
             .map_err(|_| {
                 self.note(
                     None,
-                    format!("only {what} is skipped, because its address is not valid (RFC 7622)"),
+                    format!("only {what} with an invalid address is skipped (RFC 7622)"),
                 )
             })
             .ok()
@@ -164,12 +164,11 @@ impl Converter {
         }
         let domain = owner.domain();
         let service = self.services.get(domain).ok_or_else(|| {
-            format!("the cluster does not serve {domain}: add it with `xmpp domain add` (for users) or `xmpp room \
-             service add` (for rooms)")
+            format!("the cluster does not serve {domain}: run `xmpp domain add` or `xmpp room service add`")
         })?;
         let off = |what: &str| {
             Err(format!(
-                "{what} disabled in this cluster: run `xmpp chat enable`, and import again"
+                "{what} disabled: run `xmpp chat enable`, and import again"
             ))
         };
         let part = match (data, service) {
@@ -189,14 +188,10 @@ impl Converter {
                 Part::Room(room::convert(&room, defaults, omissions)?.into())
             }
             (RecordData::Room(_), Service::Users) => {
-                return Err(format!(
-                    "{domain} is a user domain in this cluster, not a room service"
-                ));
+                return Err(format!("{domain} is not a room service"));
             }
             (_, Service::Rooms(_)) => {
-                return Err(format!(
-                    "{domain} is a room service in this cluster, not a user domain"
-                ));
+                return Err(format!("{domain} is not a user domain"));
             }
             (RecordData::User(user), _) => return self.user(owner, user, omissions),
             (RecordData::Contacts(contacts), _) => {
@@ -231,7 +226,7 @@ impl Converter {
         fault.map_or(Ok(()), Err)?;
         let command = Command::Add(owner, part);
         if router::Command::from(command.clone()).encode().len() > COMMAND_BYTES {
-            return Err("the item is larger than 1 MiB".to_owned());
+            return Err("the item exceeds 1 MiB".to_owned());
         }
         Ok(vec![command])
     }
@@ -365,7 +360,7 @@ impl Converter {
             {
                 omissions.note(
                     None,
-                    format!("only the setting {field} is skipped, because this server does not support it"),
+                    format!("only the unsupported setting {field} is skipped"),
                 );
             }
         }
