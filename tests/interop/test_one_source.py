@@ -149,7 +149,7 @@ def told_by_page(cluster, node):
         return [[words(cell) for cell in row] for row in page.xpath(f"//*[@id='{name}']//tbody/tr")]
 
     general = {words(row[0]): words(row[1]) for row in page.xpath("//*[@id='general']//dl/div")}
-    leads = re.match(r"(?!Nobody )(\S+) leads the cluster", words(page.get_element_by_id("headline")))
+    leads = re.match(r"(\S+) leads the cluster", words(page.get_element_by_id("headline")))
     members = {name.split()[0]: state for name, state, _ in table("members")}
     bridges = [(jid, state, int(waiting)) for jid, state, _, waiting in table("bridges")]
     states = Counter(state.split()[0] for _, state, _ in bridges)
@@ -162,7 +162,7 @@ def told_by_page(cluster, node):
         "ready": general["Accepts stanzas"] == "yes",
         "reachable": {name: not state.startswith("unreachable") for name, state in members.items()},
         "attached": {jid: match[1] for jid, match in attached.items() if match},
-        "bridges": {"absent": states["absent"], "attached": states["connected"], "detached": states["lost"]},
+        "bridges": {"absent": states["absent"], "attached": states["connected"], "detached": states["disconnected"]},
         "queued": sum(waiting for _, _, waiting in bridges),
     }
 

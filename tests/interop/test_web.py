@@ -13,8 +13,8 @@ from harness import CEILING, eventually
 from stream import Ended, Stream
 from web import LOOKS, NAME, PASSWORD, ask, browser, log_in, of_node, token
 
-ROWS = ("Uptime", "Build version", "XMPP connection", "Authentication service", "Ledger")
-CARDS = ("Fault conditions", "Recent errors and warnings", "Cluster members", "Call Bridges", "Traffic and gaps")
+ROWS = ("Uptime", "Build version", "XMPP connection", "Authentication service", "Stanzas")
+CARDS = ("Fault conditions", "Recent errors and warnings", "Cluster members", "Call Bridges", "Traffic and outages")
 
 
 @pytest.mark.filterwarnings("ignore:ssl.TLSVersion.TLSv1_1")
@@ -130,7 +130,7 @@ async def test_the_status_follows_what_happens_to_the_cluster(cluster):
         at = await visit(of_node(cluster, node))
         page = await at.log_in()
         headline, failed = page.locator("#headline"), page.locator("#failed")
-        await expect(headline).to_have_text(f"{leader.name} leads the cluster. All 3 members are here.")
+        await expect(headline).to_have_text(f"{leader.name} leads the cluster. All 3 members are reachable.")
         for row in ROWS:
             await expect(page.locator("#general dt", has_text=row).first).to_be_visible()
         for card in CARDS:
@@ -145,22 +145,22 @@ async def test_the_status_follows_what_happens_to_the_cluster(cluster):
         leader.kill()
         await expect(headline).to_have_text(re.compile(others))
         await cluster.whole()
-        await expect(headline).to_have_text(re.compile(f"{others} All 3 members are here.$"), timeout=30_000)
+        await expect(headline).to_have_text(re.compile(f"{others} All 3 members are reachable.$"), timeout=30_000)
         with leader.frozen():
-            await expect(headline).to_have_text(re.compile(f"{others} 2 of 3 members are here.$"))
+            await expect(headline).to_have_text(re.compile(f"{others} 2 of 3 members are reachable.$"))
             await expect(page.locator("#faults")).to_contain_text(f"{leader.name} does not answer {node.name}")
             await expect(page.locator("#who .cross")).to_have_count(1)
             await expect(page.locator("#members tr", has_text=leader.name)).to_contain_text("unreachable")
-            await expect(page.locator("#traffic")).to_contain_text("Longest stretch without a leader")
+            await expect(page.locator("#traffic")).to_contain_text("Longest period without a leader")
             await at.shot("status-leader-lost")
             with other.frozen():
-                await expect(headline).to_have_text("The cluster has failed. 1 of 3 members are here.")
-                await expect(failed).to_contain_text("1 of 2 votes needed are here")
+                await expect(headline).to_have_text("The cluster has failed. 1 of 3 members are reachable.")
+                await expect(failed).to_contain_text("1 of 2 required votes are available")
                 await expect(failed).to_contain_text(re.compile(f"{other.name}, .*unreachable since"))
                 await expect(page.locator("#faults")).to_contain_text("the quorum is lost")
                 await expect(page.locator("#general")).to_contain_text("no contact with a leader and its quorum")
                 await at.shot("status-failed")
-        await expect(headline).to_have_text(re.compile("leads the cluster. All 3 members are here.$"), timeout=30_000)
+        await expect(headline).to_have_text(re.compile("leads the cluster. All 3 members are reachable.$"), timeout=30_000)
         await expect(failed).to_be_empty()
         await expect(page.locator("#who .cross")).to_have_count(0)
         assert await page.evaluate("window.loaded") == "once"
@@ -244,7 +244,7 @@ async def test_bridges_that_are_there_and_that_are_refused(cluster):
         assert refused.secret not in await page.content()
         await expect(page.locator("#bridges tr", has_text=connected.jid)).to_contain_text("connected")
         picture = page.locator("#who svg")
-        assert re.search(r"xmpp1 (leads|follows), \d+ bridge", await picture.get_attribute("aria-label"))
+        assert re.search(r"xmpp1 (leader|follower), \d+ bridge", await picture.get_attribute("aria-label"))
 
 
 async def exported(page, link, name):
@@ -277,8 +277,8 @@ async def test_the_log_is_filtered_exported_and_cleared(cluster):
 
         status, _, _ = ask(node.web, "/login", "POST", {"name": "nobody", "password": "x" * 9})
         assert status == 401
-        await page.get_by_label("Logging level, at least").select_option("WARN")
-        await page.get_by_label("Message holds").fill("log-in")
+        await page.get_by_label("Minimum logging level").select_option("WARN")
+        await page.get_by_label("Message contains").fill("log-in")
         await page.get_by_role("button", name="Filter").click()
         await expect(page).to_have_url(re.compile("level=WARN&text=log-in$"))
         await at.live()
@@ -323,7 +323,7 @@ async def test_everybody_can_use_the_pages_on_a_desk_and_on_a_phone(cluster):
         # With the keyboard alone: the first stop leads past the navigation.
         await at.to("/status")
         await page.keyboard.press("Tab")
-        await expect(page.locator(":focus")).to_have_text("To the content")
+        await expect(page.locator(":focus")).to_have_text("Skip to content")
         await page.keyboard.press("Enter")
         await expect(page.locator(":focus")).to_have_attribute("id", "main")
 
@@ -336,7 +336,7 @@ async def test_without_scripts_everything_but_the_following_works(cluster):
         await expect(page.locator("#headline")).to_contain_text("leads the cluster")
         await expect(page.locator("#live")).to_have_text(re.compile(r"^As of \d{4}-[A-Z][a-z]{2}-\d\d \d\d:\d\d:\d\d UTC$"))
         await page.get_by_role("link", name="Logs").click()
-        await page.get_by_label("Message holds").fill("no line has this text")
+        await page.get_by_label("Message contains").fill("no line has this text")
         await page.get_by_role("button", name="Filter").click()
         await expect(page.locator("#log-rows tr")).to_have_count(0)
         await page.get_by_role("button", name="Log out").click()

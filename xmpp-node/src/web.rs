@@ -9,6 +9,7 @@
 pub(crate) mod accounts;
 mod admin;
 mod jitsi;
+mod overview;
 mod picture;
 mod status;
 mod traffic;
@@ -23,6 +24,7 @@ use tokio::sync::watch;
 use xmpp_node_api::time::Timestamp;
 use xmpp_web::{About, Site, Visitor, live};
 
+use self::overview::Figures;
 use self::traffic::Traffic;
 use crate::node::Node;
 use crate::runtime::ticks;
@@ -99,7 +101,20 @@ impl Pages {
     fn parts(&self) -> String {
         let status = self.node.status();
         let jitsi = self.node.jitsi_details();
-        status::parts(&status, &jitsi, &self.traffic(), now(), Instant::now()).into_string()
+        status::parts(
+            &status,
+            &self.figures(),
+            &jitsi,
+            &self.traffic(),
+            now(),
+            Instant::now(),
+        )
+        .into_string()
+    }
+
+    fn figures(&self) -> Figures {
+        let backup = self.node.capacities.last_backup();
+        Figures::new(&self.node.streams.applied.router(), backup)
     }
 
     fn traffic(&self) -> MutexGuard<'_, Traffic> {
@@ -114,7 +129,14 @@ async fn page(
 ) -> Response {
     let status = pages.node.status();
     let jitsi = pages.node.jitsi_details();
-    let main = status::main(&status, &jitsi, &pages.traffic(), now(), Instant::now());
+    let main = status::main(
+        &status,
+        &pages.figures(),
+        &jitsi,
+        &pages.traffic(),
+        now(),
+        Instant::now(),
+    );
     site.page(&visitor, "Status", "/status", Some("/events"), main)
 }
 

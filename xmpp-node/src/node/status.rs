@@ -3,6 +3,7 @@
 
 mod capacity;
 mod health;
+mod last_backup;
 
 use std::collections::HashMap;
 use std::sync::{Mutex, PoisonError};

@@ -16,6 +16,7 @@ use xmpp_web::log::{Filter, ring};
 use xmpp_web::logs::table;
 use xmpp_web::page::{Mood, badge, card, rows, verdict, when, with_commands};
 
+use super::overview::{self, Figures};
 use super::picture;
 use super::traffic::Traffic;
 use xmpp_node_client::text::{age, milliseconds, store_text};
@@ -23,17 +24,19 @@ use xmpp_node_client::text::{age, milliseconds, store_text};
 /// The page.
 pub(super) fn main(
     status: &NodeStatus,
+    figures: &Figures,
     jitsi: &JitsiDetails,
     traffic: &Traffic,
     now: Timestamp,
     instant: Instant,
 ) -> Markup {
-    html! { h1 { "Status" } (parts(status, jitsi, traffic, now, instant)) }
+    html! { h1 { "Status" } (parts(status, figures, jitsi, traffic, now, instant)) }
 }
 
 /// The parts that an open page replaces.
 pub(super) fn parts(
     status: &NodeStatus,
+    figures: &Figures,
     jitsi: &JitsiDetails,
     traffic: &Traffic,
     now: Timestamp,
@@ -44,6 +47,7 @@ pub(super) fn parts(
     // Balances the length of both columns.
     let many = status.peers.len() > 2;
     html! {
+        (overview::part(status, figures, now))
         (first(status, &found))
         (failed(status))
         div.columns id="first" {
@@ -53,18 +57,18 @@ pub(super) fn parts(
                 @if many { (members) }
             }
             div {
-                (card("who", "Who is connected where", picture::draw(status)))
+                (card("who", "Member and bridge connections", picture::draw(status)))
                 @if !many { (members) }
             }
         }
         (super::jitsi::part(jitsi))
         (card("bridges", "Call Bridges", bridges(status, &found)))
-        (card("traffic", "Traffic and gaps", traffic.show(instant)))
+        (card("traffic", "Traffic and outages", traffic.show(instant)))
         (card("warnings", "Recent errors and warnings", warnings()))
     }
 }
 
-/// The overview.
+/// The health of the cluster in one sentence.
 fn first(status: &NodeStatus, found: &[Finding]) -> Markup {
     let wrong = found
         .iter()
@@ -83,15 +87,15 @@ fn headline(status: &NodeStatus) -> String {
     let all = status.peers.len() + 1;
     let away = status.peers.iter().filter(|peer| !peer.reachable).count();
     let members = match (away, all) {
-        (_, 1) => "It is the only member: nothing would survive its loss.".to_owned(),
-        (0, all) => format!("All {all} members are here."),
-        (away, all) => format!("{} of {all} members are here.", all - away),
+        (_, 1) => "It is the only member, so there is no redundancy.".to_owned(),
+        (0, all) => format!("All {all} members are reachable."),
+        (away, all) => format!("{} of {all} members are reachable.", all - away),
     };
     match (&status.role, &status.leader) {
-        (NodeRole::Uninitialized, _) => format!("{} belongs to no cluster yet.", status.name),
+        (NodeRole::Uninitialized, _) => format!("{} is not in a cluster yet.", status.name),
         _ if !status.has_quorum() => format!("The cluster has failed. {members}"),
         (_, Some(leader)) => format!("{} leads the cluster. {members}", leader.name),
-        (_, None) => format!("Nobody leads the cluster. {members}"),
+        (_, None) => format!("The cluster has no leader. {members}"),
     }
 }
 
@@ -103,10 +107,10 @@ fn failed(status: &NodeStatus) -> Markup {
     let content = html! {
         p {
             (badge(Mood::Bad, "no quorum"))
-            strong { (status.votes_seen) " of " (status.votes_needed) " votes needed are here" }
+            strong { (status.votes_seen) " of " (status.votes_needed) " required votes are available" }
             ", since " (when(since))
-            ". Nothing is accepted until " (status.votes_needed - status.votes_seen)
-            " more can be reached; what was accepted is kept."
+            ". The cluster accepts no stanzas until it reaches " (status.votes_needed - status.votes_seen)
+            " more of its members. Stanzas that it has already accepted are safe."
         }
         ul.plain-list {
             li { strong { (status.name) } " (this node), " (status.address) }
@@ -130,11 +134,11 @@ fn general(status: &NodeStatus) -> Markup {
     let since = when(status.last_state_change);
     let connection = html! {
         @match (&status.role, &status.leader) {
-            (NodeRole::Uninitialized, _) => { (badge(Mood::Watch, "no cluster")) "waits for " code { "initialize" } " or " code { "join" } },
+            (NodeRole::Uninitialized, _) => { (badge(Mood::Watch, "no cluster")) "waiting for " code { "initialize" } " or " code { "join" } },
             _ if !status.has_quorum() => {
-                (badge(Mood::Bad, "no quorum")) "state " (status.role.shown()) ", in doubt"
+                (badge(Mood::Bad, "no quorum")) "state " (status.role.shown()) ", unconfirmed"
             },
-            (NodeRole::Leader, _) => { (badge(Mood::Good, "leads")) "since " (since) },
+            (NodeRole::Leader, _) => { (badge(Mood::Good, "leader")) "since " (since) },
             (_, Some(leader)) => { (badge(Mood::Good, "connected")) "to " (leader.name) " (leader, secure), " (status.role.shown()) " since " (since) },
             (_, None) => { (badge(Mood::Bad, "no leader")) (status.role.shown()) " since " (since) },
         }
@@ -143,7 +147,7 @@ fn general(status: &NodeStatus) -> Markup {
     };
     let authentication = html! {
         @match (attached, status.bridges.len()) {
-            (_, 0) => { "not in use: the cluster has no bridges, and users need none to log in" },
+            (_, 0) => { "built in (no Call Bridges are configured)" },
             (0, _) => { (badge(Mood::Watch, "none")) "no authentication components found" },
             (attached, all) => { (badge(if attached == all { Mood::Good } else { Mood::Watch }, "registered")) (attached) " of " (all) " bridges" },
         }
@@ -171,13 +175,13 @@ fn general(status: &NodeStatus) -> Markup {
     let people = html! {
         (grouped(web_apps.rooms)) " with " (grouped(web_apps.occupants)) " occupants" br;
         small {
-            (grouped(web_apps.temporary_users)) " users without a password"
-            @if !web_apps.anonymous { ", who are not admitted here" }
+            (grouped(web_apps.temporary_users)) " anonymous users"
+            @if !web_apps.anonymous { " (anonymous login is disabled on this node)" }
         }
     };
     let store = status.store.as_ref().map(|store| {
         let (mood, word) = match store.state {
-            StoreState::Complete => (Mood::Good, "well"),
+            StoreState::Complete => (Mood::Good, "healthy"),
             StoreState::Filling | StoreState::Slow => (Mood::Watch, "behind"),
             StoreState::Full | StoreState::Failed | StoreState::Gap => (Mood::Bad, "fault"),
         };
@@ -195,9 +199,9 @@ fn general(status: &NodeStatus) -> Markup {
         ),
         (
             "Votes",
-            html! { (badge(votes, &format!("{} seen", status.votes_seen))) (status.votes_needed) " needed" },
+            html! { (badge(votes, &format!("{} available", status.votes_seen))) (status.votes_needed) " required" },
         ),
-        ("Ledger", accepted),
+        ("Stanzas", accepted),
         ("Chat rooms", people),
         (
             "Configuration digest",
@@ -217,7 +221,7 @@ fn general(status: &NodeStatus) -> Markup {
 fn faults(found: &[Finding]) -> Markup {
     html! {
         @if found.is_empty() {
-            p { (badge(Mood::Good, "none")) "Nothing is known to be wrong." }
+            p { (badge(Mood::Good, "none")) "No problems detected." }
         } @else {
             ul.findings {
                 @for finding in found {
@@ -274,7 +278,7 @@ fn peer_state(peer: &PeerStatus) -> (Mood, &'static str) {
     let health = peer.health.as_ref();
     match (peer.reachable, peer.leader, peer.role) {
         (false, ..) => (Mood::Bad, "unreachable"),
-        _ if health.is_some_and(|it| it.hanging().is_some()) => (Mood::Bad, "disk hangs"),
+        _ if health.is_some_and(|it| it.hanging().is_some()) => (Mood::Bad, "disk stalled"),
         (true, _, MemberRole::Voter) if health.is_some_and(|it| !it.ready.ok) => {
             (Mood::Watch, "not ready")
         }
@@ -287,7 +291,7 @@ fn peer_state(peer: &PeerStatus) -> (Mood, &'static str) {
 /// The bridges, those with a problem first.
 fn bridges(status: &NodeStatus, found: &[Finding]) -> Markup {
     if status.bridges.is_empty() {
-        return html! { p { "None yet. " code { "xmpp callbridge add NAME" } " makes one." } };
+        return html! { p { "No bridges are configured. Add one with " code { "xmpp callbridge add NAME" } ", or in spec.bridges on Kubernetes." } };
     }
     let mut bridges: Vec<(&BridgeStatus, bool)> = status
         .bridges
@@ -299,14 +303,14 @@ fn bridges(status: &NodeStatus, found: &[Finding]) -> Markup {
     });
     html! {
         table.stack {
-            thead { tr { th scope="col" { "Bridge" } th scope="col" { "State" } th scope="col" { "Since" } th.number scope="col" { "Waiting" } } }
+            thead { tr { th scope="col" { "Bridge" } th scope="col" { "State" } th scope="col" { "Since" } th.number scope="col" { "Queued stanzas" } } }
             tbody {
                 @for (bridge, refused) in bridges.iter().take(MOST_BRIDGES) {
                     tr {
                         th scope="row" { (bridge.name) span.sub { (bridge.jid.strip_prefix(&bridge.name).unwrap_or_default()) } }
                         td { (bridge_state(bridge, *refused)) }
                         td data-label="Since" { @if let Some(since) = since(bridge) { (when(since)) } @else { "–" } }
-                        td.number data-label="Waiting" { (bridge.queue.stanzas) }
+                        td.number data-label="Queued stanzas" { (bridge.queue.stanzas) }
                     }
                 }
             }
@@ -334,16 +338,16 @@ fn bridge_state(bridge: &BridgeStatus, refused: bool) -> Markup {
     html! {
         @match (&bridge.attached, bridge.state) {
             (Some(at), _) => { (badge(Mood::Good, "connected")) "to " (at.node) },
-            (None, BridgeState::Detached) => { (badge(Mood::Watch, "lost")) "its queue waits for it" },
+            (None, BridgeState::Detached) => { (badge(Mood::Watch, "disconnected")) "stanzas are queued until it reconnects" },
             (None, _) => { (badge(Mood::Plain, "absent")) },
         }
-        @if bridge.unconfirmed { " " (badge(Mood::Watch, "answers no ping")) }
+        @if bridge.unconfirmed { " " (badge(Mood::Watch, "no reply to pings")) }
         @if refused { " " (badge(Mood::Bad, "refused")) }
     }
 }
 
 /// `18 244 532`, kept on one line.
-fn grouped(number: u64) -> String {
+pub(super) fn grouped(number: u64) -> String {
     let digits = number.to_string();
     let mut text = String::new();
     for (at, digit) in digits.chars().enumerate() {
@@ -374,6 +378,7 @@ mod tests {
     fn shown(status: &NodeStatus) -> String {
         main(
             status,
+            &Figures::default(),
             &JitsiDetails::default(),
             &Traffic::default(),
             Timestamp::from_unix_ms(1_577_837_278_000),
@@ -397,10 +402,10 @@ mod tests {
             assert!(page.contains(row), "{row} in {page}");
         }
         assert!(
-            page.contains("xmpp1 leads the cluster. All 3 members are here."),
+            page.contains("xmpp1 leads the cluster. All 3 members are reachable."),
             "{page}"
         );
-        assert!(page.contains("Nothing is known to be wrong."), "{page}");
+        assert!(page.contains("No problems detected."), "{page}");
         assert!(!page.contains("The cluster has failed"), "{page}");
     }
 
@@ -447,7 +452,7 @@ mod tests {
         assert_eq!(rows.matches("</span>refused</span>").count(), 1, "{rows}");
         assert!(rows.find(">cb2<") < rows.find(">cb1<"), "{rows}");
         assert!(
-            page.contains("Wrong: cb2 is rejected: its secret is wrong."),
+            page.contains("Problem: cb2 is rejected: its secret is wrong."),
             "{page}"
         );
     }
@@ -462,7 +467,7 @@ mod tests {
         let page = shown(&status);
         for text in [
             "SQLite, 0 B, it is full",
-            "Wrong: the store of xmpp3 is full",
+            "Problem: the store of xmpp3 is full",
             "enlarge the disk of xmpp3",
         ] {
             assert!(page.contains(text), "{text} in {page}");
@@ -488,8 +493,8 @@ mod tests {
         }
         let page = shown(&status);
         for text in [
-            "The cluster has failed. 1 of 3 members are here.",
-            "1 of 2 votes needed are here",
+            "The cluster has failed. 1 of 3 members are reachable.",
+            "1 of 2 required votes are available",
             "Last known members",
             "unreachable since <time",
             "the quorum is lost",

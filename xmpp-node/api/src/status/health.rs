@@ -23,6 +23,9 @@ pub struct Health {
     /// The newest report on the backup volume that it has. A status has it among its capacities instead.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backup_volume: Option<super::BackupVolume>,
+    /// When the member last created a backup.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_backup: Option<crate::time::Timestamp>,
 }
 
 impl Health {
@@ -52,6 +55,7 @@ impl NodeStatus {
             pending: self.disk.and_then(|disk| disk.pending),
             store: self.store.clone(),
             backup_volume: None,
+            last_backup: None,
         }
     }
 }

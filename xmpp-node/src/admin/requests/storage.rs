@@ -9,13 +9,10 @@ use xmpp_node_api::time::Timestamp;
 use crate::admin::WriteBackup;
 use crate::node::Node;
 
-/// A file in the node's directory: the id of a cluster, a blank, and the time of its last backup in milliseconds since 1970.
-const LAST_BACKUP: &str = "last-backup";
-
 impl Node {
     pub(super) async fn storage(&self) -> Result<Storage, AdminError> {
         let budgets = self.cluster_limits()?.budgets;
-        let note = tokio::fs::read_to_string(self.settings.dir.join(LAST_BACKUP)).await;
+        let last_backup = self.read_last_backup().await;
         let (status, upload) = (self.status(), self.chat().upload);
         let stores = status
             .stores()
@@ -33,7 +30,7 @@ impl Node {
             files: (upload.is_some() || files != FileUsage::default()).then_some(files),
             budgets,
             free_bytes: status.disk.and_then(|it| it.free_bytes),
-            last_backup: note.ok().and_then(|note| noted(&note, router.cluster())),
+            last_backup,
         })
     }
 
@@ -41,7 +38,7 @@ impl Node {
     pub(super) async fn noted_backup(&self) -> Result<WriteBackup, AdminError> {
         let write = self.backup().await?;
         let cluster = self.streams.applied.router().cluster().to_owned();
-        let (file, made) = (self.settings.dir.join(LAST_BACKUP), Timestamp::now());
+        let (file, made) = (self.settings.dir.join(Self::LAST_BACKUP), Timestamp::now());
         Ok(Box::new(move |out: &mut dyn Write| {
             write(out)?;
             // A full disk is a good reason for a backup, and must not make it fail.
@@ -50,27 +47,5 @@ impl Node {
             }
             Ok(())
         }))
-    }
-}
-
-/// The time in a whole note about this cluster.
-fn noted(note: &str, cluster: &str) -> Option<Timestamp> {
-    let time = note
-        .strip_prefix(cluster)?
-        .strip_prefix(' ')?
-        .strip_suffix('\n')?;
-    time.parse().ok().map(Timestamp::from_unix_ms)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_note_that_is_cut_off_or_of_another_cluster_says_nothing() {
-        assert_eq!(noted("c1 17\n", "c1"), Some(Timestamp::from_unix_ms(17)));
-        for note in ["", "c1 1", "c2 17\n", "c11 17\n", "c1 x\n"] {
-            assert_eq!(noted(note, "c1"), None, "{note}");
-        }
     }
 }

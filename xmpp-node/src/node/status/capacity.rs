@@ -32,11 +32,17 @@ struct Known {
     history: History,
     /// The free bytes of the store's disk, if that is not the disk of the node's directory.
     store_free: Option<u64>,
+    last_backup: Option<Timestamp>,
 }
 
 impl Capacities {
     fn lock(&self) -> MutexGuard<'_, Known> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The time of this node's last backup, as read within the last [`PERIOD`].
+    pub(crate) fn last_backup(&self) -> Option<Timestamp> {
+        self.lock().last_backup
     }
 
     /// The newest report on the backup volume, unless it has expired.
@@ -105,6 +111,8 @@ impl Node {
             let dir = self.settings.dir.clone();
             let free = spawn_blocking(move || free_on_store_disk(&dir)).await;
             self.capacities.lock().store_free = free.ok().flatten();
+            let backup = self.read_last_backup().await;
+            self.capacities.lock().last_backup = backup;
             ticks::next(PERIOD).await;
             let history = self.updated_history();
             if history == saved {

@@ -19,6 +19,7 @@ impl Node {
             pending: self.consensus.pending_write(),
             store: self.streams.store.status(),
             backup_volume: self.capacities.backup_volume(),
+            last_backup: self.capacities.last_backup(),
         }
     }
 

@@ -149,6 +149,7 @@ fn silent() -> Health {
         pending: None,
         store: None,
         backup_volume: None,
+        last_backup: None,
     }
 }
 

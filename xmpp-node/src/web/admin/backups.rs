@@ -19,6 +19,7 @@ use super::form::{Form, invalid};
 use super::storage::storage;
 use super::{Admin, Page, Routes, Trouble};
 use crate::admin::{WriteBackup, backup};
+use crate::web::overview::last_backup;
 
 const SECTION: &str = "/backups";
 
@@ -34,8 +35,11 @@ async fn show(admin: Admin, mut form: Form) -> Page {
             Err(error) => form.fail(error),
         }
     }
+    let Response::Status(status) = admin.ask(Request::Status {}).await? else {
+        return Err(Trouble::odd());
+    };
     let last = html! {
-        @match storage(&admin).await?.last_backup {
+        @match last_backup(&status, storage(&admin).await?.last_backup) {
             Some(made) => p { "The last backup was created on " strong { (when(made)) " UTC" } "." },
             None => p.note { "No reachable member has created a backup." },
         }

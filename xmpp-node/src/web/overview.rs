@@ -1,0 +1,117 @@
+//! The tiles at the top of the status page: what the cluster serves. Pure.
+
+use std::collections::HashSet;
+
+use bytesize::ByteSize;
+use maud::{Markup, html};
+use xmpp_core::router::Router;
+use xmpp_node_api::status::{BridgeState, NodeStatus};
+use xmpp_node_api::time::Timestamp;
+use xmpp_node_client::text::age;
+use xmpp_web::page::when;
+
+use super::status::grouped;
+
+/// The figures that [`NodeStatus`] lacks.
+#[derive(Default)]
+pub(super) struct Figures {
+    /// Users with at least one connected device, including anonymous users.
+    online: u64,
+    registered: u64,
+    own_backup: Option<Timestamp>,
+}
+
+impl Figures {
+    pub(super) fn new(router: &Router, own_backup: Option<Timestamp>) -> Self {
+        let clients = router
+            .sessions()
+            .filter(|(_, it)| it.attached.is_some() && it.name.local().is_some());
+        let online: HashSet<&str> = clients.map(|(_, it)| it.name.bare_str()).collect();
+        Self {
+            online: online.len() as u64,
+            registered: router.lasting_users() as u64,
+            own_backup,
+        }
+    }
+}
+
+/// The most recent backup of this node or of a member that it can reach.
+pub(super) fn last_backup(status: &NodeStatus, own: Option<Timestamp>) -> Option<Timestamp> {
+    status
+        .peers
+        .iter()
+        .filter_map(|it| it.health.as_ref()?.last_backup)
+        .chain(own)
+        .max()
+}
+
+/// Conferences and bridges have a tile only in a cluster that is configured for them.
+pub(super) fn part(status: &NodeStatus, figures: &Figures, now: Timestamp) -> Markup {
+    let (rooms, occupants) = status
+        .web_apps
+        .as_ref()
+        .map_or((0, 0), |it| (it.rooms, it.occupants));
+    let connected = status
+        .bridges
+        .iter()
+        .filter(|it| it.state == BridgeState::Attached)
+        .count();
+    let stored = status
+        .store
+        .as_ref()
+        .map(|it| ByteSize(it.bytes).to_string());
+    let free = status.disk.as_ref().and_then(|it| it.free_bytes);
+    let backup = last_backup(status, figures.own_backup);
+    let backup_age = backup.map(|it| {
+        let age = age(now.unix_ms().saturating_sub(it.unix_ms()) / 1000);
+        format!("{} ago", age.split(',').next().unwrap_or_default())
+    });
+    html! {
+        dl.tiles id="overview" {
+            (tile("Users online", "/users?only=online", &grouped(figures.online), html! { (grouped(figures.registered)) " registered" }))
+            (tile("Rooms", "/rooms", &grouped(rooms), count(occupants, "occupant")))
+            @if let Some(jitsi) = &status.jitsi {
+                (tile("Conferences", "#jitsi", &grouped(jitsi.conferences), count(jitsi.participants, "participant")))
+            }
+            @if !status.bridges.is_empty() {
+                (tile("Bridges", "#bridges", &format!("{connected} of {}", status.bridges.len()), html! { "connected" }))
+            }
+            (tile("Storage", "/storage", stored.as_deref().unwrap_or("No store"), html! { @if let Some(free) = free { (ByteSize(free)) " free on disk" } }))
+            (tile("Last backup", "/backups", backup_age.as_deref().unwrap_or("None"), backup.map(when).unwrap_or_default()))
+        }
+    }
+}
+
+fn tile(label: &str, link: &str, value: &str, detail: Markup) -> Markup {
+    html! { div { dt { (label) } dd { a href=(link) aria-label=(format!("{label}: {value}")) { (value) } } dd.sub { (detail) } } }
+}
+
+fn count(number: u64, noun: &str) -> Markup {
+    html! { (grouped(number)) " " (noun) @if number != 1 { "s" } }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::admin::test_control::status;
+
+    #[test]
+    fn the_last_backup_is_the_newest_of_any_member() {
+        let at = |hours: u64| Timestamp::from_unix_ms(hours * 3_600_000);
+        let mut status = status();
+        assert!(
+            part(&status, &Figures::default(), at(5))
+                .0
+                .contains("Last backup: None")
+        );
+        let mut health = status.health();
+        health.last_backup = Some(at(3));
+        status.peers[0].health = Some(health);
+        let figures = Figures {
+            own_backup: Some(at(1)),
+            ..Figures::default()
+        };
+        let page = part(&status, &figures, at(5)).0;
+        assert!(page.contains("Last backup: 2 hours ago"), "{page}");
+    }
+}
