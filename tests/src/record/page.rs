@@ -98,7 +98,7 @@ const fn section(part: Part) -> (&'static str, &'static str, &'static [Figure]) 
     const COST: &[Figure] = &[Figure::CpuUs, Figure::P50Ms, Figure::P99Ms];
     match part {
         Part::Chatter => (
-            "Many clients that chat a little",
+            "Light chat traffic",
             "Each client sends its partner on another node a message every five seconds.",
             &[],
         ),
@@ -113,22 +113,24 @@ const fn section(part: Part) -> (&'static str, &'static str, &'static [Figure]) 
             &[],
         ),
         Part::Morning => (
-            "The morning's login",
-            "Users log in at all nodes, 32 at a time. Each fetches the roster and sends presence with capabilities (XEP-0115), for which no\n\
-             server asks, since none has PEP. The load ends when all have the presence of all their contacts; each of these is a delivery.\n\
-             The latency is the time from connecting until the roster has come. The peers load each roster at the login; our nodes have all in memory.",
+            "Mass login",
+            "Users log in to all nodes, 32 at a time. Each fetches the roster and sends presence with capabilities (XEP-0115), which no\n\
+             server queries because PEP is disabled. The run ends when every user has received the presence of all contacts; each presence\n\
+             counts as a delivery. Latency is the time from connecting to receiving the roster. The other servers load rosters at login,\n\
+             while this server keeps them in memory.",
             &[],
         ),
         Part::Conference => (
             "A large conference",
-            "People on all nodes enter one room at an even pace, with presences of 2 kB. The load ends when each has the presence of all; each\n\
-             of these is a delivery. The latency is the time until a participant has the own presence. Logins do not count.",
+            "Participants on all nodes join one room at a constant rate, with 2 kB presences. The run ends when everyone has received all\n\
+             presences; each counts as a delivery. Latency is the time until participants receive their own presence. Logins are excluded.",
             &[],
         ),
         Part::Calls => (
             "Many small conferences",
-            "People enter rooms of 8 in the same way. One focus sends each a Jingle `session-initiate` of 30 kB, gets a `session-accept` of\n\
-             10 kB, and sends a `source-add` of 3 kB to each who was there before. Each presence, request and result is a delivery.",
+            "Participants join rooms of 8 at a constant rate. One focus sends each a 30 kB Jingle `session-initiate`, receives a 10 kB\n\
+             `session-accept`, and sends a 3 kB `source-add` to each earlier participant. Each presence, request and result counts as a\n\
+             delivery.",
             &[],
         ),
         Part::Large => (
@@ -137,10 +139,11 @@ const fn section(part: Part) -> (&'static str, &'static str, &'static [Figure]) 
             &[],
         ),
         Part::Resume => (
-            "The node of many clients dies",
-            "All clients are on the leader, which is killed. They all connect to one other node at once, log in, and resume their sessions.\n\
-             A bridge sends each a message before the kill and one after it. The CPU time is that of the two other nodes until all have both.\n\
-             Beside it stands that for as many TLS handshakes without a stream. The latency is the time until a session is resumed.",
+            "Session resumption",
+            "All clients are connected to the leader, which is killed. They reconnect to one other node simultaneously and resume their\n\
+             sessions. A bridge sends each client one message before the kill and one after it. CPU time covers the two surviving nodes\n\
+             until all messages arrive, and is compared with the same number of bare TLS handshakes. Latency is the time to resume a\n\
+             session.",
             &[],
         ),
         Part::Idle => (
@@ -190,24 +193,24 @@ const fn section(part: Part) -> (&'static str, &'static str, &'static [Figure]) 
             &[],
         ),
         Part::Uploads => (
-            "Beside uploads",
-            "The same twenty users chat at `rate:500`, while others upload one file of 1 MiB after the other into the store, at all nodes.",
+            "Concurrent uploads",
+            "Twenty users chat at `rate:500` while other users continuously upload 1 MiB files to the store through all nodes.",
             &[],
         ),
         Part::History => (
             "Large archives",
-            "The messages of 128 users are written straight into the stores of two clusters, which then take turns. A client on each node\n\
-             asks for pages of 50 at random places, and checks them. Each message of a page lies in another block of the file. For a page\n\
-             from disk, the file is first dropped from the system's cache, which the memory of a node does not include. The start is that\n\
-             of a killed follower, until it is ready and has opened its store; it is exact to 20 ms.",
+            "Messages of 128 users are written directly to the stores of two clusters, which are measured alternately. A client on each\n\
+             node requests and verifies random pages of 50 messages, each message in a different disk block. For a page from disk, the\n\
+             file is first evicted from the page cache, which is not counted as node memory. Start time runs until a killed follower is\n\
+             ready and has opened its store, with a resolution of 20 ms.",
             &[],
         ),
         Part::Isolation => (
-            "Beside a greedy user",
-            "One user with nine sessions, or 100 guests, send the most expensive requests that we know to all nodes, without a pause.\n\
-             Deliveries are what they get. The other columns are those of three other users, each of whom sends 50 requests a second:\n\
-             messages, room messages, and requests for roster, archive and PEP. Each case has a new cluster with default limits, and the\n\
-             first burst counts. `XMPP_BENCH_CASE='vCards|roster'` selects cases.",
+            "Isolation under abuse",
+            "One user with nine sessions, or 100 guests, continuously send the most expensive known requests to all nodes. Deliveries\n\
+             count the stanzas that these senders receive. The other columns describe three ordinary users, who each send 50 requests per\n\
+             second: messages, room messages, and roster, archive and PEP queries. Each case uses a new cluster with default limits, and\n\
+             includes the initial burst. To select cases, set `XMPP_BENCH_CASE='vCards|roster'`.",
             &[],
         ),
         Part::Builds => (
@@ -217,8 +220,8 @@ const fn section(part: Part) -> (&'static str, &'static str, &'static [Figure]) 
         ),
         Part::Failover => (
             "Failover",
-            "The leader is killed again and again while six pairs of bridges on all nodes send messages. Each kill counts with the\n\
-             longest time between two deliveries in any direction of any pair, which is 12 ms without a fault.",
+            "The leader is killed repeatedly while six pairs of bridges on all nodes exchange messages. The result of each kill is the\n\
+             longest gap between two deliveries for any pair. Without a failure, this gap is 12 ms.",
             &[],
         ),
         Part::Scale => (
