@@ -19,7 +19,7 @@ use self::import::ImportArguments;
 use super::{Answer, Failure, Output};
 
 /// How long a request is repeated, and how often.
-const PATIENCE: Duration = Duration::from_secs(120);
+const RETRY_TIMEOUT: Duration = Duration::from_secs(120);
 const PAUSE: Duration = Duration::from_millis(500);
 /// The time between two lines of progress.
 const PERIOD: Duration = Duration::from_secs(5);
@@ -65,10 +65,11 @@ async fn call(client: &AdminClient, request: &Request) -> Result<Response, Clien
         if let (Err(error), true, None) = (&answer, is_temporary, end) {
             progress::step(format_args!(
                 "Trying again for {} s: {error}",
-                PATIENCE.as_secs()
+                RETRY_TIMEOUT.as_secs()
             ));
         }
-        if !is_temporary || Instant::now() >= *end.get_or_insert_with(|| Instant::now() + PATIENCE)
+        if !is_temporary
+            || Instant::now() >= *end.get_or_insert_with(|| Instant::now() + RETRY_TIMEOUT)
         {
             return answer;
         }

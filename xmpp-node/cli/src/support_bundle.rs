@@ -2,7 +2,7 @@
 //! [`crate::bundle`].
 //!
 //! It works without a running node too: it collects the files on this machine, and lists what is missing. Bounds:
-//! [`PATIENCE`] for each request, which all run at once, and [`MEMBERS`] other nodes.
+//! [`REQUEST_TIMEOUT`] for each request, which all run at once, and [`MEMBERS`] other nodes.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -272,9 +272,9 @@ async fn ask(client: &AdminClient, bundle: &mut Bundle) -> Option<NodeStatus> {
 async fn in_time<T, E: std::fmt::Display>(
     asked: impl Future<Output = Result<T, E>>,
 ) -> Result<T, String> {
-    match timeout(PATIENCE, asked).await {
+    match timeout(REQUEST_TIMEOUT, asked).await {
         Ok(answer) => answer.map_err(|error| error.to_string()),
-        Err(_) => Err(format!("no answer within {} s", PATIENCE.as_secs())),
+        Err(_) => Err(format!("no answer within {} s", REQUEST_TIMEOUT.as_secs())),
     }
 }
 
@@ -333,7 +333,7 @@ async fn fetch(address: SocketAddr) -> anyhow::Result<String> {
 /// About as much text as is taken from a file.
 const JOURNAL_LINES: u32 = 40_000;
 /// The longest wait for one response.
-const PATIENCE: Duration = Duration::from_secs(10);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// The most other nodes that are asked; a cluster has no more voters.
 const MEMBERS: usize = 16;
 const ADMIN_PORT: u16 = 8443;

@@ -4,7 +4,7 @@
 //! are sent through a process descriptor that was opened while the node held the lock, so they never reach another
 //! process.
 //!
-//! Bounds: those of [`log_file`]. A start or stop takes at most [`PATIENCE`].
+//! Bounds: those of [`log_file`]. A start or stop takes at most [`START_STOP_TIMEOUT`].
 
 use std::fs::{self, File, TryLockError};
 use std::io::{ErrorKind, Read as _, Seek as _, SeekFrom};
@@ -22,7 +22,7 @@ use super::{Home, damaged, local, node_file};
 use crate::Failure;
 
 /// The longest wait for a start, which may read a long log, and for a stop.
-const PATIENCE: Duration = Duration::from_secs(60);
+const START_STOP_TIMEOUT: Duration = Duration::from_secs(60);
 /// Pause between two checks.
 const LOOK: Duration = Duration::from_millis(50);
 /// The most bytes of the log that an error quotes.
@@ -69,13 +69,13 @@ pub(crate) async fn stop(home: &Home) -> Result<bool, Failure> {
         Ok(_) | Err(rustix::io::Errno::SRCH) => {}
         Err(error) => return Err(failed(error)),
     }
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + START_STOP_TIMEOUT;
     while holder(home)?.is_some() {
         if Instant::now() > deadline {
             return Err(Failure::Local(format!(
                 "the node, process {}, was asked to stop and still runs after {} s",
                 pid.as_raw_nonzero(),
-                PATIENCE.as_secs()
+                START_STOP_TIMEOUT.as_secs()
             )));
         }
         sleep(LOOK).await;
@@ -143,7 +143,7 @@ pub(crate) async fn wait_for(
     mut answers: impl AsyncFnMut() -> bool,
     mut ended: impl FnMut() -> Option<Failure>,
 ) -> Result<(), Failure> {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + START_STOP_TIMEOUT;
     while !answers().await {
         if let Some(failure) = ended() {
             return Err(failure);
@@ -151,7 +151,7 @@ pub(crate) async fn wait_for(
         if Instant::now() > deadline {
             return Err(Failure::Local(format!(
                 "the node was started and does not answer on its socket after {} s; see its log",
-                PATIENCE.as_secs()
+                START_STOP_TIMEOUT.as_secs()
             )));
         }
         sleep(LOOK).await;
