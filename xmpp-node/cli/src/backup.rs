@@ -54,6 +54,8 @@ pub(super) struct BackupCommand {
 
 #[derive(Debug, Subcommand)]
 enum Other {
+    /// List the backups in a directory or S3 bucket, newest first.
+    List(Source),
     /// Show what a backup is. With its passphrase or key, also what it contains.
     Show {
         #[command(flatten)]
@@ -80,6 +82,15 @@ enum Other {
 impl BackupCommand {
     pub(super) async fn execute(self, target: &Target, output: Output) -> Result<Answer, Failure> {
         match (self.command, self.place) {
+            // After an option, clap reads the name of a subcommand as the place.
+            (None, Some(Place::Path(path)))
+                if path.to_str().is_some_and(Other::has_subcommand) && !path.exists() =>
+            {
+                Err(Failure::Usage(format!(
+                    "put the options after `xmpp backup {}`",
+                    path.display()
+                )))
+            }
             (Some(Other::Show { source, open }), _) => show(&source, &open, output).await,
             (
                 Some(Other::Ca {
@@ -89,6 +100,13 @@ impl BackupCommand {
                 }),
                 _,
             ) => ca::extract(&source, &open, &folder, output).await,
+            (Some(Other::List(source)), _) => {
+                let names = source.list().await?;
+                Answer::of(output, &names, || match names.is_empty() {
+                    true => "No backups found\n".to_owned(),
+                    false => names.join("\n") + "\n",
+                })
+            }
             (Some(Other::Key { file }), _) => new_key(&file, output),
             (None, Some(place)) => {
                 let keep = self.keep.map(|keep| usize::from(keep.get()));

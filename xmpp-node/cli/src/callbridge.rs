@@ -9,10 +9,10 @@ use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
 use xmpp_files::secret::Readings;
-use xmpp_node_api::admin::{Bridge, BridgeLimits, ErrorCode, Request, Response, Secret};
+use xmpp_node_api::admin::{Bridge, ErrorCode, Request, Response, Secret};
 use zeroize::Zeroizing;
 
-use self::limits::{bounds, limits_after};
+use self::limits::{LimitOptions, Set, bounds, limits_after};
 use super::home::Home;
 use super::home::bridge_file::{self, BridgeFile};
 use super::prompt::{self, first_reading, readings};
@@ -51,6 +51,17 @@ pub(super) enum CallbridgeCommand {
         #[arg(long)]
         reveal: bool,
     },
+    /// Show one bridge.
+    Show {
+        /// Name of the bridge.
+        #[arg(value_parser = typed_name)]
+        name: String,
+        /// Print the secrets too.
+        #[arg(long)]
+        reveal: bool,
+    },
+    /// Change the limits of a bridge, or allow multiple connections. Omitted options keep their values.
+    Set(Set),
     /// Give a bridge a new secret and print it. The old one stays valid until `retire`.
     Rotate {
         /// Name of the bridge.
@@ -67,24 +78,16 @@ pub(super) enum CallbridgeCommand {
         name: String,
     },
     /// Change the limits of one bridge. Limits that are not named stay; without any option, all are removed.
+    #[command(hide = true)]
     Limit {
         /// Name of the bridge.
         #[arg(value_parser = typed_name)]
         name: String,
-        /// Stanzas that it may send per second; more must wait.
-        #[arg(long, value_name = "N")]
-        stanzas_per_second: Option<u32>,
-        /// Bytes that it may send per second; more must wait.
-        #[arg(long, value_name = "N")]
-        bytes_per_second: Option<u64>,
-        /// Stanzas that may wait for it.
-        #[arg(long, value_name = "N")]
-        queue_stanzas: Option<u32>,
-        /// Bytes that may wait for it.
-        #[arg(long, value_name = "N")]
-        queue_bytes: Option<u64>,
+        #[command(flatten)]
+        limits: LimitOptions,
     },
     /// Allow up to 16 connections of a bridge at once, or with --off only one.
+    #[command(hide = true)]
     Share {
         /// Name of the bridge.
         #[arg(value_parser = typed_name)]
@@ -103,8 +106,8 @@ pub(super) enum CallbridgeCommand {
 
 impl CallbridgeCommand {
     pub(super) async fn execute(self, target: &Target, output: Output) -> Result<Answer, Failure> {
-        if !matches!(self, Self::List { .. }) {
-            managed::refuse("which bridges there are, and their secrets,")?;
+        if !matches!(self, Self::List { .. } | Self::Show { .. }) {
+            managed::refuse("spec.bridges")?;
         }
         let client = &target.client()?;
         if let Some(home) = target.set_up()
@@ -162,20 +165,10 @@ impl CallbridgeCommand {
                 )
                 .await
             }
-            Self::Limit {
-                name,
-                stanzas_per_second,
-                bytes_per_second,
-                queue_stanzas,
-                queue_bytes,
-            } => {
-                let named = BridgeLimits {
-                    stanzas_per_second,
-                    bytes_per_second,
-                    queue_stanzas,
-                    queue_bytes,
-                };
-                let limits = limits_after(client, &name, named).await?;
+            Self::Show { name, reveal } => show(&name, &list(client, reveal).await?, output),
+            Self::Set(set) => set.execute(client, output).await,
+            Self::Limit { name, limits } => {
+                let limits = limits_after(client, &name, limits.read()).await?;
                 let text = match limits.is_empty() {
                     true => format!("{name} has no bounds of its own"),
                     false => format!("{name} has these bounds: {}", bounds(&limits)),
@@ -260,12 +253,19 @@ impl CallbridgeCommand {
                     format!("Success: {name} is refused from now on\n")
                 })
             }
-            Self::Rotate { .. } | Self::Retire { .. } | Self::Limit { .. } | Self::Share { .. } => {
-                Err(Failure::refused(
-                    "the node belongs to no cluster yet, so nobody uses the bridge",
-                    "do this once it does, or remove the bridge and add it anew",
-                ))
-            }
+            Self::Show { name, reveal } => show(
+                &name,
+                &kept.list(&bridge_file::domain(home)?, reveal),
+                output,
+            ),
+            Self::Set(_)
+            | Self::Rotate { .. }
+            | Self::Retire { .. }
+            | Self::Limit { .. }
+            | Self::Share { .. } => Err(Failure::refused(
+                "the node belongs to no cluster yet, so nobody uses the bridge",
+                "do this once it does, or remove the bridge and add it anew",
+            )),
         }
     }
 }
@@ -315,6 +315,12 @@ async fn belongs(home: &Home, client: &AdminClient) -> Result<bool, Failure> {
         }
         Err(error) => Err(error.into()),
     }
+}
+
+fn show(name: &str, bridges: &[Bridge], output: Output) -> Result<Answer, Failure> {
+    let bridge = bridges.iter().find(|it| it.name == name);
+    let bridge = bridge.ok_or_else(|| unknown(name, bridges))?;
+    Answer::of(output, bridge, || render(bridge))
 }
 
 fn unknown(name: &str, bridges: &[Bridge]) -> Failure {

@@ -28,6 +28,8 @@ pub(super) enum ChatCommand {
     Enable(Box<Options>),
     /// Show which services are on, and what chat still lacks.
     Show,
+    /// Change the chat settings while chat is enabled. Omitted options keep their values.
+    Set(Box<Options>),
     /// Switch all services for chat off. Their settings and what is stored stay.
     Disable,
     /// Open the port for files and browsers, in the configuration of this node. Run it on every member.
@@ -40,19 +42,26 @@ pub(super) enum ChatCommand {
 
 impl ChatCommand {
     pub(super) async fn execute(self, target: &Target, output: Output) -> Result<Answer, Failure> {
+        let must_be_enabled = matches!(self, Self::Set(_));
         let options = match self {
             Self::Listen { port } => {
-                managed::refuse("where the node listens")?;
+                managed::refuse("spec.clients.webSocket")?;
                 return listen(&target.home()?, port, output);
             }
             Self::Show => return show(&target.client()?, "", output).await,
-            Self::Enable(options) => Some(options),
+            Self::Enable(options) | Self::Set(options) => Some(options),
             Self::Disable => None,
         };
-        managed::refuse("which services there are for chat")?;
+        managed::refuse("spec.chat")?;
         let client = target.client()?;
         require_level(&client.status().await?, "chat")?;
         let before = settings(&client).await?;
+        if must_be_enabled && options::is_off(&before) {
+            return Err(Failure::refused(
+                "chat is disabled",
+                "run `xmpp chat enable` with the same options",
+            ));
+        }
         let (wanted, text) = match options {
             Some(options) => {
                 let (upload, yes) = (last_upload(&client, &before).await?, options.yes);
@@ -166,7 +175,11 @@ async fn show(client: &AdminClient, heading: &str, output: Output) -> Result<Ans
     let disabled_upload = last_upload(client, &chat)
         .await?
         .filter(|_| chat.upload.is_none());
-    let shown = Shown::new(chat, disabled_upload, &status, &room::list(client).await?);
+    let (rooms, pending) = (
+        room::list(client).await?,
+        room::pending_erasures(client).await?,
+    );
+    let shown = Shown::new(chat, disabled_upload, &status, &rooms, &pending);
     Answer::of(output, &shown, || format!("{heading}{}", shown.text()))
 }
 

@@ -31,6 +31,7 @@ const LOOK: Duration = Duration::from_millis(50);
 #[derive(Debug, Subcommand)]
 pub(super) enum ClusterCommand {
     /// Show the state of the cluster, or what this node knows of it if the quorum is lost.
+    #[command(visible_aliases = ["show", "list"])]
     Status,
     /// Print the DNS records that lead clients, bridges and browsers to all members.
     Dns,
@@ -107,8 +108,13 @@ impl ClusterCommand {
             | Self::Recover { .. }
             | Self::Skip(_)
             | Self::TransferLeader { .. } => {}
-            Self::Dns => managed::refuse("what DNS must say")?,
-            _ => managed::refuse("who is in the cluster, and how its members trust each other,")?,
+            Self::Dns => managed::refuse_with(
+                "set spec.expose, and read the DNS records from status.dns.zone",
+            )?,
+            Self::Trust { .. } => managed::refuse_with(
+                "the operator issues the certificates between members; for the server certificate, change spec.tls",
+            )?,
+            _ => managed::refuse("spec.replicas")?,
         }
         let client = &target.client()?;
         match self {

@@ -44,6 +44,12 @@ pub(super) struct DomainCommand {
 enum Further {
     /// List the domains of users in the running cluster.
     List,
+    /// Show the login methods and settings of a domain.
+    Show {
+        /// Domain name [default: the first domain].
+        #[arg(value_parser = typed_name)]
+        domain: Option<String>,
+    },
     /// Add a domain of users to the running cluster.
     Add(Box<Change>),
     /// Change a domain. What is not named stays.
@@ -106,7 +112,7 @@ impl DomainCommand {
         match (self.domain, self.name, self.command) {
             (None, None, Some(command)) => command.execute(&target.client()?, output).await,
             (Some(domain), name, None) => {
-                managed::refuse("the domain")?;
+                managed::refuse("spec.domain")?;
                 FirstDomain { domain, name }.execute(&target.home()?, output)
             }
             _ => Err(Failure::Usage(
@@ -128,6 +134,11 @@ impl Further {
         };
         let (request, text) = match self {
             Self::List => return Answer::of(output, &all, || all.iter().map(render).collect()),
+            Self::Show { domain } => {
+                let first = all.iter().find(|it| it.first).map(|it| it.name.as_str());
+                let domain = known(domain.as_deref().or(first).unwrap_or_default())?;
+                return Answer::of(output, domain, || render(domain));
+            }
             Self::Add(change) if known(&change.domain).is_ok() => {
                 let name = &change.domain;
                 return Err(Failure::refused(

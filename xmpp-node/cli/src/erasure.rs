@@ -61,7 +61,7 @@ impl ErasureCommand {
                 Answer::of(output, &targets, || done(&targets, "erased"))
             }
             Self::Cancel { chosen } => {
-                managed::refuse("what is in service")?;
+                managed::refuse_with("revert the edit that scheduled the erasure")?;
                 let targets = chosen.among(&pending)?;
                 restore_default_service(client, &targets).await?;
                 send(client, &targets, |targets| Request::CancelErasure {

@@ -23,6 +23,7 @@ pub(super) enum JitsiCommand {
     /// Open the ports that Jitsi needs, in the configuration of this node. Run it on every member.
     Listen(proxy::Listen),
     /// Make the domains, room services and accounts of Jitsi Meet, or change their settings.
+    #[command(visible_aliases = ["add", "set"])]
     Setup(Box<setup::Setup>),
     /// Print the configuration of the HAProxy that runs beside Jitsi.
     Haproxy {
@@ -31,9 +32,11 @@ pub(super) enum JitsiCommand {
         bind: Option<IpAddr>,
     },
     /// Show jicofo, the videobridges, and how many take part.
-    Status,
+    #[command(visible_alias = "status")]
+    Show,
     /// List the conferences, or the participants of one.
-    Conferences {
+    #[command(visible_alias = "conferences")]
+    List {
         /// The conference as in its URL, `room` or `tenant/room`, or its address.
         name: Option<String>,
     },
@@ -49,19 +52,19 @@ impl JitsiCommand {
     pub(super) async fn execute(self, target: &Target, output: Output) -> Result<Answer, Failure> {
         match self {
             Self::Listen(listen) => {
-                managed::refuse("where the node listens")?;
+                managed::refuse("spec.jitsi")?;
                 listen.execute(&target.home()?, output)
             }
             Self::Setup(setup) => setup.execute(target, output).await,
             Self::Haproxy { bind } => {
                 proxy::haproxy(&target.client()?.status().await?, bind, output)
             }
-            Self::Status => shown::status(&details(&target.client()?).await?, output),
-            Self::Conferences { name } => {
+            Self::Show => shown::status(&details(&target.client()?).await?, output),
+            Self::List { name } => {
                 shown::conferences(&details(&target.client()?).await?, name.as_deref(), output)
             }
             Self::Remove { yes } => {
-                managed::refuse("Jitsi Meet")?;
+                managed::refuse("spec.jitsi")?;
                 let client = target.client()?;
                 let status = details(&client).await?.status;
                 if let Some(status) = status.as_ref().filter(|_| !yes) {

@@ -32,6 +32,8 @@ mod domain;
 mod enable;
 mod erasure;
 mod fixes;
+mod guess;
+mod help;
 mod home;
 mod host;
 mod import;
@@ -96,7 +98,7 @@ use xmpp_demo::DemoCommand;
 use xmpp_node_client::admin::{AdminClient, ClientError};
 use xmpp_node_client::arguments;
 
-/// Manages XMPP nodes and their cluster.
+/// Manage XMPP nodes and their cluster.
 #[derive(Debug, Parser)]
 #[command(name = "xmpp", version = xmpp_node_api::version::VERSION, disable_help_subcommand = true)]
 #[command(
@@ -146,7 +148,7 @@ enum Command {
     #[command(subcommand)]
     Cluster(ClusterCommand),
     /// Manage the Call Bridges (components) and their secrets.
-    #[command(subcommand)]
+    #[command(subcommand, alias = "bridge")]
     Callbridge(CallbridgeCommand),
     /// Manage users and their passwords.
     #[command(subcommand)]
@@ -235,11 +237,21 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
 
 /// Parses a command line, or else prints why not and returns the exit code.
 pub(crate) fn parsed<T: Parser>(arguments: &[OsString]) -> Result<T, ExitCode> {
-    if let Some(fault) = arguments::pasted_key(&T::command(), arguments) {
-        let output = arguments::output(arguments).unwrap_or(Output::Text);
-        return Err(finish(Err(Failure::Usage(fault)), output));
+    let command = T::command();
+    let failed = |failure| {
+        finish(
+            Err(failure),
+            arguments::output(arguments).unwrap_or(Output::Text),
+        )
+    };
+    if let Some(fault) = arguments::pasted_key(&command, arguments) {
+        return Err(failed(Failure::Usage(fault)));
     }
-    T::try_parse_from(arguments).map_err(|error| unparsed(&error, arguments))
+    let corrected = guess::corrected(&command, arguments).map_err(failed)?;
+    help::laid_out(command)
+        .try_get_matches_from(corrected)
+        .and_then(|matches| T::from_arg_matches(&matches))
+        .map_err(|error| unparsed(&error, arguments))
 }
 
 /// Prints the error of a command line that cannot be parsed, or the requested help. Returns the exit code.
@@ -288,23 +300,23 @@ impl Cli {
         let output = self.output;
         let target = &self.target;
         // The directory of the node, unless an operator manages it.
-        let home = |what| managed::refuse(what).and_then(|()| target.home());
+        let home = |field| managed::refuse(field).and_then(|()| target.home());
         let Some(command) = self.command else {
             return overview::overview(target, output).await;
         };
         match command {
-            Command::Init(command) => command.execute(&home("the cluster")?, output).await,
-            Command::Join(command) => command.execute(&home("the cluster")?, output).await,
+            Command::Init(command) => command.execute(&home("spec.replicas")?, output).await,
+            Command::Join(command) => command.execute(&home("spec.replicas")?, output).await,
             Command::Invite(command) => {
-                managed::refuse("who is in the cluster")?;
+                managed::refuse("spec.replicas")?;
                 command.execute(&target.client()?, output).await
             }
             Command::Domain(command) => command.execute(target, output).await,
-            Command::Listen(command) => command.execute(&home("where the node listens")?, output),
-            Command::Certs(command) => command.execute(&home("the certificate")?, output),
-            Command::Enable => enable::enable(&home("whether the node runs")?, output).await,
-            Command::Disable => enable::disable(&home("whether the node runs")?, output).await,
-            Command::Reset(command) => command.execute(&home("the node's state")?, output).await,
+            Command::Listen(command) => command.execute(&home("spec.expose")?, output),
+            Command::Certs(command) => command.execute(&home("spec.tls")?, output),
+            Command::Enable => enable::enable(&home("spec.hibernated")?, output).await,
+            Command::Disable => enable::disable(&home("spec.hibernated")?, output).await,
+            Command::Reset(command) => command.execute(&home("spec.replicas")?, output).await,
             Command::Man { dir } => man::write(&dir),
             Command::Completions { shell } => {
                 let mut script = Vec::new();
@@ -330,7 +342,7 @@ impl Cli {
             Command::Web(command) => command.execute(&self.target, output).await,
             Command::Demo(command) => demo::execute(command, output).await,
             Command::Doctor(command) => command.execute(&self.target, output).await,
-            Command::Import(command) => command.execute(),
+            Command::Import(command) => command.execute().map_err(Failure::of_import),
             Command::SupportBundle(command) => command.execute(&self.target, output).await,
             Command::Status => status::status(&self.target.client()?, output).await,
             Command::Reload => reload::reload(&self.target.client()?, output).await,
@@ -384,6 +396,8 @@ pub(crate) enum Failure {
     Client(ClientError),
     /// The command line cannot be used.
     Usage(String),
+    /// The command line cannot be used, and another command probably can.
+    Misuse { message: String, fix: String },
     /// Something failed on this machine.
     Local(String),
 }
@@ -398,11 +412,25 @@ impl Failure {
         Self::Client(ClientError::Refused(error.with_fix(fix)))
     }
 
+    /// Adds the other import commands to an error about the input of one.
+    fn of_import(self) -> Self {
+        match self {
+            Self::Usage(message) => Self::Misuse {
+                message,
+                fix: format!(
+                    "correct the input, or check the command: {}",
+                    guess::IMPORTS
+                ),
+            },
+            other => other,
+        }
+    }
+
     const fn exit_code(&self) -> u8 {
         match self {
             Self::Client(ClientError::Refused(_) | ClientError::Malformed { .. })
             | Self::Local(_) => 1,
-            Self::Usage(_) => Self::USAGE,
+            Self::Usage(_) | Self::Misuse { .. } => Self::USAGE,
             Self::Client(ClientError::Unreachable { .. }) => Self::UNREACHED,
         }
     }
@@ -424,7 +452,7 @@ impl Failure {
         let fix = error.fix.filter(|fix| !fix.is_empty());
         let fix = fix.unwrap_or_else(|| fixes::for_code(error.code).to_owned());
         AdminError {
-            fix: Some(fix),
+            fix: Some(managed::advice(&fix)),
             ..error
         }
     }
@@ -442,6 +470,9 @@ impl Failure {
                     .with_fix("use the `xmpp` command of the node's own version")
             }
             Self::Usage(reason) => AdminError::new(ErrorCode::Invalid, reason),
+            Self::Misuse { message, fix } => {
+                AdminError::new(ErrorCode::Invalid, message).with_fix(fix)
+            }
             Self::Local(reason) => AdminError::new(ErrorCode::Internal, reason),
         }
     }

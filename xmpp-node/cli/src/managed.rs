@@ -9,10 +9,15 @@ use xmpp_node_client::admin::ClientError;
 /// Kind and name of the resource, such as `XmppCluster chat/xmpp`.
 pub(super) const VARIABLE: &str = "XMPP_MANAGED_BY";
 
-/// Refuses what the resource of an operator declares.
-pub(super) fn refuse(what: &str) -> Result<(), Failure> {
+/// Refuses a command if this field of the resource replaces it.
+pub(super) fn refuse(field: &str) -> Result<(), Failure> {
+    refuse_with(&format!("change {field}"))
+}
+
+/// Refuses a command on a managed node, and names the action to take in the resource instead.
+pub(super) fn refuse_with(action: &str) -> Result<(), Failure> {
     match std::env::var(VARIABLE) {
-        Ok(resource) if !resource.is_empty() => Err(refusal(what, &resource)),
+        Ok(resource) if !resource.is_empty() => Err(refusal(action, &resource)),
         _ => Ok(()),
     }
 }
@@ -21,6 +26,14 @@ pub(super) fn refuse(what: &str) -> Result<(), Failure> {
 pub(super) fn name() -> Option<String> {
     let resource = std::env::var(VARIABLE).ok().filter(|it| !it.is_empty())?;
     resource.rsplit([' ', '/']).next().map(str::to_owned)
+}
+
+/// A fix that is written for hosts, as it applies to this node.
+pub(super) fn advice(fix: &str) -> String {
+    match name() {
+        Some(name) => xmpp_doctor::manifest::advice(fix, &name),
+        None => fix.to_owned(),
+    }
 }
 
 /// How to start a node that does not answer.
@@ -35,16 +48,16 @@ pub(super) fn start() -> &'static str {
     }
 }
 
-fn refusal(what: &str, resource: &str) -> Failure {
+fn refusal(action: &str, resource: &str) -> Failure {
     let (kind, name) = resource.split_once(' ').unwrap_or(("", resource));
     let (namespace, name) = name.split_once('/').unwrap_or(("default", name));
     let edit = format!(
-        "kubectl --namespace {namespace} edit {} {name}",
+        "{action}: kubectl --namespace {namespace} edit {} {name}",
         kind.to_lowercase()
     );
     let error = AdminError::new(
         ErrorCode::Forbidden,
-        format!("{what} is decided by {resource}, which manages this node"),
+        format!("this command is not available, because {resource} manages this node"),
     );
     Failure::Client(ClientError::Refused(error.with_fix(edit)))
 }
@@ -56,12 +69,12 @@ mod tests {
 
     #[test]
     fn a_refusal_names_the_resource_and_how_to_change_it() {
-        let failure = refusal("`xmpp domain`", "XmppCluster chat/xmpp");
+        let failure = refusal("change spec.domain", "XmppCluster chat/xmpp");
         assert_eq!(failure.exit_code(), 1);
         assert_eq!(
             failure.print(Output::Text),
-            "Error: `xmpp domain` is decided by XmppCluster chat/xmpp, which manages this node\n\
-             Fix: kubectl --namespace chat edit xmppcluster xmpp\n"
+            "Error: this command is not available, because XmppCluster chat/xmpp manages this node\n\
+             Fix: change spec.domain: kubectl --namespace chat edit xmppcluster xmpp\n"
         );
     }
 }

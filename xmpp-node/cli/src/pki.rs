@@ -32,7 +32,7 @@ use self::selfsigned::SelfsignedCommand;
 use self::verify::VerifyCommand;
 use crate::{Answer, Failure, Output, finish, parsed};
 
-/// Creates and checks certificates and keys of XMPP nodes.
+/// Create and check the certificates and keys of XMPP nodes.
 #[derive(Debug, Parser)]
 #[command(name = "pki", version = xmpp_node_api::version::VERSION, disable_help_subcommand = true)]
 pub struct Cli {
@@ -59,7 +59,8 @@ enum Command {
     /// List the certificates, keys and requests in the node's directory.
     List,
     /// Show the content of a certificate, bundle, key or request.
-    Inspect(InspectCommand),
+    #[command(visible_alias = "inspect")]
+    Show(InspectCommand),
     /// Check whether a key belongs to a certificate or request.
     Match(MatchCommand),
     /// Check a certificate and the bundle of its issuers.
@@ -104,7 +105,7 @@ impl Cli {
         match self.command {
             Command::Csr(command) => command.execute(&Dir::open_or_new(&self.node)?, output),
             Command::List => list::list(&dir, output),
-            Command::Inspect(command) => command.execute(&dir, output),
+            Command::Show(command) => command.execute(&dir, output),
             Command::Match(command) => command.execute(&dir, output),
             Command::Verify(command) => command.execute(&dir, output),
             Command::Selfsigned(command) => command.execute(&Dir::open_or_new(&self.node)?, output),

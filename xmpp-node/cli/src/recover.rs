@@ -45,8 +45,9 @@ pub(super) async fn recover(
             lacks => format!(", without {lacks} records that its store lacked"),
         };
         format!(
-            "Success: {} goes on alone as cluster {id}{gap}; next, on new nodes: xmpp cluster join <address>\n",
-            survivors.name
+            "Success: {} is now the only member of cluster {id}{gap}; next, {}\n",
+            survivors.name,
+            crate::managed::advice("on new nodes: xmpp cluster join <address>")
         )
     })
 }

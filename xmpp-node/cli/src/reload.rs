@@ -3,7 +3,7 @@
 use xmpp_node_api::admin::{Reloaded, Request, Response};
 use xmpp_node_client::admin::AdminClient;
 
-use crate::{Answer, Failure, Output};
+use crate::{Answer, Failure, Output, managed};
 
 pub(crate) async fn reload(client: &AdminClient, output: Output) -> Result<Answer, Failure> {
     let response = client.call(&Request::Reload {}).await?;
@@ -16,7 +16,8 @@ pub(crate) async fn reload(client: &AdminClient, output: Output) -> Result<Answe
 fn warnings(reloaded: &Reloaded) -> String {
     if let Some(fault) = &reloaded.unknown {
         return format!(
-            "Warning: certificates are up to date, but this release would not start again: {fault}\nFix: mend the configuration file before a restart\n"
+            "Warning: certificates are up to date, but this release would not start again: {fault}\nFix: {}\n",
+            managed::advice("correct the configuration file before the next restart")
         );
     }
     let is_overridden = |key: &str| {
@@ -31,15 +32,17 @@ fn warnings(reloaded: &Reloaded) -> String {
     let first = match need_restart.is_empty() {
         true => "Success: certificates are up to date\n".to_owned(),
         false => format!(
-            "Warning: certificates are up to date, but these changed settings are not in force: {}\n\
-             Fix: restart the node, for example by `xmpp disable` and `xmpp enable`; restart one member at a time\n",
-            need_restart.join(", ")
+            "Warning: certificates are up to date, but these changed settings require a restart: {}\nFix: {}\n",
+            need_restart.join(", "),
+            managed::advice(
+                "restart the node with `xmpp disable` and `xmpp enable`, one member at a time"
+            )
         ),
     };
     let overridden = reloaded.overridden.iter().map(|it| {
         format!(
             "Warning: {it}; a restart does not change that\nFix: {}\n",
-            it.fix
+            managed::advice(&it.fix)
         )
     });
     std::iter::once(first).chain(overridden).collect()

@@ -13,10 +13,14 @@ use xmpp_node_client::admin::AdminClient;
 
 use self::change::Change;
 use self::service::ServiceCommand;
+pub(super) use self::service::pending_erasures;
 use super::confirm::{Erasure, InScripts};
 use super::terminal::inline;
 use super::user::{is_unknown, newer};
-use super::{Answer, Failure, Output, done, odd, typed_name};
+use super::{Answer, Failure, Output, done, managed, odd, typed_name};
+
+/// The fix for a cluster without a room service.
+pub(super) const SERVE: &str = "run `xmpp room serve`";
 
 #[derive(Debug, Subcommand)]
 pub(super) enum RoomCommand {
@@ -45,7 +49,8 @@ pub(super) enum RoomCommand {
     #[command(subcommand)]
     Service(ServiceCommand),
     /// Create a persistent room.
-    Create(Box<Change>),
+    #[command(visible_alias = "create")]
+    Add(Box<Change>),
     /// Change the settings and affiliations of a room. What is not named stays; `--SWITCH=false` turns a switch off.
     Set {
         #[command(flatten)]
@@ -65,7 +70,8 @@ pub(super) enum RoomCommand {
         name: String,
     },
     /// Destroy a room, and erase its archive.
-    Destroy {
+    #[command(visible_alias = "destroy")]
+    Remove {
         /// Name of the room, or its whole address if it is not in the default service.
         name: String,
         /// Do not ask for confirmation at a terminal.
@@ -132,7 +138,7 @@ impl RoomCommand {
                 })
             }
             Self::Service(command) => command.execute(client, output).await,
-            Self::Create(change) => {
+            Self::Add(change) => {
                 let (name, (settings, affiliations)) = (change.name.clone(), change.read()?);
                 let text = format!("the room {name} exists");
                 done(
@@ -180,7 +186,7 @@ impl RoomCommand {
                     None => list(client).await?,
                 };
                 let pending = match rooms.domain.is_none() && rooms.services.is_empty() {
-                    true => service::pending_erasures(client).await?,
+                    true => pending_erasures(client).await?,
                     false => String::new(),
                 };
                 Answer::of(output, &rooms, || {
@@ -195,7 +201,7 @@ impl RoomCommand {
                 Response::Room(details) => Answer::of(output, &details, || render(&details)),
                 other => Err(odd(&other)),
             },
-            Self::Destroy { name, yes } => {
+            Self::Remove { name, yes } => {
                 let warning =
                     format!("The room {name} ends, with its settings, members and history");
                 confirm_end(client, &name, warning, yes).await?;
@@ -311,7 +317,10 @@ fn render_all(rooms: &Rooms) -> String {
             some(&rooms.owners, "none of all rooms")
         ),
         None if rooms.services.is_empty() => {
-            "Domain    : none, `xmpp room serve` switches chat rooms on\n".to_owned()
+            format!(
+                "Domain    : none; to enable chat rooms, {}\n",
+                managed::advice(SERVE)
+            )
         }
         None => String::new(),
     };

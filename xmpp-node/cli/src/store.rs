@@ -20,7 +20,8 @@ use super::{Answer, Failure, Output, managed, odd, prompt};
 #[derive(Debug, Subcommand)]
 pub(super) enum StoreCommand {
     /// Show the database, its size, and whether it keeps up.
-    Status,
+    #[command(visible_alias = "status")]
+    Show,
     /// Show how much the cluster stores: users, files, databases and budgets.
     Usage,
     /// Move the store to another database while the cluster runs, or begin it there. Naming the present one ends a move.
@@ -67,7 +68,7 @@ impl StoreCommand {
         output: Output,
     ) -> Result<Answer, Failure> {
         match self {
-            Self::Status => show(&client.status().await?, "", output),
+            Self::Show => show(&client.status().await?, "", output),
             Self::Usage => match client
                 .call(&Request::ShowStorage {})
                 .await
@@ -108,7 +109,7 @@ impl StoreCommand {
 
 impl Move {
     async fn execute(self, client: &AdminClient, output: Output) -> Result<Answer, Failure> {
-        managed::refuse("the database of the store")?;
+        managed::refuse("spec.chat.postgresql")?;
         if self.to == Database::Sqlite && (self.url_file.is_some() || self.ca_file.is_some()) {
             return Err(Failure::Usage(
                 "--url-file and --ca-file are for postgresql".to_owned(),
@@ -203,7 +204,10 @@ fn show(status: &NodeStatus, heading: &str, output: Output) -> Result<Answer, Fa
 
 fn text(status: &NodeStatus) -> String {
     let Some(store) = &status.store else {
-        return "The cluster has no store; `xmpp chat enable` begins one\n".to_owned();
+        return format!(
+            "The cluster has no store. To create one, {}\n",
+            managed::advice("run `xmpp chat enable`")
+        );
     };
     let mut rows = vec![
         ("Node", status.name.clone()),

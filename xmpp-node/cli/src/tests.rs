@@ -1,6 +1,7 @@
 //! Commands against a node that answers in a known way: their text, their JSON, their exit codes.
 
 mod health;
+mod verbs;
 
 use std::sync::Arc;
 

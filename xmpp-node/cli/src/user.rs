@@ -137,7 +137,9 @@ impl UserCommand {
                 let request = put(name, password_file.as_deref(), true)?;
                 done(client, output, &request, &text).await
             }
-            Self::Import { file, replace } => import(client, output, &file, replace).await,
+            Self::Import { file, replace } => import(client, output, &file, replace)
+                .await
+                .map_err(Failure::of_import),
             Self::LockOut(command) => command.execute(client, output).await.map_err(needs_upgrade),
             Self::List(list) => list.execute(client, output).await,
             Self::Show { name } => {
@@ -243,7 +245,7 @@ fn put(name: String, file: Option<&Path>, replace: bool) -> Result<Request, Fail
     })
 }
 
-fn new_password(file: Option<&Path>) -> Result<Secret, Failure> {
+pub(super) fn new_password(file: Option<&Path>) -> Result<Secret, Failure> {
     match file {
         Some(file) => first_reading(file),
         None if std::io::stdin().is_terminal() => asked_for(),

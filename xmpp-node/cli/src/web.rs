@@ -1,39 +1,46 @@
 //! `xmpp web` manages the users who may log in to the web pages of a node or a callbridge. It changes the cluster if it
 //! can. Otherwise it edits the password file, and says so.
 
-use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
 
-use clap::{Subcommand, ValueEnum};
+use clap::{Args, Subcommand, ValueEnum};
 use serde::Serialize;
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{ErrorCode, Request, Response, Secret, WebAccount, WebRole};
 use xmpp_node_client::admin::{AdminClient, ClientError};
 use xmpp_web::{Role, passwords};
 
-use super::prompt::first_reading;
 use super::target::Target;
-use super::user::asked_for;
+use super::user::new_password;
 use super::{Answer, Failure, Output, odd};
 use xmpp_node::settings::PASSWORDS;
 
 #[derive(Debug, Subcommand)]
 pub(super) enum WebCommand {
-    /// Add a user, or set a new password and end the user's sessions.
-    Passwd {
-        /// Name of the user: letters, digits, `.`, `-`, `_` and `@`.
+    /// Add a web account.
+    Add(Account),
+    /// Show the role of a web account.
+    Show {
+        /// Name of the user.
         name: String,
-        /// Edit only this password file, which is created if it is missing [default: change all members].
+        /// Read this password file [default: ask the node].
         #[arg(long, value_name = "FILE")]
         file: Option<PathBuf>,
-        /// File with the password, `-` for standard input [default: a prompt, or standard input].
-        #[arg(long, value_name = "FILE")]
-        password_file: Option<PathBuf>,
-        /// What the user may do on the pages of a node [default: the present role, or read-only].
-        #[arg(long)]
-        role: Option<RoleName>,
     },
+    /// Change the password or role of a web account, and end its sessions.
+    #[command(group = clap::ArgGroup::new("change").args(["password", "password_file", "role"]).required(true).multiple(true))]
+    Set {
+        #[command(flatten)]
+        account: Account,
+        /// Prompt for a new password, or read it from standard input.
+        #[arg(long)]
+        password: bool,
+    },
+    /// Add a user, or set a new password and end the user's sessions.
+    #[command(hide = true)]
+    Passwd(Account),
     /// Give a user another role, and end the user's sessions.
+    #[command(hide = true)]
     Role {
         /// Name of the user.
         name: String,
@@ -60,6 +67,21 @@ pub(super) enum WebCommand {
         #[arg(long, value_name = "FILE")]
         file: Option<PathBuf>,
     },
+}
+
+#[derive(Debug, Args)]
+pub(super) struct Account {
+    /// Name of the user: letters, digits, `.`, `-`, `_` and `@`.
+    name: String,
+    /// Edit only this password file, which is created if it is missing [default: change all members].
+    #[arg(long, value_name = "FILE")]
+    file: Option<PathBuf>,
+    /// File with the password, `-` for standard input [default: a prompt, or standard input].
+    #[arg(long, value_name = "FILE")]
+    password_file: Option<PathBuf>,
+    /// What the user may do on the pages of a node [default: the present role, or read-only].
+    #[arg(long)]
+    role: Option<RoleName>,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -89,23 +111,42 @@ struct Accounts {
 
 impl WebCommand {
     pub(super) async fn execute(self, target: &Target, output: Output) -> Result<Answer, Failure> {
-        let (Self::Passwd { file, .. }
+        let (Self::Add(Account { file, .. })
+        | Self::Passwd(Account { file, .. })
+        | Self::Set {
+            account: Account { file, .. },
+            ..
+        }
+        | Self::Show { file, .. }
         | Self::Role { file, .. }
         | Self::List { file }
         | Self::Remove { file, .. }) = &self;
         let accounts = Accounts::find(target, file.clone()).await?;
+        if let Self::Add(Account { name, .. }) = &self
+            && accounts.list().await?.iter().any(|it| it.name == *name)
+        {
+            return Err(Failure::refused(
+                format!("web account {name} already exists"),
+                format!("change it with `xmpp web set {name}`"),
+            ));
+        }
         match self {
-            Self::Passwd {
-                name,
-                password_file,
-                role,
-                ..
-            } => {
-                let password = match &password_file {
-                    Some(path) => first_reading(path)?,
-                    None if std::io::stdin().is_terminal() => asked_for()?,
-                    None => first_reading(Path::new("-"))?,
-                };
+            Self::Show { name, .. } => {
+                let account = accounts.get(&name).await?;
+                Answer::of(output, &account, || accounts.line(&account))
+            }
+            Self::Set { account, password } => {
+                accounts.get(&account.name).await?;
+                let file = account.password_file.as_deref();
+                let password = (password || file.is_some()).then(|| new_password(file));
+                accounts
+                    .put(&account.name, password.transpose()?, account.role)
+                    .await?;
+                accounts.done(output, &account.name, "was updated")
+            }
+            Self::Add(account) | Self::Passwd(account) => {
+                let password = new_password(account.password_file.as_deref())?;
+                let Account { name, role, .. } = account;
                 accounts.put(&name, Some(password), role).await?;
                 let mut answer =
                     accounts.done(output, &name, "may log in with the new password")?;
@@ -129,21 +170,12 @@ impl WebCommand {
             }
             Self::List { .. } => {
                 let all = accounts.list().await?;
-                let line = |it: &WebAccount| {
-                    let is_local = accounts.cluster.is_some() && !it.replicated;
-                    let scope = if is_local {
-                        "  (from this node's file)"
-                    } else {
-                        ""
-                    };
-                    format!("{:<9}  {}{scope}\n", word(it.role), it.name)
-                };
                 Answer::of(output, &all, || match all.is_empty() {
                     true => format!(
                         "Nobody can log in: `xmpp web passwd` adds a user to {}\n",
                         accounts.place()
                     ),
-                    false => all.iter().map(line).collect(),
+                    false => all.iter().map(|it| accounts.line(it)).collect(),
                 })
             }
             Self::Remove { name, force, .. } => {
@@ -211,6 +243,26 @@ impl Accounts {
                 .map(of_file)
                 .collect()),
         }
+    }
+
+    async fn get(&self, name: &str) -> Result<WebAccount, Failure> {
+        let found = self.list().await?.into_iter().find(|it| it.name == name);
+        found.ok_or_else(|| {
+            Failure::refused(
+                format!("web account {name} does not exist"),
+                "check the name with `xmpp web list`, or use `xmpp web add`",
+            )
+        })
+    }
+
+    fn line(&self, it: &WebAccount) -> String {
+        let is_local = self.cluster.is_some() && !it.replicated;
+        let scope = if is_local {
+            "  (from this node's file)"
+        } else {
+            ""
+        };
+        format!("{:<9}  {}{scope}\n", word(it.role), it.name)
     }
 
     async fn put(

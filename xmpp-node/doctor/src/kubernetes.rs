@@ -65,11 +65,7 @@ pub fn on_kubernetes(finding: Finding, name: &str) -> Finding {
         ),
         "port_unreachable" => format!("check the NetworkPolicies of the namespace, and for access from outside spec.expose of XmppCluster {name}"),
         "jitsi_port_missing" => format!("set spec.jitsi of XmppCluster {name}"),
-        _ if finding.fix.contains("node.toml") => format!(
-            "{}; on Kubernetes the operator writes that file and restarts the members, so put its keys into spec.config of XmppCluster {name}",
-            finding.fix
-        ),
-        _ => return finding,
+        _ => crate::manifest::advice(&finding.fix, name),
     };
     Finding { fix, ..finding }
 }

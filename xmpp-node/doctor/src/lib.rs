@@ -10,6 +10,7 @@ pub mod code;
 pub mod facts;
 pub mod finding;
 pub mod kubernetes;
+pub mod manifest;
 pub mod observe;
 pub mod report;
 pub mod status;

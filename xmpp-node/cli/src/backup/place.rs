@@ -96,6 +96,22 @@ pub(super) struct Chosen<'a> {
 }
 
 impl Source {
+    /// The names of the backups in a directory or bucket, newest first.
+    pub(super) async fn list(&self) -> Result<Vec<String>, Failure> {
+        let names = match &self.place {
+            Place::Path(folder) => names(folder).map_err(|error| local(folder, &error))?,
+            Place::Bucket { name, key } => Bucket::open(name, &self.store)?.names(key).await?,
+            Place::Stream => {
+                return Err(Failure::Usage(
+                    "PLACE must be a directory or an S3 URL".to_owned(),
+                ));
+            }
+        };
+        let mut backups = dated::newest_first(&names);
+        backups.retain(|it| self.cluster.as_deref().is_none_or(|id| id == it.cluster));
+        Ok(backups.iter().map(|it| it.name.to_owned()).collect())
+    }
+
     /// Says which backup is meant.
     pub(super) async fn choose(&self) -> Result<Chosen<'_>, Failure> {
         let (place, doubts) = match &self.place {

@@ -52,10 +52,10 @@ impl RestoreCommand {
             ClusterFile::read_enabled(&home)?;
             has_own_ca = NodeFile::open_or_new(&home)?.has("cluster", "ca_dir");
         }
-        let next = match has_own_ca {
-            true => "for the others: xmpp invite",
-            false => "on the others: xmpp cluster join <address>",
-        };
+        let next = crate::managed::advice(match has_own_ca {
+            true => "add the other hosts with `xmpp invite`",
+            false => "run `xmpp cluster join <address>` on the other nodes",
+        });
         let client = target.client()?;
         // Before anybody types a passphrase.
         if client.status().await?.role != NodeRole::Uninitialized {

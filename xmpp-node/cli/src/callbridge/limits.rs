@@ -1,9 +1,85 @@
 //! The limits of one bridge, as `xmpp callbridge` changes and prints them.
 
+use clap::Args;
 use xmpp_node_api::admin::{BridgeLimits, Request, Response};
 use xmpp_node_client::admin::AdminClient;
 
-use crate::{Failure, confirm, odd};
+use crate::{Answer, Failure, Output, confirm, odd, typed_name};
+
+#[derive(Debug, Args)]
+pub(crate) struct Set {
+    /// Name of the bridge.
+    #[arg(value_parser = typed_name)]
+    name: String,
+    /// Allow up to 16 concurrent connections. `--shared=false` closes all but the oldest.
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    shared: Option<bool>,
+    #[command(flatten)]
+    limits: LimitOptions,
+    /// Remove all individual limits of the bridge.
+    #[arg(long, conflicts_with = "LimitOptions")]
+    no_limits: bool,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct LimitOptions {
+    /// Stanzas that it may send per second; more must wait.
+    #[arg(long, value_name = "N")]
+    stanzas_per_second: Option<u32>,
+    /// Bytes that it may send per second; more must wait.
+    #[arg(long, value_name = "N")]
+    bytes_per_second: Option<u64>,
+    /// Stanzas that may wait for it.
+    #[arg(long, value_name = "N")]
+    queue_stanzas: Option<u32>,
+    /// Bytes that may wait for it.
+    #[arg(long, value_name = "N")]
+    queue_bytes: Option<u64>,
+}
+
+impl Set {
+    pub(super) async fn execute(
+        self,
+        client: &AdminClient,
+        output: Output,
+    ) -> Result<Answer, Failure> {
+        let (name, given) = (self.name, self.limits.read());
+        let limits = match given.is_empty() {
+            true => self.no_limits.then_some(given),
+            false => Some(limits_after(client, &name, given).await?),
+        };
+        let requests = [
+            limits.map(|limits| Request::LimitBridge {
+                name: name.clone(),
+                limits,
+            }),
+            self.shared.map(|shared| Request::ShareBridge {
+                name: name.clone(),
+                shared,
+            }),
+        ];
+        let mut response = None;
+        for request in requests.iter().flatten() {
+            response = Some(client.call(request).await?);
+        }
+        let nothing = "no change was specified; see `xmpp callbridge set --help`";
+        let response = response.ok_or_else(|| Failure::Usage(nothing.to_owned()))?;
+        Answer::of(output, &response, || {
+            format!("Success: updated bridge {name}\n")
+        })
+    }
+}
+
+impl LimitOptions {
+    pub(super) const fn read(&self) -> BridgeLimits {
+        BridgeLimits {
+            stanzas_per_second: self.stanzas_per_second,
+            bytes_per_second: self.bytes_per_second,
+            queue_stanzas: self.queue_stanzas,
+            queue_bytes: self.queue_bytes,
+        }
+    }
+}
 
 /// The limits of a bridge with those that are `named` replaced; none if none is named.
 pub(super) async fn limits_after(

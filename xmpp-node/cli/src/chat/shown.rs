@@ -7,6 +7,8 @@ use xmpp_node_api::status::NodeStatus;
 use xmpp_node_client::text::store_text;
 
 use super::options::is_off;
+use crate::managed::advice;
+use crate::room;
 
 #[derive(Debug, Serialize)]
 pub(super) struct Shown {
@@ -29,11 +31,22 @@ impl Shown {
         disabled_upload: Option<Upload>,
         status: &NodeStatus,
         rooms: &Rooms,
+        pending_erasures: &str,
     ) -> Self {
         let rooms: Vec<String> = rooms.services.iter().map(|it| it.domain.clone()).collect();
         let missing = match is_off(&chat) {
-            true => vec!["all services for chat: `xmpp chat enable` switches them on".to_owned()],
-            false => missing(&chat, disabled_upload.as_ref(), status, !rooms.is_empty()),
+            true => vec![format!(
+                "all chat services: {}",
+                advice("run `xmpp chat enable`")
+            )],
+            false => {
+                let mut missing = missing(&chat, disabled_upload.as_ref(), status);
+                missing.extend(pending_erasures.lines().map(|it| format!("rooms: {it}")));
+                if rooms.is_empty() && pending_erasures.is_empty() {
+                    missing.push(format!("rooms: {}", advice(room::SERVE)));
+                }
+                missing
+            }
         };
         Self {
             chat,
@@ -87,12 +100,7 @@ impl Shown {
 }
 
 /// A node knows only its own ports.
-fn missing(
-    chat: &Chat,
-    disabled_upload: Option<&Upload>,
-    status: &NodeStatus,
-    has_rooms: bool,
-) -> Vec<String> {
+fn missing(chat: &Chat, disabled_upload: Option<&Upload>, status: &NodeStatus) -> Vec<String> {
     let (name, serves) = (&status.name, status.serves.as_ref());
     let has_clients = serves.is_some_and(|it| it.client.or(it.client_direct).is_some());
     let websocket = status.web_apps.as_ref().and_then(|it| it.websocket);
@@ -103,16 +111,18 @@ fn missing(
         "browsers"
     };
     let files = match disabled_upload.is_some_and(|it| !it.url.is_empty()) {
-        true => "files: `xmpp chat enable --with upload` enables them with their last settings",
-        false => {
-            "files: `xmpp chat enable --upload-url URL` names the URL at which clients reach the port for browsers"
-        }
+        true => "run `xmpp chat enable --with upload` to enable uploads with the previous settings",
+        false => "run `xmpp chat enable --upload-url URL` with the public URL of the HTTPS port",
     };
+    let clients = "set clients.listen in node.toml, and restart the node";
+    let https = "run `xmpp chat listen` on every member, and restart each";
     [
-        (!has_clients && !has_http).then(|| format!("a port for clients at {name}: set clients.listen in node.toml, and restart the node")),
-        (!has_http).then(|| format!("the port for {who} at {name}: run `xmpp chat listen` on every member, and restart each")),
-        chat.upload.is_none().then(|| files.to_owned()),
-        (!has_rooms).then(|| "rooms: `xmpp room serve` offers them".to_owned()),
+        (!has_clients && !has_http)
+            .then(|| format!("a client port on {name}: {}", advice(clients))),
+        (!has_http).then(|| format!("the HTTPS port for {who} on {name}: {}", advice(https))),
+        chat.upload
+            .is_none()
+            .then(|| format!("files: {}", advice(files))),
     ]
     .into_iter()
     .flatten()

@@ -69,6 +69,9 @@ impl ImportArguments {
             return Err(unexpected());
         };
         steps.extend(missing_space(&totals, &limits));
+        for step in &mut steps {
+            step.fix = crate::managed::advice(&step.fix);
+        }
         let mut report = Report {
             dry_run: self.dry_run,
             formats,
@@ -255,7 +258,10 @@ fn missing_space(totals: &Totals, limits: &ClusterLimits) -> Vec<Step> {
         let needed = most - free + totals.new_users;
         steps.push(Step {
             why: format!("There will be {needed} users, and clients.users is {most}"),
-            fix: format!("set `users = {}` in the section [clients] of each node's configuration, and restart the nodes", (needed + needed / 4).min(1_000_000)),
+            fix: format!(
+                "set clients.users to {} in node.toml on every node, and restart the nodes",
+                (needed + needed / 4).min(1_000_000)
+            ),
         });
     }
     for (name, added) in &totals.budgets {

@@ -88,7 +88,7 @@ struct Outcome {
 impl Setup {
     pub(super) async fn execute(self, target: &Target, output: Output) -> Result<Answer, Failure> {
         if !self.dry_run {
-            managed::refuse("Jitsi Meet")?;
+            managed::refuse("spec.jitsi")?;
         }
         let current = self.current(target).await?;
         let replaces = self.env.is_none() && current.is_none();

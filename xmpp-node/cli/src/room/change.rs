@@ -1,4 +1,4 @@
-//! The options of `xmpp room create` and `xmpp room set`.
+//! The options of `xmpp room add` and `xmpp room set`.
 
 use std::path::PathBuf;
 

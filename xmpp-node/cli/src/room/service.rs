@@ -11,12 +11,18 @@ use xmpp_node_client::nearest::instead;
 use super::change::Settings;
 use super::{consent, list};
 use crate::confirm::{Erasure, InScripts, current_settings};
-use crate::{Answer, Failure, Output, done, erasure, typed_name};
+use crate::{Answer, Failure, Output, done, erasure, managed, typed_name};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ServiceCommand {
     /// List the room services.
     List,
+    /// Show the settings of a room service.
+    Show {
+        /// Domain of the rooms.
+        #[arg(value_parser = typed_name)]
+        domain: String,
+    },
     /// Offer chat rooms at a further domain.
     Add(Box<Rules>),
     /// Change a room service. What is not named stays, a named list replaces the old one, and existing rooms keep their settings.
@@ -91,9 +97,16 @@ impl ServiceCommand {
                 let mut text: String = all.iter().map(|it| render(it, &rooms)).collect();
                 text += &pending_erasures(client).await?;
                 if text.is_empty() {
-                    text += "There is no room service: `xmpp room serve` adds the first\n";
+                    text = format!(
+                        "No room service exists. To add one, {}\n",
+                        managed::advice(super::SERVE)
+                    );
                 }
                 return Answer::of(output, all, || text);
+            }
+            Self::Show { domain } => {
+                let service = known(&domain)?;
+                return Answer::of(output, service, || render(service, &rooms));
             }
             Self::Add(rules) if known(&rules.domain).is_ok() => {
                 let domain = &rules.domain;
@@ -161,14 +174,14 @@ impl ServiceCommand {
 }
 
 /// One line for each service whose erasure is pending.
-pub(super) async fn pending_erasures(client: &AdminClient) -> Result<String, Failure> {
+pub(crate) async fn pending_erasures(client: &AdminClient) -> Result<String, Failure> {
     let mut text = String::new();
     for pending in erasure::list(client).await? {
         if let ErasureTarget::RoomService { domain } = &pending.target {
             text += &format!(
-                "{domain} is out of service, and will be erased at {}: `xmpp erasure cancel {}` restores it\n",
+                "{domain} is out of service and will be erased at {}. To restore it, {}\n",
                 pending.due.shown(),
-                pending.target
+                managed::advice(&format!("run `xmpp erasure cancel {}`", pending.target))
             );
         }
     }
